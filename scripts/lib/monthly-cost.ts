@@ -1,7 +1,7 @@
 /** What a steady load costs in a month, with Weir and with Kafka. ../README.md explains the model, and `../cost-model.ts` prints it. */
 import { findExpressBreakEven } from "../../src/client/admin/zones/zone-bucket-costs.ts";
 import { LEAST_SAVING } from "../../src/cluster/sides/replica-choice.ts";
-import { ZONE_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_TIMING } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 import { priceReplica, type ZoneBucketPriceFields } from "../../src/protocol/cost-report.ts";
 
@@ -136,7 +136,7 @@ function getRelayShares(fanOut: number): { readonly relayed: number; readonly in
 
 /** Objects a second that busy brokers write to zone buckets. */
 function countFastObjects(brokers: number, mbPerSecond: number): number {
-  return Math.max((brokers * 1000) / ZONE_BUCKET_PACE.intervalMs, (mbPerSecond * 1e6) / ZONE_BUCKET_PACE.sendBytes);
+  return Math.max((brokers * 1000) / ZONE_BUCKET_TIMING.intervalMs, (mbPerSecond * 1e6) / ZONE_BUCKET_TIMING.sendBytes);
 }
 
 /**
@@ -283,5 +283,5 @@ function getZoneBucketPrices(inputs: Inputs): ZoneBucketPriceFields {
 
 /** The MB/s on a broker from which `express:` costs less than `peer:`. Infinity: from none. */
 export function getExpressBreakEven(inputs: Inputs): number {
-  return findExpressBreakEven(getZoneBucketPrices(inputs), inputs["traffic-price"], ZONE_BUCKET_PACE.intervalMs) / 1e6;
+  return findExpressBreakEven(getZoneBucketPrices(inputs), inputs["traffic-price"], ZONE_BUCKET_TIMING.intervalMs) / 1e6;
 }

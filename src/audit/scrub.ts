@@ -6,7 +6,7 @@
  * Members of pages are known from one walk at the beginning. The audit before it has verified the pages themselves.
  */
 
-import { Pacer } from "../base/rates/pacer.ts";
+import { RateLimiter } from "../base/rates/rate-limiter.ts";
 import { DATA_PREFIX } from "../metadata/log/keys.ts";
 import { listPages } from "../objectstore/object-store.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/check-segment.ts";
@@ -53,7 +53,7 @@ interface Suspect {
 export async function scrubBucket(options: ScrubOptions): Promise<Readonly<ObjectCount>> {
   const { cluster, world, bytesPerSecond, state, save, known, onProgress } = options;
   const { store, log } = cluster;
-  const pacer = new Pacer(world.clock, bytesPerSecond);
+  const limiter = new RateLimiter(world.clock, bytesPerSecond);
   const damagedKeys = new Set<string>();
   const verified = { objects: 0, bytes: 0, ...state?.verified };
   const walked = new WalkedObjects();
@@ -67,7 +67,7 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
       if (log.image.getObject(key) === undefined) members.push(suspect);
       if (log.image.getObject(key) === undefined || reportInImage(suspect, options)) damagedKeys.add(key);
     }
-    await pacer.spend(sizeBytes);
+    await limiter.spend(sizeBytes);
     return sizeBytes;
   };
   const reportMembers = async (): Promise<void> => {

@@ -48,7 +48,7 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
   const isKnown = (object: SegmentObject): boolean => object.number < (trusted?.source.nextObjectNumber ?? 0);
   const trusts = repairs ? "checksums" : trusted === undefined && !isFirst ? "sizes" : "pages";
   const copier = new ObjectCopier({ from: cluster.store, to: backup.store, isKnown, trusts }, world);
-  const pace = new PassPace(world);
+  const passRate = new PassRate(world);
   for (;;) {
     const { image: source } = cluster.log;
     const { result, completion } = await runPass(source, copier, step, world);
@@ -65,7 +65,7 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
     }
     await cluster.log.readToEnd();
     refuseLosses(cluster.log.image, result);
-    pace.noteFailedPass(result);
+    passRate.noteFailedPass(result);
   }
 }
 
@@ -107,7 +107,7 @@ function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
 }
 
 /** Notices when the passes do not get shorter. */
-class PassPace {
+class PassRate {
   readonly #world: BackupWorld;
   #leastBytes = Number.POSITIVE_INFINITY;
   #failures = 0;

@@ -7,7 +7,7 @@
  * exceed the budget.
  */
 import { assert } from "./assert.ts";
-import { WaitingLine } from "./waiting-line.ts";
+import { WaiterQueue } from "./waiter-queue.ts";
 
 export interface BudgetWait {
   /** Cancels the wait. It is idempotent, and does not undo a claim that was already granted. */
@@ -32,7 +32,7 @@ export class ByteBudget {
   private readonly large: LargeClaims;
   private claimedBytes = 0;
   private largeBytes = 0;
-  private readonly line = new WaitingLine<Waiter>();
+  private readonly queue = new WaiterQueue<Waiter>();
   private isGranting = false;
 
   constructor(capacityBytes: number, large: LargeClaims = { aboveBytes: Number.POSITIVE_INFINITY, shareBytes: 0 }) {
@@ -46,12 +46,12 @@ export class ByteBudget {
   }
 
   get waitingCount(): number {
-    return this.line.length;
+    return this.queue.length;
   }
 
   /** Claims `bytes` now, or returns false. */
   tryClaim(bytes: number): boolean {
-    if (!this.line.letsPass(this.isLarge(bytes), this.mayGo) || !this.fitsShare(bytes) || !this.fits(bytes)) return false;
+    if (!this.queue.letsPass(this.isLarge(bytes), this.mayGo) || !this.fitsShare(bytes) || !this.fits(bytes)) return false;
     this.add(bytes);
     return true;
   }
@@ -59,10 +59,10 @@ export class ByteBudget {
   /** Calls `granted` once `bytes` are claimed for the caller; later, never inside this call. */
   waitFor(bytes: number, granted: () => void): BudgetWait {
     const waiter = { bytes, isLarge: this.isLarge(bytes), granted };
-    this.line.add(waiter);
+    this.queue.add(waiter);
     return {
       cancel: () => {
-        if (this.line.remove(waiter)) this.grant();
+        if (this.queue.remove(waiter)) this.grant();
       },
     };
   }
@@ -73,7 +73,7 @@ export class ByteBudget {
     assert(counted <= this.claimedBytes, "more bytes are released than claimed", bytes, this.claimedBytes);
     this.claimedBytes -= counted;
     if (this.isLarge(bytes)) this.largeBytes -= bytes;
-    if (this.line.length > 0) this.grant();
+    if (this.queue.length > 0) this.grant();
   }
 
   private isLarge(bytes: number): boolean {
@@ -104,9 +104,9 @@ export class ByteBudget {
     if (this.isGranting) return;
     this.isGranting = true;
     try {
-      for (let next = this.line.next(this.mayGo); next !== undefined; next = this.line.next(this.mayGo)) {
+      for (let next = this.queue.next(this.mayGo); next !== undefined; next = this.queue.next(this.mayGo)) {
         if (!this.fits(next.bytes)) return;
-        this.line.remove(next);
+        this.queue.remove(next);
         this.add(next.bytes);
         next.granted();
       }

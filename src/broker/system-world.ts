@@ -7,7 +7,7 @@ import { SystemProfiler } from "../base/system/system-profiler.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { askWeb, sendHttp } from "../base/system/system-web.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
-import { Turns } from "../base/turns.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import { tryFindCloud } from "../cloud/find-cloud.ts";
 import { connectMetadataService } from "../cloud/system-metadata-service.ts";
 import type { Config, WalConfig } from "../config/config.ts";
@@ -155,7 +155,7 @@ export function makeSystemWorld(
         transport: meter === undefined ? makePeerTransport() : meterTransport(makePeerTransport(), meter),
       }),
     startHttpServer: (place, sources) => startHttpServer(place, sources, { transport, clock }),
-    renderMetrics: () => metrics.renderParts(new Turns(clock, "a scrape of /metrics")),
+    renderMetrics: () => metrics.renderParts(new TimeSlices(clock, "a scrape of /metrics")),
     metricsContentType: metrics.contentType,
     onBug,
   };

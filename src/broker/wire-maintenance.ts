@@ -1,6 +1,6 @@
 /** Constructs the background work on segment objects: retention, merging, log compaction, and moving old metadata to the bucket. */
 
-import { Pacer } from "../base/rates/pacer.ts";
+import { RateLimiter } from "../base/rates/rate-limiter.ts";
 import { Compaction } from "../maintenance/compaction/compaction.ts";
 import { MergeLimit } from "../maintenance/merge-limit.ts";
 import { Merging } from "../maintenance/merging.ts";
@@ -18,16 +18,16 @@ export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service 
   common.partitions.holdCopies(hold);
   const { metadata, storage, clock, crc32c } = common;
   const limit = new MergeLimit({ ...common, getUploadedBytes: () => storage.uploadedBytes });
-  const pacer = new Pacer(clock, () => limit.getBytesPerSecond());
+  const limiter = new RateLimiter(clock, () => limit.getBytesPerSecond());
   const retention = new Retention(common);
-  const merger = storage.createMerger(metadata, pacer);
+  const merger = storage.createMerger(metadata, limiter);
   const wholeObjects = new WholeObjects(crc32c);
   storage.onObjectWritten((key, bytes) => wholeObjects.noteWritten(key, bytes));
   const opener = new PageOpener(common);
   const merging = new Merging({ ...common, merger, limit, onIndex: (object, index) => wholeObjects.note(object, index) });
   const compaction = new Compaction({
     ...common,
-    rewriter: storage.createRewriter(metadata, pacer),
+    rewriter: storage.createRewriter(metadata, limiter),
     isMergedSoon: (range) => merging.isMergedSoon(range),
     noteCompacted: (stream, endOffset) => storage.noteCompacted(stream, endOffset),
     upload: (signal) => storage.flushInBackground(signal),

@@ -5,7 +5,7 @@
 
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
-import { collectInTurns } from "../base/collections/in-turns.ts";
+import { collectInSlices } from "../base/collections/in-slices.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
@@ -187,7 +187,7 @@ export class KafkaClient {
   /** Rejects with the Trouble of the first topic that has an error. */
   async topics(names: readonly string[] | null, allowAutoTopicCreation = false, wantsOwners = false): Promise<readonly TopicInfo[]> {
     const { topics } = await this.metadata(names, allowAutoTopicCreation, wantsOwners);
-    return collectInTurns(startListing(this.options), topics, (topic) => {
+    return collectInSlices(startListing(this.options), topics, (topic) => {
       if (topic.errorCode !== ErrorCodes.NONE) {
         const seeing = task(`topic ${topic.name}`, `see or use topic ${topic.name}`, ["DESCRIBE", "topic", `${topic.name}`]);
         throw kafkaTrouble(topic.errorCode, seeing, undefined, allowAutoTopicCreation);

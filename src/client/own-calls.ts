@@ -21,5 +21,5 @@ export async function askBroker<Question, Answer>(
   const request = newDescribeClusterRequest({ unknownTaggedFields: call.request.write(question) });
   const response = await connection.request(describeClusterApi, request, {}, extraWaitMs);
   if (failure !== undefined) expectSuccess(response, failure);
-  return call.answer.readInTurns(response, () => startListing(connection));
+  return call.answer.readInSlices(response, () => startListing(connection));
 }

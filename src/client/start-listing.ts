@@ -2,6 +2,6 @@
  * The console runs this client on a broker's event loop, so work on lists that grow with the cluster is split across event-loop iterations.
  */
 import type { Clock } from "../base/clock.ts";
-import { Turns } from "../base/turns.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 
-export const startListing = ({ clock }: { readonly clock: Clock }): Turns => new Turns(clock, "a listing over HTTP");
+export const startListing = ({ clock }: { readonly clock: Clock }): TimeSlices => new TimeSlices(clock, "a listing over HTTP");

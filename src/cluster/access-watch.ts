@@ -11,7 +11,7 @@ import type { Config } from "../config/config.ts";
 import { type AuthorizerSettings, readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
-const LOOK_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 const ASK_WITHIN_MS = 2_000;
 
 const MODES = {
@@ -63,14 +63,14 @@ export class AccessWatch {
   }
 
   start(): void {
-    this.#tasks.nowAndEvery(LOOK_MS, () => this.#look());
+    this.#tasks.nowAndEvery(CHECK_INTERVAL_MS, () => this.#check());
   }
 
   close(): void {
     this.#tasks.close();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { askAuthorizerModes, logger } = this.#options;
     const modes = await askAuthorizerModes(ASK_WITHIN_MS);
     if (this.#tasks.isClosed) return;

@@ -13,7 +13,7 @@ import { ignoreTrouble } from "../base/trouble.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
 export const LEASE_MS = 10_000;
-const LOOK_EVERY_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 /**
  * The time without a read of the metadata log after which the replica is checked. A broker that is alone reads the log every 4 s, so a
  * healthy broker never pays for that check.
@@ -47,7 +47,7 @@ export class Lease {
     this.#options = options;
     this.#renewedMs = options.clock.monotonicMs();
     this.#tasks = new PeriodicTasks(options);
-    this.#tasks.every(LOOK_EVERY_MS, () => {
+    this.#tasks.every(CHECK_INTERVAL_MS, () => {
       if (this.unreadMs >= CHECK_REPLICA_AFTER_MS) this.#renewByReplica();
       this.#reportChange();
     });

@@ -18,7 +18,7 @@ import type { HttpCaller } from "./http-authenticator.ts";
 import { type HttpHandler, REGISTRY_ROOTS } from "./http-listener.ts";
 
 /** The maximum wait in the queue. With the 20 s of the registry, this is less than the 30 s after which Confluent's clients give up. */
-const TURN_WITHIN_MS = 9000;
+const MAX_QUEUE_WAIT_MS = 9000;
 const BODIES_BYTES = 32 * MAX_REGISTRY_REQUEST_BYTES;
 
 /** Go's Protobuf compiler rejects the entry of a map as a message, and its serializers have no setting that adds a parameter. */
@@ -49,7 +49,7 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
     taken.defer(open.take(who));
     const charge = (bytes: number): void => taken.defer(bodies.take(who, bytes));
     const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
-    taken.defer(await (method === "GET" ? reads : others).wait(who, clock, TURN_WITHIN_MS));
+    taken.defer(await (method === "GET" ? reads : others).wait(who, clock, MAX_QUEUE_WAIT_MS));
     await waitBeforeStep(clock, body.length);
     // Only the console's pages have a cookie.
     const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };

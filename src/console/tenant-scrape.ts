@@ -3,8 +3,8 @@
  * describe, and the metrics of their tenants. A metric must be listed here to be shown, so a new one cannot reveal the load of others.
  */
 import type { Clock } from "../base/clock.ts";
-import { collectInTurns } from "../base/collections/in-turns.ts";
-import { Turns } from "../base/turns.ts";
+import { collectInSlices } from "../base/collections/in-slices.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 
 export interface TenantView {
   readonly tenants: readonly string[];
@@ -38,10 +38,10 @@ export class TenantScrapes {
       this.#families = this.#parse().finally(() => (this.#staleFromMs = this.#clock.monotonicMs() + FRESH_MS));
     }
     const families = await this.#families;
-    const turns = new Turns(this.#clock, "a scrape of /metrics");
+    const slices = new TimeSlices(this.#clock, "a scrape of /metrics");
     let text = "";
     for (const { head, samples } of families) {
-      const lines = await collectInTurns(turns, samples, ({ line, labels }) => (isVisible(view, labels) ? line : undefined));
+      const lines = await collectInSlices(slices, samples, ({ line, labels }) => (isVisible(view, labels) ? line : undefined));
       if (lines.length > 0) text += `${[...head, ...lines].join("\n")}\n`;
     }
     return text;
@@ -49,10 +49,10 @@ export class TenantScrapes {
 
   async #parse(): Promise<readonly Family[]> {
     const lines = (await this.#render()).matchAll(/[^\n]+/g);
-    const turns = new Turns(this.#clock, "a scrape of /metrics");
+    const slices = new TimeSlices(this.#clock, "a scrape of /metrics");
     const families = new Map<string, Family>();
     for (const [line] of lines) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const name = SHOWN.exec(line)?.[1];
       if (name === undefined) continue;
       const { head, samples } = families.getOrInsertComputed(name, () => ({ head: [], samples: [] }));

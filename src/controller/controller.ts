@@ -215,7 +215,7 @@ export class Controller {
   }
 
   /** Decides as many queued requests as fit into the next log entry. Returns the records of that entry and the responses. */
-  #evaluate(line: readonly Pending[], isAbsent: IsAbsent): { evaluation: Evaluation; verdicts: Verdict[] } {
+  #evaluate(queue: readonly Pending[], isAbsent: IsAbsent): { evaluation: Evaluation; verdicts: Verdict[] } {
     const { log, nodeId, allowSeveralBrokers = false } = this.#deps;
     const evaluation = new Evaluation(new ImageDraft(log.image), allowSeveralBrokers, isAbsent, this.#getLoads());
     if (!this.isActiveController) {
@@ -229,7 +229,7 @@ export class Controller {
     const verdicts: Verdict[] = [];
     const events = new EventWriter(evaluation, this.#deps.clock);
     let bytes = 0;
-    for (const { request } of line) {
+    for (const { request } of queue) {
       bytes += request.kind === "changes" ? request.changes.reduce((sum, change) => sum + estimateBytes(change), 0) : 512;
       if (verdicts.length > 0 && (bytes > TARGET_BATCH_BYTES || isSecondRegistration(evaluation.draft, request))) break;
       verdicts.push(watchRequest(events, request, () => this.#answer(evaluation, request)));

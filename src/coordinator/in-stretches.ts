@@ -1,6 +1,6 @@
 /**
  * Runs a long loop over a coordinator's state in short slices, so that requests are served in between. It is for work that clients wait
- * for, such as a load. Background work uses `Turns`, which gives it a smaller share of a busy event loop.
+ * for, such as a load. Background work uses `TimeSlices`, which gives it a smaller share of a busy event loop.
  */
 import type { Clock } from "../base/clock.ts";
 

@@ -78,10 +78,10 @@ const SLICES_PER_LOG = 8;
 const PAUSE_TIMES = 3;
 const MIN_PAUSE_MS = 1;
 /** The interval for polling whether the rewritten records are in segment objects, and for retrying to advance the log start. */
-const LOOK_EVERY_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 const ADVANCE_DEADLINE_MS = 60_000;
 /** The size is checked again after the log has grown by an eighth of the threshold. */
-const LOOKS_PER_GROWTH = 8;
+const CHECKS_PER_GROWTH = 8;
 
 /** The settings, metrics and lock that all rewrites of one coordinator share. */
 export class LogRewrites {
@@ -134,7 +134,7 @@ export class LogRewrite<Item extends StateRecord> {
   #isRunning = false;
   #isLoaded = false;
   /** The log size at which the need for a rewrite is checked again. */
-  #nextLookBytes: number;
+  #nextCheckBytes: number;
   /** The committed end when the log's objects were last counted. */
   #countedEnd = 0;
   /** The bytes that the last rewrite wrote, divided by their estimate. */
@@ -144,7 +144,7 @@ export class LogRewrite<Item extends StateRecord> {
     this.#shared = shared;
     this.#log = log;
     this.#state = state;
-    this.#nextLookBytes = shared.aboveBytes;
+    this.#nextCheckBytes = shared.aboveBytes;
     log.watchGrowth(() => this.#startIfDue());
   }
 
@@ -158,9 +158,9 @@ export class LogRewrite<Item extends StateRecord> {
     const log = this.#log;
     if (this.#isRunning || !this.#isLoaded || log.isClosed) return;
     const scatteredBytes = this.#findScatteredBytes();
-    if (log.sizes.bytes < this.#nextLookBytes && scatteredBytes === 0) return;
+    if (log.sizes.bytes < this.#nextCheckBytes && scatteredBytes === 0) return;
     const { aboveBytes } = this.#shared;
-    this.#nextLookBytes = log.sizes.bytes + aboveBytes / LOOKS_PER_GROWTH;
+    this.#nextCheckBytes = log.sizes.bytes + aboveBytes / CHECKS_PER_GROWTH;
     const freeableBytes = scatteredBytes > 0 ? scatteredBytes : log.sizes.bytesBelow(log.log.lastStableOffset);
     if (freeableBytes < aboveBytes && scatteredBytes === 0) return;
     const estimatedBytes = this.#state.estimateBytes();
@@ -209,7 +209,7 @@ export class LogRewrite<Item extends StateRecord> {
     const before = { records: log.log.logEndOffset - log.log.logStartOffset, bytes: log.sizes.bytes };
     const written = await this.#write();
     if (written === "too-large") {
-      this.#nextLookBytes = log.sizes.bytes * 2;
+      this.#nextCheckBytes = log.sizes.bytes * 2;
       // This keeps the failed rewrite from being retried after each upload.
       this.#countedEnd = Number.POSITIVE_INFINITY;
       logger.warn(
@@ -224,11 +224,11 @@ export class LogRewrite<Item extends StateRecord> {
     endTurn();
     if (estimatedBytes > 0 && written.bytes > 0) this.#correction = written.bytes / estimatedBytes;
     if (!(await this.#moveStart(startOffset, endOffset))) {
-      this.#nextLookBytes = log.sizes.bytes * 2;
+      this.#nextCheckBytes = log.sizes.bytes * 2;
       return;
     }
     log.sizes.trimTo(startOffset);
-    this.#nextLookBytes = this.#shared.aboveBytes;
+    this.#nextCheckBytes = this.#shared.aboveBytes;
     this.#shared.rewrites.add(1);
     logger.info("coordinator.rewritten", "a coordinator has compacted a partition of its internal topic by rewriting its current state", {
       topic,
@@ -270,7 +270,7 @@ export class LogRewrite<Item extends StateRecord> {
     const { log } = this.#log;
     const { topicId, partition, leaderEpoch } = log;
     // Records in segment objects are not deleted while their replacements are only in the WAL.
-    while (!this.#log.isClosed && log.stream.committedEndOffset < writtenEnd) await clock.sleep(LOOK_EVERY_MS);
+    while (!this.#log.isClosed && log.stream.committedEndOffset < writtenEnd) await clock.sleep(CHECK_INTERVAL_MS);
     while (!this.#log.isClosed) {
       try {
         const [isAccepted] = await metadata.advanceLogStarts(
@@ -281,7 +281,7 @@ export class LogRewrite<Item extends StateRecord> {
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
       }
-      await clock.sleep(LOOK_EVERY_MS);
+      await clock.sleep(CHECK_INTERVAL_MS);
     }
     return false;
   }

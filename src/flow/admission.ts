@@ -8,7 +8,7 @@
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { abortableWait } from "../base/waits/abortable-wait.ts";
-import { Bottleneck, type BottleneckOptions, LOOK_EVERY_MS, type Resource } from "./bottleneck.ts";
+import { Bottleneck, type BottleneckOptions, CHECK_INTERVAL_MS, type Resource } from "./bottleneck.ts";
 import { CatchUpShare } from "./catch-up-share.ts";
 
 export interface AdmissionOptions extends BottleneckOptions {
@@ -39,7 +39,7 @@ const THROTTLE = { fromMs: 500, times: 4, maxMs: 5_000 };
 export class Admission {
   readonly catchUp: CatchUpShare;
   readonly #options: AdmissionOptions;
-  readonly #line = new Set<Waiter>();
+  readonly #queue = new Set<Waiter>();
   readonly #usages = new WeakMap<object, Usage>();
   readonly #bottleneck: Bottleneck;
   #waitingBytes = 0;
@@ -56,9 +56,9 @@ export class Admission {
     this.#bottleneck = new Bottleneck(options);
     this.catchUp = new CatchUpShare(options);
     wal.onDelivered((bytes, tookMs, isSideLast) => {
-      this.#bottleneck.noteDelivered(bytes, tookMs, isSideLast, this.#line.size > 0);
-      if (this.#line.size > 0) this.#admitWaiting();
-      if (this.#bottleneck.isOverloaded) this.#keepLooking();
+      this.#bottleneck.noteDelivered(bytes, tookMs, isSideLast, this.#queue.size > 0);
+      if (this.#queue.size > 0) this.#admitWaiting();
+      if (this.#bottleneck.isOverloaded) this.#keepChecking();
     });
     metrics.observedGauge(
       "weir_produce_waiting_bytes",
@@ -78,9 +78,9 @@ export class Admission {
    */
   get mustBackgroundWait(): boolean {
     const { wal, bandwidth } = this.#options;
-    if (bandwidth.backgroundPace.pauseMs > 0) return true;
+    if (bandwidth.backgroundLimiter.pauseMs > 0) return true;
     if (bandwidth.isFull) return false;
-    return this.#line.size > 0 || 4 * wal.pendingBytes >= bandwidth.wal.bytes || this.#bottleneck.areUploadsBehind;
+    return this.#queue.size > 0 || 4 * wal.pendingBytes >= bandwidth.wal.bytes || this.#bottleneck.areUploadsBehind;
   }
 
   /** Returns the warnings that /readyz and `weir cluster` show. */
@@ -93,8 +93,8 @@ export class Admission {
 
   /** This is on the hot path. */
   tryAdmit(sender: object, bytes: number): boolean {
-    this.#keepLooking();
-    const isAdmitted = (this.#line.size === 0 && this.#hasRoom(bytes)) || this.#isClosed || this.#tryPass(sender, bytes);
+    this.#keepChecking();
+    const isAdmitted = (this.#queue.size === 0 && this.#hasRoom(bytes)) || this.#isClosed || this.#tryPass(sender, bytes);
     if (isAdmitted) this.catchUp.noteProduced(bytes);
     return isAdmitted;
   }
@@ -109,7 +109,7 @@ export class Admission {
         resolve(reserve());
       };
       const waiter = { bytes, admit };
-      this.#line.add(waiter);
+      this.#queue.add(waiter);
       this.#waitingBytes += bytes;
       return () => this.#remove(waiter);
     });
@@ -122,8 +122,8 @@ export class Admission {
   throttle(waitedMs: number): number {
     const { bandwidth } = this.#options;
     if (waitedMs < 1 || (this.#bottleneck.resource === undefined && !this.catchUp.isInForce)) return 0;
-    const lineMs = Math.min(waitedMs, this.#waitingBytes / bandwidth.wal.bytesPerMs);
-    const throttleMs = Math.ceil(Math.min(THROTTLE.maxMs, Math.max(1, THROTTLE.times * (lineMs - THROTTLE.fromMs))));
+    const queueMs = Math.min(waitedMs, this.#waitingBytes / bandwidth.wal.bytesPerMs);
+    const throttleMs = Math.ceil(Math.min(THROTTLE.maxMs, Math.max(1, THROTTLE.times * (queueMs - THROTTLE.fromMs))));
     if (bandwidth.isFull) bandwidth.noteFull(throttleMs);
     return throttleMs;
   }
@@ -133,7 +133,7 @@ export class Admission {
    * would only send the same bytes again.
    */
   get silentMs(): number {
-    return this.#line.size > 0 ? this.#options.clock.monotonicMs() - this.#movedMs : Number.POSITIVE_INFINITY;
+    return this.#queue.size > 0 ? this.#options.clock.monotonicMs() - this.#movedMs : Number.POSITIVE_INFINITY;
   }
 
   /** Call it when the WAL has failed or is closing. All waiting senders are admitted, and the WAL rejects them. */
@@ -154,7 +154,7 @@ export class Admission {
   #tryPass(sender: object, bytes: number): boolean {
     const { wal, bandwidth } = this.#options;
     const usage = this.#findUsage(sender);
-    const senderCount = Math.max(SMALL.leastSenders, this.#line.size + 1, this.#senders.count, this.#senders.formerCount);
+    const senderCount = Math.max(SMALL.leastSenders, this.#queue.size + 1, this.#senders.count, this.#senders.formerCount);
     const smallBytes = Math.max(
       Math.min(SMALL.leastBytes, SMALL.allBytes / senderCount),
       (SMALL.share * bandwidth.wal.bytesPerMs * RECENT_MS) / senderCount,
@@ -177,26 +177,26 @@ export class Admission {
     return usage;
   }
 
-  #keepLooking(): void {
+  #keepChecking(): void {
     if (this.#isClosed || this.#timer !== undefined) return;
     const { clock } = this.#options;
-    this.#timer = clock.schedule(LOOK_EVERY_MS, this.#look);
-    this.#bottleneck.ownDelay.expect(clock.monotonicMs() + LOOK_EVERY_MS);
+    this.#timer = clock.schedule(CHECK_INTERVAL_MS, this.#check);
+    this.#bottleneck.ownDelay.expect(clock.monotonicMs() + CHECK_INTERVAL_MS);
   }
 
   /** The periodic poll. It stops on an idle broker, so that no timer runs there. */
-  readonly #look = (): void => {
-    const [bottleneck, hasLine] = [this.#bottleneck, this.#line.size > 0];
+  readonly #check = (): void => {
+    const [bottleneck, hasQueue] = [this.#bottleneck, this.#queue.size > 0];
     this.#timer = undefined;
-    bottleneck.look(hasLine);
-    this.catchUp.look(bottleneck.sinceNetworkQueueMs);
-    if (hasLine && this.catchUp.isInForce) bottleneck.noteGivingWay();
+    bottleneck.check(hasQueue);
+    this.catchUp.check(bottleneck.sinceNetworkQueueMs);
+    if (hasQueue && this.catchUp.isInForce) bottleneck.noteGivingWay();
     this.#admitWaiting();
-    if (hasLine || this.#options.wal.pendingBytes > 0 || bottleneck.isOverloaded) this.#keepLooking();
+    if (hasQueue || this.#options.wal.pendingBytes > 0 || bottleneck.isOverloaded) this.#keepChecking();
   };
 
   #admitWaiting(): void {
-    for (const waiter of this.#line) {
+    for (const waiter of this.#queue) {
       if (!this.#isClosed && !this.#hasRoom(waiter.bytes)) return;
       this.#remove(waiter);
       this.#movedMs = this.#options.clock.monotonicMs();
@@ -205,6 +205,6 @@ export class Admission {
   }
 
   #remove(waiter: Waiter): void {
-    if (this.#line.delete(waiter)) this.#waitingBytes -= waiter.bytes;
+    if (this.#queue.delete(waiter)) this.#waitingBytes -= waiter.bytes;
   }
 }

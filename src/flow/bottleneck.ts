@@ -32,7 +32,7 @@ export interface BottleneckOptions extends StoragePort {
   readonly metrics: Metrics;
 }
 
-export const LOOK_EVERY_MS = 50;
+export const CHECK_INTERVAL_MS = 50;
 const SIDE_SENDING_MS = 200;
 /**
  * The window must keep deliveries at the target time for `forMs`, with at most `pauseMs` between two queued ones. The responses of a slow
@@ -53,7 +53,7 @@ const OWN_DELAY_SHARE = 1 / 2;
 export class Bottleneck {
   /** The total time that senders have waited for each resource while it was delivering. */
   readonly waitedMs: Record<Resource, number> = { network: 0, volume: 0 };
-  /** The delays of the timer that calls `look`. */
+  /** The delays of the timer that calls `check`. */
   readonly ownDelay = new OwnDelay();
   readonly #options: BottleneckOptions;
   readonly #waitedSeconds: Readonly<Record<Resource, Counter>>;
@@ -90,7 +90,7 @@ export class Bottleneck {
     return this.#queued.resource === "network" ? this.#options.clock.monotonicMs() - this.#queued.atMs : Number.POSITIVE_INFINITY;
   }
 
-  /** True from the log event `overload.started` until `look` has logged `overload.ended`. */
+  /** True from the log event `overload.started` until `check` has logged `overload.ended`. */
   get isOverloaded(): boolean {
     return this.#logged !== undefined;
   }
@@ -120,8 +120,8 @@ export class Bottleneck {
     return getBacklogBytes() >= this.#backlog.allowedBytes || wal.usedShare >= NEARLY_FULL || isUploadAwaited();
   }
 
-  /** Receives the arguments of `Wal.onDelivered`. `hasLine` says that producers are queued for room in the window. */
-  noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasLine: boolean): void {
+  /** Receives the arguments of `Wal.onDelivered`. `hasQueue` says that producers are queued for room in the window. */
+  noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasQueue: boolean): void {
     const { getSide, bandwidth, clock } = this.#options;
     const [window, nowMs] = [bandwidth.wal, clock.monotonicMs()];
     window.heldMs = getSide()?.intervalMs ?? 0;
@@ -131,26 +131,26 @@ export class Bottleneck {
       this.#control.sinceMs = nowMs;
       return;
     }
-    const isInControl = isSideLast && hasLine && window.isInControl(tookMs);
+    const isInControl = isSideLast && hasQueue && window.isInControl(tookMs);
     if (!isInControl || nowMs - this.#control.atMs > CONTROL.pauseMs) this.#control.sinceMs = nowMs;
     if (delivery === "queued") this.#control.atMs = nowMs;
     const isShown = isInControl && (nowMs - this.#control.sinceMs >= CONTROL.forMs || this.sinceNetworkQueueMs < FULL_FOR_MS);
     if (delivery === "queued" && !isSideLast) this.#noteQueue("volume", tookMs);
-    else if (delivery === "queued" && (isSeen || isShown)) this.#noteSideQueue(tookMs, hasLine);
+    else if (delivery === "queued" && (isSeen || isShown)) this.#noteSideQueue(tookMs, hasQueue);
     // Senders with one request in flight can fill a network without causing a long queue.
     else if (isSideLast && window.isSlow(bytes, tookMs) && this.#isUploadSending(SIDE_SENDING_MS)) this.#countWait("network", tookMs);
   }
 
-  /** Polls for a full network. Call it every LOOK_EVERY_MS while commits are in flight, producers wait, or `isOverloaded` is true. */
-  look(hasLine: boolean): void {
+  /** Polls for a full network. Call it every CHECK_INTERVAL_MS while commits are in flight, producers wait, or `isOverloaded` is true. */
+  check(hasQueue: boolean): void {
     const { getSide, clock } = this.#options;
     this.ownDelay.noteRun(clock.monotonicMs());
     const isSideSending = getSide()?.isSendingSince?.(SIDE_SENDING_MS) === true;
     if (isSideSending && this.#wasSideSending) {
       this.#seenMs = clock.monotonicMs();
-      this.#noteSideQueue(LOOK_EVERY_MS, hasLine);
-    } else if (hasLine && this.areUploadsBehind) this.#noteQueue("network", LOOK_EVERY_MS);
-    else if (hasLine && this.resource !== undefined) this.#countWait(this.resource, LOOK_EVERY_MS);
+      this.#noteSideQueue(CHECK_INTERVAL_MS, hasQueue);
+    } else if (hasQueue && this.areUploadsBehind) this.#noteQueue("network", CHECK_INTERVAL_MS);
+    else if (hasQueue && this.resource !== undefined) this.#countWait(this.resource, CHECK_INTERVAL_MS);
     this.#wasSideSending = isSideSending;
     this.#followBacklog();
     this.#logEnd();
@@ -158,7 +158,7 @@ export class Bottleneck {
 
   /** Records that producers wait because they give way to consumers. That does not count as a newly observed queue. */
   noteGivingWay(): void {
-    this.#countWait("network", LOOK_EVERY_MS);
+    this.#countWait("network", CHECK_INTERVAL_MS);
     this.#options.bandwidth.noteFull();
   }
 
@@ -179,11 +179,11 @@ export class Bottleneck {
     return false;
   }
 
-  #noteSideQueue(forMs: number, hasLine: boolean): void {
+  #noteSideQueue(forMs: number, hasQueue: boolean): void {
     const { bandwidth } = this.#options;
     this.#noteQueue("network", forMs);
     bandwidth.noteSideQueued();
-    if (hasLine) bandwidth.uploads.window.limitTo(bandwidth.wal.bytesPerMs);
+    if (hasQueue) bandwidth.uploads.window.limitTo(bandwidth.wal.bytesPerMs);
   }
 
   #noteQueue(resource: Resource, forMs: number): void {

@@ -11,7 +11,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Movement } from "../base/waits/progress.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import { Pace } from "./network/pace.ts";
+import { OptionalRateLimiter } from "./network/optional-rate-limiter.ts";
 
 /** The connection of a consumer. */
 export interface Reader {
@@ -66,15 +66,15 @@ const AT_LIMIT = 0.8;
 const MAX_GROUPS = 3;
 const LONGEST_PAUSE_MS = 2_000;
 
-const makePeriod = (sinceMs: number) => ({ sinceMs, producedBytes: 0, readBytes: 0, looks: 0, sendingLooks: 0, queueLooks: 0 });
+const makePeriod = (sinceMs: number) => ({ sinceMs, producedBytes: 0, readBytes: 0, checks: 0, sendingChecks: 0, queueChecks: 0 });
 
 export class CatchUpShare {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #logger: Logger;
   readonly #behind = new Map<Reader, Behind>();
   readonly #known = new WeakSet<Reader>();
-  readonly #producers: Pace;
-  readonly #readers: Pace;
+  readonly #producers: OptionalRateLimiter;
+  readonly #readers: OptionalRateLimiter;
   #period: ReturnType<typeof makePeriod> | undefined;
   #limits: Limits | undefined;
 
@@ -84,8 +84,8 @@ export class CatchUpShare {
   constructor({ clock, logger, metrics }: { clock: Pick<Clock, "monotonicMs">; logger: Logger; metrics: Metrics }) {
     this.#clock = clock;
     this.#logger = logger;
-    this.#producers = new Pace(clock, LONGEST_PAUSE_MS, () => this.#limits?.producers ?? Number.POSITIVE_INFINITY);
-    this.#readers = new Pace(clock, LONGEST_PAUSE_MS, () => this.#limits?.readers ?? Number.POSITIVE_INFINITY);
+    this.#producers = new OptionalRateLimiter(clock, LONGEST_PAUSE_MS, () => this.#limits?.producers ?? Number.POSITIVE_INFINITY);
+    this.#readers = new OptionalRateLimiter(clock, LONGEST_PAUSE_MS, () => this.#limits?.readers ?? Number.POSITIVE_INFINITY);
     const help = "1 while a full network is divided between producers and the consumers that are behind.";
     metrics.observedGauge("weir_network_shared", help, () => Number(this.isInForce));
   }
@@ -129,7 +129,7 @@ export class CatchUpShare {
    * Polls the sockets of the consumers that are behind. Call it at short, even intervals, until 15 s after the last queue of the WAL's side
    * or of uploads.
    */
-  look(sinceQueueMs: number): void {
+  check(sinceQueueMs: number): void {
     if (sinceQueueMs >= AFTER_QUEUE_MS) {
       if (this.#period !== undefined) for (const behind of this.#behind.values()) behind.movedBytes = undefined;
       this.#period = undefined;
@@ -149,24 +149,24 @@ export class CatchUpShare {
       behind.hasMoved ||= bytes > 0;
       isSending ||= movement.isSending === true && behind.hasMoved && movement.agoMs < SENDING_PAUSE_MS;
     }
-    period.looks += 1;
-    period.sendingLooks += Number(isSending);
-    period.queueLooks += Number(sinceQueueMs < QUEUE_LASTS_MS);
+    period.checks += 1;
+    period.sendingChecks += Number(isSending);
+    period.queueChecks += Number(sinceQueueMs < QUEUE_LASTS_MS);
     if (nowMs - period.sinceMs < PERIOD_MS) return;
     this.#judge(period, nowMs - period.sinceMs);
     this.#period = makePeriod(nowMs);
   }
 
-  #judge({ producedBytes, readBytes, looks, sendingLooks, queueLooks }: ReturnType<typeof makePeriod>, tookMs: number): void {
+  #judge({ producedBytes, readBytes, checks, sendingChecks, queueChecks }: ReturnType<typeof makePeriod>, tookMs: number): void {
     const { groupCount, readerCount } = this.#takeCounts();
     const former = this.#limits;
-    if (sendingLooks < looks * (former === undefined ? SENDING_SHARE.toBegin : SENDING_SHARE.toGoOn)) {
+    if (sendingChecks < checks * (former === undefined ? SENDING_SHARE.toBegin : SENDING_SHARE.toGoOn)) {
       this.#endLimits();
       return;
     }
     const [read, produced] = [readBytes / tookMs, producedBytes / tookMs];
     const carried = 2 * produced + read;
-    const wasFull = 2 * queueLooks >= looks;
+    const wasFull = 2 * queueChecks >= checks;
     if (former === undefined && !wasFull) return;
     const average = (before: number | undefined, now: number): number =>
       before === undefined ? now : before + (now - before) / AVERAGED_PERIODS;

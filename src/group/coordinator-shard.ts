@@ -13,9 +13,9 @@
  * (finds a group's shard).
  */
 
-import { forEachInTurns } from "../base/collections/in-turns.ts";
+import { forEachInSlices } from "../base/collections/in-slices.ts";
 import { randomUuidBytes } from "../base/random.ts";
-import { Turns } from "../base/turns.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import { inStretches } from "../coordinator/in-stretches.ts";
 import { loadToEnd } from "../coordinator/load-to-end.ts";
@@ -450,8 +450,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- housekeeping ---
 
   /** Removes expired offsets, and empty groups that have no offsets left. */
-  expire(turns = new Turns(this.#options.clock, "the expiry of offsets")): Promise<void> {
-    return forEachInTurns(turns, [...this.#groups.values()], (group) => this.#isClosed() || this.#expire(group));
+  expire(slices = new TimeSlices(this.#options.clock, "the expiry of offsets")): Promise<void> {
+    return forEachInSlices(slices, [...this.#groups.values()], (group) => this.#isClosed() || this.#expire(group));
   }
 
   #expire(group: AnyGroup): void {

@@ -8,7 +8,7 @@
 
 import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
-import { Turns } from "../base/turns.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import { runSteps, type Steps } from "../base/work/steps.ts";
 import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
@@ -265,8 +265,8 @@ export class GroupCoordinator {
 
   /** Nothing here waits for a log, so no shard can delay the others or the next check. */
   async #expireOffsets(): Promise<void> {
-    const turns = new Turns(this.#options.clock, "the expiry of offsets");
-    for (const shard of [...this.#shards.all()]) if (shard.state === "active") await shard.expire(turns);
+    const slices = new TimeSlices(this.#options.clock, "the expiry of offsets");
+    for (const shard of [...this.#shards.all()]) if (shard.state === "active") await shard.expire(slices);
   }
 
   /** True while members of groups that have just moved away may not know their new coordinator. */

@@ -4,7 +4,7 @@ import type { Clock } from "../base/clock.ts";
 
 /** The flag has the same value on x64 and arm64. A descriptor with it does not affect file locks. */
 const O_PATH = 0x20_0000;
-const LOOK_EVERY_MS = 2_000;
+const CHECK_INTERVAL_MS = 2_000;
 
 /**
  * Resolves when the file is deleted. A renamed file does not count. It never resolves if the file system reports no link count, and never
@@ -14,5 +14,5 @@ export async function whenDeleted(path: string, clock: Pick<Clock, "sleep">): Pr
   await using file = await open(path, O_PATH).catch(() => undefined);
   const countLinks = async (): Promise<number | undefined> => (await file?.stat().catch(() => undefined))?.nlink;
   if (!(await countLinks())) return new Promise(() => {});
-  while ((await countLinks()) !== 0) await clock.sleep(LOOK_EVERY_MS);
+  while ((await countLinks()) !== 0) await clock.sleep(CHECK_INTERVAL_MS);
 }

@@ -3,7 +3,7 @@ import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 const REPORTED_FROM_MS = 60_000;
-const LOOK_EVERY_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 const LOG_EVERY_MS = 600_000;
 
 export interface ClockReportOptions extends PeriodicOptions {
@@ -20,7 +20,7 @@ export class ClockReport {
   constructor(options: ClockReportOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
-    this.#tasks.nowAndEvery(LOOK_EVERY_MS, () => this.#report());
+    this.#tasks.nowAndEvery(CHECK_INTERVAL_MS, () => this.#report());
   }
 
   /** The warning text, or undefined if the clocks agree. */

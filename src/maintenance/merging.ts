@@ -11,8 +11,8 @@
  * its ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
  */
 import { PeriodicTasks } from "../base/periodic.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import { Trouble } from "../base/trouble.ts";
-import { Turns } from "../base/turns.ts";
 import { getReplacedObjectRetentionMs } from "../config/memory-mode.ts";
 import { allows, formatUpgradeCommand, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
 import { CROWDED, isCrowded } from "../metadata/crowding.ts";
@@ -179,13 +179,13 @@ export class Merging {
     const { metadata, logger } = this.#options;
     const spareCount = isCrowded(metadata.image) ? TIER_RANGES : SPARE_RANGES;
     // A thorough pass looks at unchanged partitions too, because a topic's settings may have changed.
-    const isWorthALook = ({ topicId, partition }: StreamId): boolean => {
+    const isWorthChecking = ({ topicId, partition }: StreamId): boolean => {
       const { ranges } = metadata.image.getPartitionState(topicId, partition)!;
       if (!isThorough && (ranges.count <= spareCount || this.#tiered.has(ranges))) return false;
       this.#tiered.add(ranges);
       return true;
     };
-    const streams = await this.#listStreams(findTierLimits, isWorthALook);
+    const streams = await this.#listStreams(findTierLimits, isWorthChecking);
     const { result, hasMore } = await this.#mergeRuns(streams, (each) => this.#planTiers(each), maxBytes);
     if (result !== undefined) logger.info("merge.tiered", "segment objects from earlier merges were merged into still larger ones", result);
     return hasMore;
@@ -205,13 +205,13 @@ export class Merging {
   /** Merges the runs that `plan` finds, up to about `maxBytes`. There is no result if nothing was written. */
   async #mergeRuns(streams: readonly MergeStream[], plan: (stream: MergeStream) => readonly Run[], maxBytes: number) {
     const { merger, clock } = this.#options;
-    const turns = new Turns(clock, "merging");
+    const slices = new TimeSlices(clock, "merging");
     const chosen: MergeStream[] = [];
     const inputs = new Set<string>();
     let bytes = 0;
     for (const each of streams) {
       if (bytes >= maxBytes) break;
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const runs: Run[] = [];
       for (const run of plan(each)) {
         if (bytes >= maxBytes) break;
@@ -273,7 +273,7 @@ export class Merging {
 
   async #listStreams(findLimits: (rules: TopicRules) => RangeLimits, isWanted = (_: StreamId) => true): Promise<readonly MergeStream[]> {
     const { ownership, metadata, topicRules, ranges, clock } = this.#options;
-    const turns = new Turns(clock, "merging");
+    const slices = new TimeSlices(clock, "merging");
     const streams: MergeStream[] = [];
     for (const stream of ownership.list()) {
       if (isWanted(stream)) {
@@ -284,7 +284,7 @@ export class Merging {
         streams.push({ stream, maxSpanMs, maxBytes, keepFrom, border: metadata.getCompactedEnd(stream) });
       }
       // The pause comes last, so that this broker still leads the next partition when it is checked.
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     return streams;
   }

@@ -18,8 +18,8 @@
 import { assert } from "../base/assert.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
-import { Turns } from "../base/turns.ts";
 import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
@@ -171,9 +171,9 @@ export class Retention {
     const findings: Findings = { pages, limits: held.length === 0 ? new Map() : await this.#askHold(held) };
     const nowMs = clock.earliestWallMs();
     const guard = new RetentionGuard(this.#options);
-    const turns = new Turns(clock, "retention");
+    const slices = new TimeSlices(clock, "retention");
     for (const { topicId } of metadata.image.topics()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       // A topic is planned within one time slice, by the settings that it has then.
       const topic = metadata.image.getTopicById(topicId);
       if (topic === undefined) continue;
@@ -213,10 +213,10 @@ export class Retention {
   /** Lists the logs that have a table, and records that are due for deletion. */
   async #listHeld(pages: ReadPages): Promise<readonly DueLog[]> {
     const { metadata, ownership, ranges, topicRules, hold, clock } = this.#options;
-    const turns = new Turns(clock, "retention");
+    const slices = new TimeSlices(clock, "retention");
     const held: DueLog[] = [];
     for (const stream of ownership.list()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const topic = metadata.image.getTopicById(stream.topicId);
       if (topic === undefined || !topicRules.get(topic).isDeleted || hold?.covers(topic) !== true) continue;
       const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
@@ -237,10 +237,10 @@ export class Retention {
   /** Reads the pages that will contain the new log start offsets. */
   async #readFrontPages(): Promise<ReadPages> {
     const { metadata, ownership, topicRules, clock } = this.#options;
-    const turns = new Turns(clock, "retention");
+    const slices = new TimeSlices(clock, "retention");
     const pages = new Map<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>();
     await forEachAtOnce(ownership.list(), PAGES_AT_ONCE, async (stream) => {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const topic = metadata.image.getTopicById(stream.topicId);
       if (topic === undefined || !topicRules.get(topic).isDeleted || this.#tasks.isClosed) return;
       const own = await this.#readFrontPagesOf(topic, stream);

@@ -24,7 +24,7 @@ const CHECKS = {
 } as const;
 export type StoreFault = keyof typeof CHECKS;
 
-const LOOK_EVERY_MS = 2_000;
+const CHECK_INTERVAL_MS = 2_000;
 const FAULTY_EVERY_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
 
@@ -81,7 +81,7 @@ export class StoreChecks {
     let last = { atMs: clock.monotonicMs(), progress: getProgress(), isOpen: false };
     const countVersioned = fault === "conditional-writes" ? this.#options.countVersioned : () => 0;
     let checkedVersioned = countVersioned();
-    this.#tasks.every(LOOK_EVERY_MS, async (signal) => {
+    this.#tasks.every(CHECK_INTERVAL_MS, async (signal) => {
       const [atMs, progress, versioned] = [clock.monotonicMs(), getProgress(), countVersioned()];
       checkedVersioned = Math.min(checkedVersioned, versioned);
       const versionedMs = versioned === checkedVersioned ? Number.POSITIVE_INFINITY : last.isOpen ? FAULTY_EVERY_MS : 0;

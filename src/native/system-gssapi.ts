@@ -12,7 +12,7 @@ import { isIP } from "node:net";
 import type { Clock } from "../base/clock.ts";
 import type { Gssapi, GssContext, ServiceKey, TicketSource } from "../base/gssapi.ts";
 import { codeOf, mayBeLate, messageOf, Trouble } from "../base/trouble.ts";
-import { CallLine } from "./call-line.ts";
+import { CallQueue } from "./call-queue.ts";
 import { loadRawAddon } from "./load-addon.ts";
 import { createMemoryFile } from "./load-library.ts";
 import type { RawGssContext } from "./raw-addon.ts";
@@ -30,8 +30,8 @@ export class SystemGssapi implements Gssapi {
   readonly #clock: Clock;
   readonly #configPath: string | undefined;
   readonly #replayCache: string | undefined;
-  readonly #serverLine: CallLine;
-  readonly #clientLines = new Map<string, CallLine>();
+  readonly #serverQueue: CallQueue;
+  readonly #clientQueues = new Map<string, CallQueue>();
   #loading: Promise<string> | undefined;
   #isConfigured = false;
 
@@ -40,7 +40,7 @@ export class SystemGssapi implements Gssapi {
     this.#clock = clock;
     this.#configPath = configPath;
     this.#replayCache = replayCache;
-    this.#serverLine = this.#makeLine(SERVER_THREADS);
+    this.#serverQueue = this.#makeQueue(SERVER_THREADS);
   }
 
   findDefaultRealm(): Promise<string> {
@@ -54,12 +54,12 @@ export class SystemGssapi implements Gssapi {
   async accept({ principal, keytab }: ServiceKey): Promise<GssContext> {
     await this.findDefaultRealm();
     const store = ["rcache", this.#replayCache ?? getMemoryReplayCache(), ...(keytab === undefined ? [] : ["keytab", `FILE:${keytab}`])];
-    return open(() => this.#serverLine, principal, undefined, store);
+    return open(() => this.#serverQueue, principal, undefined, store);
   }
 
   async nameService(service: string, host: string): Promise<string> {
     const defaultRealm = await this.findDefaultRealm();
-    return runIn(this.#getClientLine(`host ${host}`), async () => {
+    return runIn(this.#getClientQueue(`host ${host}`), async () => {
       const name = await findHostName(host.toLowerCase().replace(/\.$/, ""));
       return `${service}/${name}@${(await loadRawAddon().findKerberosRealm(name)) || defaultRealm}`;
     });
@@ -70,13 +70,13 @@ export class SystemGssapi implements Gssapi {
     const cache = nameCache(source);
     const store = cache === undefined ? [] : ["ccache", cache];
     if (source.kind === "keytab" && source.keytab !== undefined) store.push("client_keytab", `FILE:${source.keytab}`);
-    return open(() => this.#getClientLine(`cache ${cache}`), source.principal, servicePrincipal, store);
+    return open(() => this.#getClientQueue(`cache ${cache}`), source.principal, servicePrincipal, store);
   }
 
   async forgetTickets(source: TicketSource): Promise<void> {
     const cache = nameCache(source);
     if (source.kind !== "keytab" || cache === undefined) return;
-    await runIn(this.#getClientLine(`cache ${cache}`), () => loadRawAddon().destroyTicketCache(cache));
+    await runIn(this.#getClientQueue(`cache ${cache}`), () => loadRawAddon().destroyTicketCache(cache));
   }
 
   async #load(): Promise<string> {
@@ -98,38 +98,38 @@ export class SystemGssapi implements Gssapi {
           "install MIT Kerberos 1.18 or later: the package libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat, Amazon Linux)";
         throw unavailable(`Kerberos needs a library that cannot be loaded: ${text}`, remedy);
       });
-    return this.#serverLine.run(findRealm);
+    return this.#serverQueue.run(findRealm);
   }
 
   /** Each ticket source runs one call at a time, because two calls that fill the same cache would empty it for each other. */
-  #getClientLine(key: string): CallLine {
-    for (const [other, { isIdle }] of this.#clientLines) if (isIdle) this.#clientLines.delete(other);
-    const line = this.#clientLines.get(key) ?? this.#makeLine(1);
-    if (!this.#clientLines.has(key) && this.#clientLines.size >= MAX_SOURCES) throw makeLineError("full");
-    this.#clientLines.set(key, line);
-    return line;
+  #getClientQueue(key: string): CallQueue {
+    for (const [other, { isIdle }] of this.#clientQueues) if (isIdle) this.#clientQueues.delete(other);
+    const queue = this.#clientQueues.get(key) ?? this.#makeQueue(1);
+    if (!this.#clientQueues.has(key) && this.#clientQueues.size >= MAX_SOURCES) throw makeQueueError("full");
+    this.#clientQueues.set(key, queue);
+    return queue;
   }
 
-  #makeLine(maxRunning: number): CallLine {
-    return new CallLine({ clock: this.#clock, maxRunning, maxWaiting: MAX_WAITING, deadlineMs: DEADLINE_MS, makeError: makeLineError });
+  #makeQueue(maxRunning: number): CallQueue {
+    return new CallQueue({ clock: this.#clock, maxRunning, maxWaiting: MAX_WAITING, deadlineMs: DEADLINE_MS, makeError: makeQueueError });
   }
 }
 
 async function open(
-  getLine: () => CallLine,
+  getQueue: () => CallQueue,
   principal: string | undefined,
   target: string | undefined,
   store: string[],
 ): Promise<GssContext> {
   const raw: RawGssContext = new (loadRawAddon().RawGssContext)();
   try {
-    await runIn(getLine(), () => raw.open(principal, target, store));
+    await runIn(getQueue(), () => raw.open(principal, target, store));
   } catch (error) {
     raw.close();
     throw error;
   }
   return {
-    step: async (token) => runIn(getLine(), () => raw.step(token)),
+    step: async (token) => runIn(getQueue(), () => raw.step(token)),
     wrap: (message) => translate(() => raw.wrap(message)),
     unwrap: (token) => translate(() => raw.unwrap(token)),
     close: () => raw.close(),
@@ -157,8 +157,8 @@ async function findHostName(host: string): Promise<string> {
   }
 }
 
-function runIn<Value>(line: CallLine, call: () => Promise<Value>): Promise<Value> {
-  return line.run(call).catch(throwFailure);
+function runIn<Value>(queue: CallQueue, call: () => Promise<Value>): Promise<Value> {
+  return queue.run(call).catch(throwFailure);
 }
 
 function translate<Value>(call: () => Value): Value {
@@ -173,7 +173,7 @@ function throwFailure(error: unknown): never {
   throw error instanceof Trouble ? error : new Trouble({ code: "kerberos-failed", message: messageOf(error), retryable: false });
 }
 
-function makeLineError(cause: "full" | "late"): Trouble {
+function makeQueueError(cause: "full" | "late"): Trouble {
   return cause === "full"
     ? new Trouble({ code: "kerberos-busy", message: "too many Kerberos authentications are waiting", retryable: true })
     : new Trouble({ code: "kerberos-timeout", message: `no response within ${DEADLINE_MS} ms`, retryable: true });

@@ -28,8 +28,8 @@ export class ScheduledStore extends StoreDecorator {
       if (operation === "createOnce" && bytes <= SMALL_BYTES) this.#bandwidth.wal.noteUsual(progress.ageMs);
       return answer;
     }
-    const [line, transfer] = [this.#bandwidth[priority], { bytes, progress }];
-    const turn = line.begin(transfer, options?.signal);
+    const [queue, transfer] = [this.#bandwidth[priority], { bytes, progress }];
+    const turn = queue.begin(transfer, options?.signal);
     if (turn !== undefined) await turn;
     let isDelivered = false;
     try {
@@ -37,7 +37,7 @@ export class ScheduledStore extends StoreDecorator {
       isDelivered = true;
       return answer;
     } finally {
-      line.end(transfer, isDelivered);
+      queue.end(transfer, isDelivered);
     }
   }
 }

@@ -22,7 +22,7 @@ import { addToSequence, patchOffsetAndEpoch, type StoredBatch, toEntryTime } fro
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { chooseMarkerTime, makeMarker, readMarker } from "./batch/control-batch.ts";
 import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
-import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
+import { CHECKPOINT_BATCHES, CheckpointSchedule } from "./checkpoint-schedule.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
 import { Flow } from "./flows.ts";
@@ -75,7 +75,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   loadTrouble: Trouble | undefined;
 
   readonly #crc32c: Crc32c;
-  readonly #pace: CheckpointPace;
+  readonly #checkpoints: CheckpointSchedule;
   readonly #isVerificationEnabled: () => boolean;
   readonly #isLogAppendTime: () => boolean;
   readonly #producers = new ProducerState();
@@ -105,7 +105,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.noteFailedRead = options.onFailedRead ?? (() => {});
     this.#logStartOffset = options.logStartOffset;
     this.#crc32c = options.crc32c;
-    this.#pace = new CheckpointPace(options.checkpointBatches ?? CHECKPOINT_BATCHES, options.isCompacted ?? (() => false));
+    this.#checkpoints = new CheckpointSchedule(options.checkpointBatches ?? CHECKPOINT_BATCHES, options.isCompacted ?? (() => false));
     this.#isVerificationEnabled = options.isVerificationEnabled ?? (() => true);
     this.#isLogAppendTime = options.isLogAppendTime ?? (() => false);
   }
@@ -241,7 +241,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
     }
-    this.#pace.countBatch(batch.end - batch.start);
+    this.#checkpoints.countBatch(batch.end - batch.start);
   }
 
   /** Everything replayed so far belongs to the topic that this one was forked from (`forking.ts`). */
@@ -302,7 +302,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     stream.append({ baseOffset, lastOffset, maxTimestampMs, leaderEpoch, source: bytes, start: 0, end: bytes.length }, reservation);
     this.#unreleased.add(lastOffset + 1, bytes.length);
     this.traffic.countAppend(bytes.length);
-    this.#pace.countBatch(bytes.length);
+    this.#checkpoints.countBatch(bytes.length);
   }
 
   /** Updates the producer state for a data batch with a producer id at [baseOffset, lastOffset]. */
@@ -311,7 +311,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (batch.baseSequence === NO_SEQUENCE) this.#producers.touch(producerId, producerEpoch, maxTimestampMs, nowMs);
     else {
       const remembered = { firstSequence: batch.baseSequence, lastSequence: batch.lastSequence, lastOffset, maxTimestampMs };
-      if (this.#producers.record(producerId, producerEpoch, remembered, nowMs)) this.#pace.countNewProducer();
+      if (this.#producers.record(producerId, producerEpoch, remembered, nowMs)) this.#checkpoints.countNewProducer();
     }
     if (!batch.isTransactional) return;
     this.#verifications.clear(producerId);
@@ -605,13 +605,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (!this.#isServing) return undefined;
     const { entries: epochs } = this.#epochs;
     const sizeBytes = checkpointBytesAtMost(epochs.length, this.#producers.size, this.#transactions.aborted.length);
-    if (!this.#pace.tryTake(sizeBytes, force)) return undefined;
+    if (!this.#checkpoints.tryTake(sizeBytes, force)) return undefined;
     return this.encodeState();
   }
 
   /** Makes the partition's next upload take a checkpoint. */
   requireCheckpoint(): void {
-    this.#pace.require();
+    this.#checkpoints.require();
   }
 
   /** Encodes a checkpoint at the log end. For a log without a stream, the caller must pass `endOffset`. */

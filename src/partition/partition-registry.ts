@@ -7,9 +7,9 @@
 
 import { assert } from "../base/assert.ts";
 import type { TimerHandle } from "../base/clock.ts";
-import { forEachInTurns } from "../base/collections/in-turns.ts";
+import { forEachInSlices } from "../base/collections/in-slices.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
-import { Turns } from "../base/turns.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import type { ClusterMetadata, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
@@ -151,8 +151,8 @@ export class PartitionRegistry {
     return this.#byStream.get(log.stream) === log;
   }
 
-  /** Loads any broker's partition from the bucket into a log that does not serve, and passes it to `look`. Rejects with a Trouble. */
-  async inspect<Result>(id: StreamId, view: PartitionView, look: (log: PartitionLog) => Promise<Result>): Promise<Result> {
+  /** Loads any broker's partition from the bucket into a log that does not serve, and passes it to `examine`. Rejects with a Trouble. */
+  async inspect<Result>(id: StreamId, view: PartitionView, examine: (log: PartitionLog) => Promise<Result>): Promise<Result> {
     const { leaderEpoch, logStartOffset, committedEndOffset } = view;
     const log = await this.#loader.load(id, {
       leaderEpoch,
@@ -160,7 +160,7 @@ export class PartitionRegistry {
       committedEndOffset,
     });
     try {
-      return await look(log);
+      return await examine(log);
     } finally {
       this.#options.storage.closeStream(id);
     }
@@ -413,7 +413,9 @@ export class PartitionRegistry {
     const { clock, config } = this.#options;
     const expirationMs = config.getNumber("producer.id.expiration.ms");
     const nowMs = clock.earliestWallMs();
-    return forEachInTurns(new Turns(clock, "the expiry of producers"), this.listOpen(), (log) => log.expireProducers(nowMs, expirationMs));
+    return forEachInSlices(new TimeSlices(clock, "the expiry of producers"), this.listOpen(), (log) =>
+      log.expireProducers(nowMs, expirationMs),
+    );
   }
 }
 

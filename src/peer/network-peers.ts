@@ -281,7 +281,7 @@ export class NetworkPeers implements PeerNetwork {
     );
     let reason = "its certificate belongs to no broker of this cluster";
     try {
-      await this.newcomers?.lookAgain();
+      await this.newcomers?.checkAgain();
     } catch (error) {
       reason = `its certificate is unknown, and the metadata log cannot be read: ${messageOf(error)}`;
     }

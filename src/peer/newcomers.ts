@@ -20,12 +20,12 @@ export class Newcomers {
   }
 
   /** Resolves when a read that began after this call has ended. Rejects with the error of that read. */
-  lookAgain(): Promise<void> {
-    this.next ??= this.lookAfter(this.running);
+  checkAgain(): Promise<void> {
+    this.next ??= this.checkAfter(this.running);
     return this.next;
   }
 
-  private async lookAfter(previous: Promise<void>): Promise<void> {
+  private async checkAfter(previous: Promise<void>): Promise<void> {
     await previous.catch(() => {});
     const pauseMs = this.lastEndMs + PAUSE_MS - this.clock.monotonicMs();
     if (pauseMs > 0) await this.clock.sleep(pauseMs);

@@ -6,8 +6,8 @@
  * it.
  */
 import { assert } from "../base/assert.ts";
-import { encodeJsonInTurns, parseJsonInTurns } from "../base/text/json-in-turns.ts";
-import type { Turns } from "../base/turns.ts";
+import { encodeJsonInSlices, parseJsonInSlices } from "../base/text/json-in-slices.ts";
+import type { TimeSlices } from "../base/time-slices.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 
 export interface Tagged {
@@ -26,8 +26,8 @@ export interface OwnField<Value> {
   /** Undefined: the message does not have the field. For an answer, that means that the server does not know the tag. */
   read(message: Tagged): Value | undefined;
   /** Like `write` and `read`, but spread over event-loop iterations, for values that grow with the cluster. */
-  writeInTurns(value: Value, turns: Turns): Promise<UnknownTaggedField[]>;
-  readInTurns(message: Tagged, startTurns: () => Turns): Promise<Value | undefined>;
+  writeInSlices(value: Value, slices: TimeSlices): Promise<UnknownTaggedField[]>;
+  readInSlices(message: Tagged, startSlices: () => TimeSlices): Promise<Value | undefined>;
 }
 
 export interface OwnCall<Request, Answer> {
@@ -58,11 +58,13 @@ function makeField<Value>(tag: number, { encode, decode }: TagCodec<Value>): Own
       const data = findData(message);
       return data && decode(data);
     },
-    writeInTurns: async (value, turns) => [{ tag, data: encode === encodeJson ? await encodeJsonInTurns(turns, value) : encode(value) }],
-    async readInTurns(message, startTurns) {
+    writeInSlices: async (value, slices) => [
+      { tag, data: encode === encodeJson ? await encodeJsonInSlices(slices, value) : encode(value) },
+    ],
+    async readInSlices(message, startSlices) {
       const data = findData(message);
       const isLong = data !== undefined && data.length > SHORT_JSON_BYTES && decode === decodeJson;
-      return isLong ? ((await parseJsonInTurns(startTurns(), data)) as Value) : data && decode(data);
+      return isLong ? ((await parseJsonInSlices(startSlices(), data)) as Value) : data && decode(data);
     },
   };
 }

@@ -169,15 +169,15 @@ class TransactionFinder {
   }
 
   /**
-   * Calls `look` with the partition's log and returns its result, or undefined if the log cannot be read. Each retry calls `look` again, so
+   * Calls `examine` with the partition's log and returns its result, or undefined if the log cannot be read. Each retry calls `examine` again, so
    * it must have no side effects if `tries` is above 1.
    */
-  async #read<Result>(id: StreamId, look: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
+  async #read<Result>(id: StreamId, examine: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
     try {
-      return await this.#reader.inspect(id, this.#image.getPartition(id.topicId, id.partition)!, look);
+      return await this.#reader.inspect(id, this.#image.getPartition(id.topicId, id.partition)!, examine);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      if (tries > 1) return await this.#read(id, look, tries - 1);
+      if (tries > 1) return await this.#read(id, examine, tries - 1);
       const fields = { topic: this.#image.getTopicById(id.topicId)!.name, partition: id.partition, code: error.code };
       this.#search.world.logger.warn(
         "partition.open-failed",

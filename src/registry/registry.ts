@@ -28,7 +28,7 @@ const DISABLED = "the schema registry is off, because this broker has schema.reg
 const COPY_BEHIND = `This schema is not known yet, and the link that copies ${SCHEMAS_TOPIC} is behind its source. Try again.`;
 const BY_ID = /\/(?:schemas\/(?:ids|guids)|validation)\//;
 /** The polls with which a request waits for an import. A link imports the schemas of a tenant every 5 s. */
-const IMPORT_WAIT = { looks: 12, pauseMs: 1_000 } as const;
+const IMPORT_WAIT = { checks: 12, pauseMs: 1_000 } as const;
 
 export class Registry implements RegistryPort {
   /** Set by the links. Resolves with true when the copy of `_schemas` has all that its source had at the call. */
@@ -90,7 +90,7 @@ export class Registry implements RegistryPort {
     const tenant = member ?? tryReadTenantName(/[?&](?:topic|subject)=([^&]*)/.exec(request.target)?.[1] ?? "");
     if (tenant === undefined) return undefined;
     const topicId = metadata.image.getTopic(toTenantSchemasTopic(tenant))?.topicId ?? "";
-    for (let look = 0; look < IMPORT_WAIT.looks && !this.#isClosed && findCopy(metadata.image, topicId) !== undefined; look++) {
+    for (let check = 0; check < IMPORT_WAIT.checks && !this.#isClosed && findCopy(metadata.image, topicId) !== undefined; check++) {
       await clock.sleep(IMPORT_WAIT.pauseMs);
       const answer = await this.#load().forwarding.ask(request, caller);
       if (answer.status !== 404) return answer;

@@ -19,7 +19,7 @@ import { type MutationQuota, meterMutations, NO_MUTATION_QUOTA } from "./mutatio
 import { QUOTAS } from "./quota-entity.ts";
 import { type ClientLimit, QuotaLimits } from "./quota-limits.ts";
 import { QuotaMeters } from "./quota-meters.ts";
-import { BURST_S, LONGEST_FETCH_WAIT_MS, type TenantQuota } from "./tenants/tenant-pacer.ts";
+import { BURST_S, LONGEST_FETCH_WAIT_MS, type TenantQuota } from "./tenants/tenant-limiter.ts";
 import { TenantQuotas } from "./tenants/tenant-quotas.ts";
 
 /** The client that sends a request, and whose connection is paused when it is throttled. */
@@ -128,8 +128,8 @@ export class Quotas {
   /** Called before anything is read for a Fetch. A client above its quota gets no records, and its connection is paused. */
   getFetchRoom(client: QuotaClient): FetchRoom {
     const own = this.#getOwnFetchRoom(client);
-    const pacer = client.relayed === undefined ? this.tenants.find(client.connection)?.pacer : undefined;
-    const rate = pacer?.getRate("fetch");
+    const limiter = client.relayed === undefined ? this.tenants.find(client.connection)?.limiter : undefined;
+    const rate = limiter?.getRate("fetch");
     if (rate === undefined) return own;
     const tenantMs = this.#countForTenant("fetch", client, 0);
     if (tenantMs === 0) return { maxBytes: Math.min(own.maxBytes, Math.ceil(rate * BURST_S)), throttleMs: own.throttleMs };
@@ -177,17 +177,17 @@ export class Quotas {
   #countForTenant(quota: TenantQuota, client: QuotaClient, amount: number): number {
     const use = this.tenants.find(client.connection);
     if (use === undefined || client.relayed !== undefined) return 0;
-    const { pacer, counts } = use;
+    const { limiter, counts } = use;
     counts[quota].amount += amount;
     // The rate limiter has already counted a Produce request. One slow request, or a broker pause during it, stops a tenant for at most one
     // window.
-    if (quota === "fetch") pacer.count(quota, amount);
-    else if (quota === "request") pacer.count(quota, Math.min(amount, (pacer.getRate(quota) ?? 0) * this.#sampleS));
-    const throttleMs = Math.min(pacer.getThrottleMs(quota), MAX_THROTTLE_MS);
+    if (quota === "fetch") limiter.count(quota, amount);
+    else if (quota === "request") limiter.count(quota, Math.min(amount, (limiter.getRate(quota) ?? 0) * this.#sampleS));
+    const throttleMs = Math.min(limiter.getThrottleMs(quota), MAX_THROTTLE_MS);
     if (throttleMs === 0) return 0;
     counts[quota].throttles += 1;
     counts[quota].throttleMs += throttleMs;
-    client.connection.activity?.noteThrottled(throttleMs, { quota, rate: pacer.getRate(quota) ?? 0, isOfTenant: true });
+    client.connection.activity?.noteThrottled(throttleMs, { quota, rate: limiter.getRate(quota) ?? 0, isOfTenant: true });
     return throttleMs;
   }
 

@@ -30,9 +30,9 @@ import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
 import { buildSourceFilter } from "./bans/source-filter.ts";
 import { attachFilter, closeDescriptor, countDrops, deferAccepting, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
-import { AcceptPace, canPaceAccepting } from "./pace/accept-pace.ts";
-import { ClosePace } from "./pace/close-pace.ts";
-import { ReadPace } from "./pace/read-pace.ts";
+import { AcceptLimiter, canLimitAccepting } from "./limiters/accept-limiter.ts";
+import { CloseLimiter } from "./limiters/close-limiter.ts";
+import { ReadLimiter } from "./limiters/read-limiter.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */
@@ -186,9 +186,9 @@ class BunListener implements TransportListener {
   readonly #events: AcceptEvents;
   readonly #transport: BunTransport;
   #active: TCPSocketListener<SocketState | undefined> | undefined;
-  readonly #closes: ClosePace;
-  readonly #reads: ReadPace<ServerSocket>;
-  readonly #pace: AcceptPace | undefined;
+  readonly #closes: CloseLimiter;
+  readonly #reads: ReadLimiter<ServerSocket>;
+  readonly #limiter: AcceptLimiter | undefined;
   #tls: TlsSettings | undefined;
   /** Holds the listening socket while accepting is paused; -1 otherwise. */
   #heldDescriptor = -1;
@@ -204,14 +204,14 @@ class BunListener implements TransportListener {
     this.#events = events;
     this.#transport = transport;
     this.#tls = options.tls;
-    this.#reads = new ReadPace(transport.clock, (socket, chunk) => transport.deliver(socket.data?.events, chunk));
-    this.#closes = new ClosePace(transport.clock, options.tls !== undefined);
+    this.#reads = new ReadLimiter(transport.clock, (socket, chunk) => transport.deliver(socket.data?.events, chunk));
+    this.#closes = new CloseLimiter(transport.clock, options.tls !== undefined);
     this.#active = this.#open();
     this.port = this.#active.port;
     const descriptor = descriptorOf(this.#active);
     if (descriptor >= 0) setBacklog(descriptor, options.backlog);
-    if (canPaceAccepting(options.backlog)) this.#pace = new AcceptPace(transport.clock, options.tls !== undefined);
-    if (this.#pace !== undefined && options.tls !== undefined) deferAccepting(descriptor, FIRST_BYTES_S);
+    if (canLimitAccepting(options.backlog)) this.#limiter = new AcceptLimiter(transport.clock, options.tls !== undefined);
+    if (this.#limiter !== undefined && options.tls !== undefined) deferAccepting(descriptor, FIRST_BYTES_S);
   }
 
   #open(): TCPSocketListener<SocketState | undefined> {
@@ -241,16 +241,16 @@ class BunListener implements TransportListener {
   #opened(socket: ServerSocket): void {
     if (this.#tls !== undefined && (readAbandonedMs(descriptorOf(socket)) ?? 0) >= GIVEN_UP_AFTER_MS) {
       socket.terminate();
-      this.#pace?.acceptAll();
+      this.#limiter?.acceptAll();
       return;
     }
     this.#accept(socket);
-    if (this.#active !== undefined && !this.#isClosed) this.#pace?.noteAccepted(descriptorOf(this.#active), this.#reads.isSaturated);
+    if (this.#active !== undefined && !this.#isClosed) this.#limiter?.noteAccepted(descriptorOf(this.#active), this.#reads.isSaturated);
   }
 
   /** The descriptor of the listening socket. */
   #getDescriptor(): number {
-    this.#pace?.restore();
+    this.#limiter?.restore();
     return this.#active === undefined ? this.#heldDescriptor : descriptorOf(this.#active);
   }
 
@@ -271,10 +271,10 @@ class BunListener implements TransportListener {
     const events = this.#events.accept(connection);
     // The connection was rejected and is already closed.
     if (connection.isTerminated) return;
-    const isCrowded = this.#pace?.hasAcceptedAll === true;
+    const isCrowded = this.#limiter?.hasAcceptedAll === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
     const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, { reason }, isCrowded));
-    socket.data = { events, loginChunksLeft: this.#pace === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
+    socket.data = { events, loginChunksLeft: this.#limiter === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
   }
 
   /** Handles the end of a TLS handshake, successful or not. */
@@ -310,7 +310,7 @@ class BunListener implements TransportListener {
     const state = socket.data;
     const isLogin = state !== undefined && state.loginChunksLeft > 0;
     if (isLogin) state.loginChunksLeft--;
-    this.#reads.take(socket, chunk, this.#pace?.isBacklogged === true, isLogin);
+    this.#reads.take(socket, chunk, this.#limiter?.isBacklogged === true, isLogin);
   }
 
   #ended(socket: ServerSocket): void {
@@ -398,7 +398,7 @@ class BunListener implements TransportListener {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#pace?.close();
+    this.#limiter?.close();
     this.#active?.stop();
     if (this.#heldDescriptor >= 0) closeDescriptor(this.#heldDescriptor);
     this.#heldDescriptor = -1;

@@ -15,7 +15,7 @@ import { type ChainDates, findChainDates } from "../security/certificate-dates.t
 import { loadTls } from "../security/certificates.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
-const LOOK_MS = 5_000;
+const CHECK_INTERVAL_MS = 5_000;
 type Files = ReadonlyMap<string, Uint8Array | Error>;
 
 /** The TLS settings with which a listener opens, and a digest of the files that they were read from. */
@@ -55,8 +55,8 @@ export class CertificateWatch {
   constructor(options: CertificateWatchOptions) {
     this.options = options;
     this.#checks = new PeriodicTasks(options).every(
-      () => (this.watched.length > 0 ? LOOK_MS : undefined),
-      () => this.look(),
+      () => (this.watched.length > 0 ? CHECK_INTERVAL_MS : undefined),
+      () => this.check(),
     );
     const { clock, metrics } = options;
     const series = (read: (one: Watched) => number) => () =>
@@ -121,12 +121,12 @@ export class CertificateWatch {
     this.loaded.clear();
   }
 
-  private async look(): Promise<void> {
+  private async check(): Promise<void> {
     this.loaded.clear();
-    for (const one of [...this.watched]) await this.lookAt(one);
+    for (const one of [...this.watched]) await this.checkOne(one);
   }
 
-  private async lookAt(one: Watched): Promise<void> {
+  private async checkOne(one: Watched): Promise<void> {
     const { logger } = this.options;
     const { listenerName: listener, config } = one;
     const files = await readAll(listStoreFiles(config));

@@ -19,9 +19,9 @@ import { assert } from "../base/assert.ts";
 import type { BudgetWait } from "../base/byte-budget.ts";
 import type { TimerHandle } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
+import { findSliceBytes } from "../base/time-slices.ts";
 import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
-import { findTurnBytes } from "../base/turns.ts";
 import type { Output } from "../protocol/writer.ts";
 import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
@@ -33,7 +33,7 @@ import { FrameProgress } from "./frame-progress.ts";
 import { type ListenerLogin, LOGIN_MS, Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
-import { RequestLine } from "./request-line.ts";
+import { RequestQueue } from "./request-queue.ts";
 import type { CloseCause, ServerShared } from "./server-shared.ts";
 import { Throttle } from "./throttle.ts";
 
@@ -90,7 +90,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   /** Maps a client certificate to a principal name. It is undefined on a listener with SASL. */
   private readonly toName: PrincipalMapping | undefined;
   private readonly cutter: FrameCutter;
-  private readonly line: RequestLine;
+  private readonly queue: RequestQueue;
   private readonly output: OutputQueue;
   /**
    * The controller of the signal `closed`. It is created on first use, because most connections never need it
@@ -175,7 +175,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.servedSinceMs = this.lastActivityMs;
     this.progress = new FrameProgress(this.lastActivityMs);
     this.output = new OutputQueue(transport, shared.staging, (error) => this.loaded(error));
-    this.line = new RequestLine(shared.dispatcher, this, {
+    this.queue = new RequestQueue(shared.dispatcher, this, {
       findRefusal: (request) => this.findRefusal(request),
       send: (output) => this.send(output),
       rejected: (rejection) => this.endBecause(rejection),
@@ -302,7 +302,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Ends the connection because its user was deleted. A client that has deleted its own user still gets that response. */
   endInvalidLogin(): void {
-    if (this.line.mayEndOwnLogin) this.login?.end();
+    if (this.queue.mayEndOwnLogin) this.login?.end();
     else this.terminate();
   }
 
@@ -315,7 +315,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       return;
     }
     const { idleMs, progressTimeoutMs } = this.shared.limits;
-    const isWaitingForClient = (this.line.length === 0 && !this.throttle.isWaiting) || !this.output.isEmpty;
+    const isWaitingForClient = (this.queue.length === 0 && !this.throttle.isWaiting) || !this.output.isEmpty;
     if (idleMs >= 0 && nowMs - this.lastActivityMs > idleMs && isWaitingForClient) {
       this.shared.metrics.countClose("idle");
       this.transport.terminate();
@@ -346,7 +346,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private cutOne(): boolean {
     const chunk = this.chunks[0];
     if (chunk === undefined || this.isHeldUp() || !this.mayTakeMore()) return false;
-    const step = this.cutter.step(chunk, this.throttle.isPaced(this));
+    const step = this.cutter.step(chunk, this.throttle.isRateLimited(this));
     switch (step.kind) {
       case "more":
         this.dropChunk();
@@ -406,7 +406,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.isRecycling = leavesNothing(request);
     if (request.kind === "routed" && !this.isHttpUser)
       this.shared.reached.note(this.listenerName, request.handler.api.key, this.lastActivityMs);
-    this.line.add(request, lease);
+    this.queue.add(request, lease);
   }
 
   /**
@@ -447,10 +447,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private mayTakeMore(): boolean {
     // Only the outcome of a bare token says whether the next frame is another token or a request.
-    if (this.login?.takesBareTokens === true && this.line.length > 0) return false;
+    if (this.login?.takesBareTokens === true && this.queue.length > 0) return false;
     // Further requests would only hold memory that other clients need.
-    if (this.line.isHeldUp) return false;
-    return this.line.length < this.shared.limits.maxPendingRequests && this.output.privateBytes < OUTPUT_HIGH_WATER_BYTES;
+    if (this.queue.isHeldUp) return false;
+    return this.queue.length < this.shared.limits.maxPendingRequests && this.output.privateBytes < OUTPUT_HIGH_WATER_BYTES;
   }
 
   /**
@@ -509,7 +509,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
    * the iteration.
    */
   private send(output: Output): void {
-    const isAlone = this.line.length === 0 && this.chunks.length === 0 && !this.isFlushScheduled;
+    const isAlone = this.queue.length === 0 && this.chunks.length === 0 && !this.isFlushScheduled;
     const writtenBytes = isAlone ? this.output.tryWrite(output.pieces) : undefined;
     if (writtenBytes !== undefined) {
       this.noteSent(writtenBytes);
@@ -526,14 +526,14 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.flusher.add(this);
   }
 
-  flushTurn(): void {
+  flushIteration(): void {
     this.isFlushScheduled = false;
     this.flush();
   }
 
   private flush(): void {
     if (this.isClosed) return;
-    const { outcome, writtenBytes } = this.output.flush(findTurnBytes(this.shared.clock.monotonicMs() - this.lastActivityMs));
+    const { outcome, writtenBytes } = this.output.flush(findSliceBytes(this.shared.clock.monotonicMs() - this.lastActivityMs));
     if (outcome === "paused") this.flushLater();
     this.noteSent(writtenBytes);
     this.cut();
@@ -548,7 +548,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private endIfSent(): void {
-    if (!this.isEnding || this.isClosed || !this.output.isEmpty || this.line.length > 0) return;
+    if (!this.isEnding || this.isClosed || !this.output.isEmpty || this.queue.length > 0) return;
     if (this.isDrained && this.transport.closeAndReset !== undefined) this.transport.closeAndReset();
     else this.transport.close();
   }
@@ -601,7 +601,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private endLogin(): void {
     this.isEnding = true;
     this.setPause(PAUSE_ENDING, true);
-    this.line.close();
+    this.queue.close();
   }
 
   /** Logs the cause, and ends the connection once the earlier responses are sent. */
@@ -610,7 +610,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.logClosed(this, cause);
     this.isEnding = true;
     this.setPause(PAUSE_ENDING, true);
-    if (cause.reason !== "frame-size") this.line.close();
+    if (cause.reason !== "frame-size") this.queue.close();
     this.shared.clock.defer(() => this.flush());
   }
 
@@ -626,7 +626,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.endTimer?.cancel();
     this.budgetWait?.cancel();
     this.budgetWait = undefined;
-    this.line.close();
+    this.queue.close();
     this.output.dispose();
     this.chunks.length = 0;
     this.chunkLease?.release();

@@ -181,12 +181,12 @@ export class Dispatcher {
     }
   }
 
-  /** Returns whether the request is large enough to need `decodeInTurns` instead of `decode`. */
+  /** Returns whether the request is large enough to need `decodeInSlices` instead of `decode`. */
   isLarge({ frame, bodyAt, handler }: RoutedRequest): boolean {
     return frame.length - bodyAt >= READ_IN_STEPS_FROM_BYTES && handler.kind === "serial" && handler.api.readRequestInSteps !== undefined;
   }
 
-  async decodeInTurns(request: RoutedRequest, context: RequestContext): Promise<Rejection | undefined> {
+  async decodeInSlices(request: RoutedRequest, context: RequestContext): Promise<Rejection | undefined> {
     try {
       const steps = request.handler.api.readRequestInSteps!(this.#openBody(request, context.connection), request.codedVersion);
       request.message = await runSplit(this.#clock, context, steps);

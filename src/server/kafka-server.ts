@@ -9,9 +9,10 @@ import { HTTP_USER_LISTENER } from "../api/http-user-addresses.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
-import { forEachInTurns } from "../base/collections/in-turns.ts";
+import { forEachInSlices } from "../base/collections/in-slices.ts";
 import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import type {
   AcceptEvents,
   ConnectionEvents,
@@ -21,7 +22,6 @@ import type {
   TransportListener,
 } from "../base/transport.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
-import { Turns } from "../base/turns.ts";
 import type { LastingCondition } from "../base/waits/lasting-condition.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
 import type { ListenerConfig } from "../config/config.ts";
@@ -36,6 +36,7 @@ import { CertificateWatch } from "./certificate-watch.ts";
 import { ChunkPool } from "./chunk-pool.ts";
 import { Connection, type ListenerIdentity } from "./connection.ts";
 import { Dispatcher, type RoutedRequest } from "./dispatcher.ts";
+import { IterationFlusher } from "./iteration-flusher.ts";
 import { LoginFailures } from "./login-failures.ts";
 import { MEMORY_WARNING, MemoryGate, watchMemoryWaits } from "./memory-gate.ts";
 import { STAGING_BYTES } from "./output-queue.ts";
@@ -43,7 +44,6 @@ import { ReachedListeners } from "./reached-listeners.ts";
 import { CLOSE_REASONS, type CloseCause, type CloseReason, type ConnectionLimits, type ServerShared } from "./server-shared.ts";
 import { Standstill } from "./standstill.ts";
 import { TenantConnections } from "./tenant-connections.ts";
-import { TurnFlusher } from "./turn-flusher.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -198,7 +198,7 @@ export class KafkaServer {
       }),
       chunkPool: new ChunkPool(),
       staging: new Uint8Array(STAGING_BYTES),
-      flusher: new TurnFlusher(clock),
+      flusher: new IterationFlusher(clock),
       metrics: {
         receivedBytes: metrics.counter("weir_network_received_bytes_total", "Bytes read from clients."),
         sentBytes: metrics.counter("weir_network_sent_bytes_total", "Bytes written to clients."),
@@ -395,7 +395,7 @@ export class KafkaServer {
   private noteStandstill(nowMs: number): void {
     const lateMs = this.catchUp === undefined || !this.shared.isServing ? undefined : this.standstill.measure(nowMs);
     if (lateMs === undefined || this.catchUp === undefined) return;
-    this.standstill.expectTurn(SWEEP_MS);
+    this.standstill.expectIteration(SWEEP_MS);
     this.shared.isServing = false;
     const message = "the broker process was paused or stalled; requests wait until it has caught up with the cluster's metadata log";
     this.options.logger.info("broker.woken", message, { stoodStillMs: Math.round(lateMs) });
@@ -520,7 +520,7 @@ export class KafkaServer {
   /** Returns the pause before the next sweep. A sweep that comes much later shows that the process was paused. */
   #planSweep(): number {
     const pauseMs = Math.min(SWEEP_MS, this.options.limits.progressTimeoutMs);
-    this.standstill.expectTurn(pauseMs);
+    this.standstill.expectIteration(pauseMs);
     return pauseMs;
   }
 
@@ -538,8 +538,8 @@ export class KafkaServer {
    */
   async #checkDeadlines(nowMs: number): Promise<void> {
     this.#isCheckingDeadlines = true;
-    const turns = new Turns(this.options.clock, "the deadlines of connections");
-    await forEachInTurns(turns, [...this.connections], (connection) => connection.checkDeadlines(nowMs));
+    const slices = new TimeSlices(this.options.clock, "the deadlines of connections");
+    await forEachInSlices(slices, [...this.connections], (connection) => connection.checkDeadlines(nowMs));
     this.#isCheckingDeadlines = false;
   }
 

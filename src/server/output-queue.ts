@@ -74,12 +74,12 @@ export class OutputQueue {
   }
 
   /**
-   * Writes what the socket accepts, up to about `turnBytes`. So other connections are served while a fast consumer receives a long
+   * Writes what the socket accepts, up to about `iterationBytes`. So other connections are served while a fast consumer receives a long
    * response.
    */
-  flush(turnBytes: number): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
+  flush(iterationBytes: number): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
     // The margin is for the headers around that many bytes of records.
-    const maxBytes = turnBytes + DIRECT_WRITE_BYTES;
+    const maxBytes = iterationBytes + DIRECT_WRITE_BYTES;
     let writtenBytes = 0;
     while (this.#loading === undefined) {
       this.#dropFinished();

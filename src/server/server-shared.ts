@@ -11,10 +11,10 @@ import type { Counter } from "../telemetry/telemetry.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { ChunkPool } from "./chunk-pool.ts";
 import type { Dispatcher, RoutedRequest } from "./dispatcher.ts";
+import type { IterationFlusher } from "./iteration-flusher.ts";
 import type { LoginRules } from "./login.ts";
 import type { MemoryGate } from "./memory-gate.ts";
 import type { ReachedListeners } from "./reached-listeners.ts";
-import type { TurnFlusher } from "./turn-flusher.ts";
 
 export interface ConnectionLimits {
   /** socket.request.max.bytes */
@@ -75,7 +75,7 @@ export interface ServerShared<Connection> {
   readonly logins: LoginRules;
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
   /** Undefined until the broker has read the metadata log. */
-  tenants?: Pick<TenantQuotas, "findPacer"> | undefined;
+  tenants?: Pick<TenantQuotas, "findLimiter"> | undefined;
   /** The prefix of the user's tenant, or empty. Undefined until the broker has read the metadata log. */
   findNamePrefix?: ((user: User) => string) | undefined;
   /** The buffers for frames that span chunks. */
@@ -83,7 +83,7 @@ export interface ServerShared<Connection> {
   readonly chunkPool: ChunkPool;
   /** The buffer in which responses are collected for a write. It holds nothing between calls. */
   readonly staging: Uint8Array;
-  readonly flusher: TurnFlusher;
+  readonly flusher: IterationFlusher;
   readonly metrics: {
     readonly receivedBytes: Counter;
     readonly sentBytes: Counter;

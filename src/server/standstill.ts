@@ -25,12 +25,12 @@ export class Standstill {
   }
 
   /** Notes that the event loop is running, and that the next check is due within `withinMs`. */
-  expectTurn(withinMs: number): void {
+  expectIteration(withinMs: number): void {
     this.#dueMs = this.#clock.monotonicMs() + withinMs;
     this.#dueWallMs = this.#clock.wallMs() + withinMs;
   }
 
-  /** Returns by how much the time set by `expectTurn` is overdue, if that shows a pause of the process. Otherwise it returns undefined. */
+  /** Returns by how much the time set by `expectIteration` is overdue, if that shows a pause of the process. Otherwise it returns undefined. */
   measure(nowMs: number): number | undefined {
     const lateMs = Math.max(nowMs - this.#dueMs, this.#clock.wallMs() - this.#dueWallMs);
     return lateMs > LATE_MS ? lateMs : undefined;

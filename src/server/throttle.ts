@@ -7,7 +7,7 @@ import { saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { saslHandshakeApi } from "../protocol/messages/sasl-handshake.ts";
 import { shareFetchApi } from "../protocol/messages/share-fetch.ts";
 import type { User } from "../security/authorizer.ts";
-import type { TenantPacer, TenantQuota } from "../security/tenants/tenant-pacer.ts";
+import type { TenantLimiter, TenantQuota } from "../security/tenants/tenant-limiter.ts";
 import type { ServerShared } from "./server-shared.ts";
 
 type Shared = Pick<ServerShared<unknown>, "clock" | "tenants">;
@@ -18,7 +18,7 @@ export class Throttle {
   /** The end of the throttle time by the monotonic clock, or 0 if the connection is not throttled. */
   #pausedUntilMs = 0;
   #timer: TimerHandle | undefined;
-  #waitsAt: TenantPacer | undefined;
+  #waitsAt: TenantLimiter | undefined;
   /** True if the tenant's rate limiter has admitted the next request. */
   #hasTurn = false;
 
@@ -37,8 +37,8 @@ export class Throttle {
   }
 
   /** Returns whether the tenant's rate limiter applies. Each request must then pass `mayBegin`. */
-  isPaced(user: User): boolean {
-    return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findPacer(user) !== undefined;
+  isRateLimited(user: User): boolean {
+    return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findLimiter(user) !== undefined;
   }
 
   /** A longer pause replaces a shorter one. */
@@ -57,12 +57,12 @@ export class Throttle {
   /** Returns whether a frame of `bytes` may be read now. Its API key begins at `chunk[at]`. After true, the caller must take the frame. */
   mayBegin(user: User, bytes: number, chunk: Uint8Array, at: number): boolean {
     if (this.isWaiting) return false;
-    const pacer = this.#hasTurn ? undefined : this.#shared.tenants?.findPacer(user);
+    const limiter = this.#hasTurn ? undefined : this.#shared.tenants?.findLimiter(user);
     this.#hasTurn = false;
     // The first byte of every served key is 0. If the chunk ends after it, the request counts as Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);
-    if (pacer === undefined || quota === undefined || pacer.tryAdmit(quota, bytes, this.#takeTurn)) return true;
-    this.#waitsAt = pacer;
+    if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn)) return true;
+    this.#waitsAt = limiter;
     return false;
   }
 

@@ -16,7 +16,7 @@ const STRETCH = { records: 4_096, bytes: 2 * 1024 * 1024 };
 /** The minimum room for deferred records at which the read-ahead continues a batch. A batch is not decompressed again for fewer records. */
 const MIN_ROOM = 1_024;
 /** The longest polling interval. A poll is needed because the wall clock can jump, and another share-partition can free room. */
-const LOOK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 const PRELOAD = { aheadMs: 1_000, records: 4_096, bytes: MAX_LOADED_BYTES / 4, atOnce: 8 };
 
 export interface DelayedDeliveryOptions {
@@ -49,7 +49,7 @@ export class DelayedDelivery {
     const wallMs = parts.clock.earliestWallMs();
     window.admitDue(wallMs);
     if (!this.#isPaused) this.#readAhead(wallMs);
-    this.#timer.start(window.hasRoom ? Math.min(deferred.nextDueMs - wallMs, LOOK_EVERY_MS) : LOOK_EVERY_MS);
+    this.#timer.start(window.hasRoom ? Math.min(deferred.nextDueMs - wallMs, CHECK_INTERVAL_MS) : CHECK_INTERVAL_MS);
     if (parts.clock.monotonicMs() >= this.#nextPreloadMs) this.#preload(wallMs).catch(parts.onBug);
   }
 
@@ -125,6 +125,6 @@ export class DelayedDelivery {
       }
     };
     await Promise.all(Array.from({ length: PRELOAD.atOnce }, work));
-    this.#nextPreloadMs = parts.clock.monotonicMs() + LOOK_EVERY_MS;
+    this.#nextPreloadMs = parts.clock.monotonicMs() + CHECK_INTERVAL_MS;
   }
 }

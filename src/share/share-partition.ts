@@ -30,7 +30,7 @@ export interface WaitingMember {
   /** True if the fetch's maximum wait has passed, and it only waits for state or records that are being loaded. */
   readonly isOverdue: boolean;
   readonly memberId: string;
-  look(first: SharePartition): void;
+  check(first: SharePartition): void;
   /** Shortens the fetch's wait, so that it ends at `dueMs` at the latest. */
   shorten(dueMs: number, nowMs: number): void;
   fail(partition: SharePartition, failure: ShareFailure): void;
@@ -56,7 +56,7 @@ const READ_BYTES = 1024 * 1024;
 /** The maximum number of ranges in flight to the dead-letter topic. Concurrent ranges share one read of their batch and one append. */
 const MAX_OPEN_LETTERS = 1_000;
 /** The polling interval for a frozen log. The log sends no notification when a freeze ends without a move. */
-const FROZEN_LOOK_MS = 20;
+const FROZEN_CHECK_MS = 20;
 
 export class SharePartition implements FetchWaiter {
   readonly key: SharePartitionKey;
@@ -197,7 +197,7 @@ export class SharePartition implements FetchWaiter {
     let hasWork = this.findWork() !== undefined;
     for (const member of this.waiting) {
       if (!hasWork && !member.isOverdue) continue;
-      member.look(this);
+      member.check(this);
       hasWork &&= this.findWork() !== undefined;
     }
     if (!hasWork) this.shortenWaitsOfHolders();
@@ -231,7 +231,7 @@ export class SharePartition implements FetchWaiter {
     const { window, writer, delays } = this.#loaded;
     this.#settings = this.#options.getSettings();
     if (log.isFrozen || !log.isServing) {
-      if (!this.#frozenTimer.isStarted) this.#frozenTimer.start(FROZEN_LOOK_MS);
+      if (!this.#frozenTimer.isStarted) this.#frozenTimer.start(FROZEN_CHECK_MS);
       return undefined;
     }
     this.batches.setIsolation(this.#settings.isReadCommitted);

@@ -47,7 +47,7 @@ export class WaitingFetch implements WaitingMember {
     for (const partition of demand.partitions) partition.waiting.add(this);
     if (demand.maxWaitMs <= 0 || demand.stopWaiting?.aborted === true) this.#becomeOverdue();
     else {
-      this.look();
+      this.check();
       if (this.#isDone) return;
       this.#timer.start(demand.maxWaitMs);
       for (const partition of demand.partitions) partition.shortenWaitsOfHolders();
@@ -58,7 +58,7 @@ export class WaitingFetch implements WaitingMember {
   }
 
   /** Tries to complete the fetch. `first` is the partition that has changed, so it is tried first. */
-  look(first?: SharePartition): void {
+  check(first?: SharePartition): void {
     const { partitions } = this.#demand;
     if (this.#hasEnough()) {
       if (first === undefined || this.isOverdue || this.#demand.minBytes > 1) this.#take(partitions);
@@ -129,7 +129,7 @@ export class WaitingFetch implements WaitingMember {
 
   #becomeOverdue(): void {
     this.isOverdue = true;
-    this.look();
+    this.check();
     if (!this.#isDone) this.#timer.start(LOAD_GRACE_MS);
   }
 

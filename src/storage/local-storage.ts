@@ -9,7 +9,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Jobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
-import type { Pacer } from "../base/rates/pacer.ts";
+import type { RateLimiter } from "../base/rates/rate-limiter.ts";
 import { messageOf, type Trouble } from "../base/trouble.ts";
 import { Admission } from "../flow/admission.ts";
 import { Bandwidth } from "../flow/network/bandwidth.ts";
@@ -458,12 +458,12 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /** Those who rewrite objects have the memory that uploads have as well. */
-  createMerger(replacements: ObjectReplacementPort, pacer: Pacer): Merger {
-    return new Merger({ ...this.#rewriting, ranges: this.#ranges, cache: this.#cache, replacements, pacer });
+  createMerger(replacements: ObjectReplacementPort, limiter: RateLimiter): Merger {
+    return new Merger({ ...this.#rewriting, ranges: this.#ranges, cache: this.#cache, replacements, limiter });
   }
 
-  createRewriter(replacements: ObjectReplacementPort, pacer: Pacer): Rewriter {
-    return new Rewriter({ ...this.#rewriting, replacements, pacer });
+  createRewriter(replacements: ObjectReplacementPort, limiter: RateLimiter): Rewriter {
+    return new Rewriter({ ...this.#rewriting, replacements, limiter });
   }
 
   /** The one listener is shown each segment object that uploads, merging and log compaction write. */

@@ -68,7 +68,7 @@ export interface ReadLimits {
   /** The reader will go on to `endOffset`, so objects are read ahead from its first read on. */
   readonly isScan?: boolean;
   /** The number of streams that the reader reads in rotation, announcing its reads. These streams share its read-ahead. */
-  readonly streamsInTurn?: number | undefined;
+  readonly streamsInRotation?: number | undefined;
 }
 
 /**

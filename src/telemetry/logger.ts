@@ -1,13 +1,13 @@
 /**
  * Implements Logger. It writes one line per event to a sink, as text for people or JSON for programs. Lines that repeat are counted instead
- * of written (`line-pace.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is bounded
+ * of written (`log-rate-limits.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is bounded
  * whatever clients do.
  *
  * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.5.0 serves nodeId=1 clusterId=...`
  */
 import type { Clock } from "../base/clock.ts";
 import { AUDIT_EVENTS, type EventName } from "./events.ts";
-import { paceOf, subjectOf } from "./line-pace.ts";
+import { rateLimitOf, subjectOf } from "./log-rate-limits.ts";
 import { OLDER_EVENT_NAMES } from "./older-names.ts";
 import type { LogFields, Logger, LogLevel } from "./telemetry.ts";
 
@@ -90,18 +90,18 @@ export class StructuredLogger implements Logger {
     const isAudited = this.#options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
     // A change of the level is always written, because it explains why other lines are missing.
     if (LOG_LEVELS.indexOf(level) < this.#leastSevere && !isAudited && event !== "log.level-changed") return;
-    const pace = paceOf(event, fields);
-    const subject = pace.isBySubject ? subjectOf(fields ?? {}) : {};
+    const rateLimit = rateLimitOf(event, fields);
+    const subject = rateLimit.isBySubject ? subjectOf(fields ?? {}) : {};
     const kinds = this.#repetitions.getOrInsertComputed(event, () => new Map());
     let kind = Object.keys(subject).length > 0 ? JSON.stringify(subject) : message;
-    if (!kinds.has(kind) && kinds.size >= pace.maxKinds) kind = OTHERS;
+    if (!kinds.has(kind) && kinds.size >= rateLimit.maxKinds) kind = OTHERS;
     let repetition = kinds.get(kind);
     if (repetition === undefined) {
       repetition = { written: 0, suppressed: 0, level, message, subject: kind === OTHERS ? {} : subject };
       kinds.set(kind, repetition);
-      this.#options.clock.schedule(pace.windowMs, () => this.#endWindow(event, kind));
+      this.#options.clock.schedule(rateLimit.windowMs, () => this.#endWindow(event, kind));
     }
-    if (repetition.written >= pace.lines) {
+    if (repetition.written >= rateLimit.lines) {
       repetition.suppressed++;
       return;
     }

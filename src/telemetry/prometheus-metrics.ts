@@ -6,7 +6,7 @@
  */
 import type * as client from "prom-client";
 import { assert } from "../base/assert.ts";
-import type { Turns } from "../base/turns.ts";
+import type { TimeSlices } from "../base/time-slices.ts";
 import { HistogramFamily } from "./histogram-family.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, FamilyReader, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
@@ -72,33 +72,33 @@ export class PrometheusMetrics implements Metrics {
 
   readonly contentType = this.#registry.contentType;
 
-  /** The exposition text (Prometheus 0.0.4). Without `turns` it is made at once. */
-  async render(turns?: Turns): Promise<string> {
-    return (await this.renderParts(turns)).join("");
+  /** The exposition text (Prometheus 0.0.4). Without `slices` it is made at once. */
+  async render(slices?: TimeSlices): Promise<string> {
+    return (await this.renderParts(slices)).join("");
   }
 
   /** The same text in parts, one for each metric. It can have 20 MB, and then joining it takes long. */
-  async renderParts(turns?: Turns): Promise<string[]> {
+  async renderParts(slices?: TimeSlices): Promise<string[]> {
     for (const counter of this.#counters.values()) counter.flush();
     const texts = new Map<string, string>();
     for (const [name, { family }] of this.#families) {
-      const samples = typeof family === "function" ? await listSamples(family(), turns) : await family.get();
-      texts.set(name, await this.#format(samples, turns));
+      const samples = typeof family === "function" ? await listSamples(family(), slices) : await family.get();
+      texts.set(name, await this.#format(samples, slices));
     }
     for (const [name, olderName] of OLDER_METRIC_NAMES) {
       const lines = texts.get(name);
       if (lines !== undefined) texts.set(olderName, lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`));
     }
     for (const read of this.#familyReaders) {
-      for (const family of [...(await read(turns))]) {
+      for (const family of [...(await read(slices))]) {
         // Clients may have chosen these names, so they must not replace an existing metric.
-        if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, turns), turns));
+        if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, slices), slices));
       }
     }
     return Array.from(texts.values(), (text, at) => `${at === 0 ? "" : "\n"}${text}\n`);
   }
 
-  async #format(samples: Samples, turns: Turns | undefined): Promise<string> {
+  async #format(samples: Samples, slices: TimeSlices | undefined): Promise<string> {
     let text = "";
     for (let at = 0; at === 0 || at < samples.values.length; at += SAMPLES_AT_ONCE) {
       const lines = await this.#registry.getMetricsAsString({
@@ -106,7 +106,7 @@ export class PrometheusMetrics implements Metrics {
       });
       // The first two lines are the metric's help and type.
       text += at === 0 ? lines : lines.slice(lines.indexOf("\n", lines.indexOf("\n") + 1));
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
     return text;
   }
@@ -174,13 +174,13 @@ export class PrometheusMetrics implements Metrics {
 }
 
 /** If series have the same labels, a gauge takes the last value and a counter their sum. */
-async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, turns: Turns | undefined): Promise<Samples> {
+async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, slices: TimeSlices | undefined): Promise<Samples> {
   const values = new Map<string, Series & { readonly sharedLabels: Labels }>();
   let at = 0;
   for (const { labels, value } of series) {
     const key = JSON.stringify(labelNames.map((label) => labels[label]));
     values.set(key, { labels, sharedLabels: NO_LABELS, value: value + (type === "counter" ? (values.get(key)?.value ?? 0) : 0) });
-    if (at++ % SAMPLES_AT_ONCE === 0 && turns?.isOver === true) await turns.next();
+    if (at++ % SAMPLES_AT_ONCE === 0 && slices?.isOver === true) await slices.next();
   }
   return { name, help, type, values: [...values.values()] };
 }

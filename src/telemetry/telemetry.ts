@@ -1,6 +1,6 @@
 /** Structured log and metrics as the modules see them. A metric is declared beside the code it measures. */
 
-import type { Turns } from "../base/turns.ts";
+import type { TimeSlices } from "../base/time-slices.ts";
 import type { EventName } from "./events.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
@@ -47,8 +47,8 @@ export interface ObservedFamily {
   readonly series: Iterable<Series>;
 }
 
-/** With `turns`, long work yields to the event loop. */
-export type FamilyReader = (turns: Turns | undefined) => Iterable<ObservedFamily> | Promise<Iterable<ObservedFamily>>;
+/** With `slices`, long work yields to the event loop. */
+export type FamilyReader = (slices: TimeSlices | undefined) => Iterable<ObservedFamily> | Promise<Iterable<ObservedFamily>>;
 
 /** Names follow Prometheus conventions ("weir_wal_write_seconds"). Labels come from fixed sets, except those of `observedSeries`. */
 export interface Metrics {

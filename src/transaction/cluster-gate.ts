@@ -11,7 +11,7 @@ import { peerCall } from "../peer/peer-call.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { PeerCalls } from "./confirmed-peers.ts";
 import { HoldLimit } from "./hold-limit.ts";
-import { RetryPace } from "./retry-pace.ts";
+import { RetryDelay } from "./retry-delay.ts";
 import type { TransactionCoordinator } from "./transaction-coordinator.ts";
 
 export interface ClusterGateOptions {
@@ -52,12 +52,12 @@ const ASK_AGAIN_MS = 20;
 export class ClusterGate implements TransactionGate {
   private readonly options: ClusterGateOptions;
   readonly #sent: HoldLimit;
-  readonly #retries: RetryPace;
+  readonly #retries: RetryDelay;
 
   constructor(options: ClusterGateOptions) {
     this.options = options;
     this.#sent = new HoldLimit(options.peers);
-    this.#retries = new RetryPace(options.clock);
+    this.#retries = new RetryDelay(options.clock);
     const received = new HoldLimit(options.peers);
     options.peers.handle(
       VERIFY,

@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from "../base/clock.ts";
+import { TimeSlices } from "../base/time-slices.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
-import { Turns } from "../base/turns.ts";
 import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -69,9 +69,9 @@ export class OpenTransactions {
   async list(isWanted: (topic: string) => boolean, leastAgeMs = 0): Promise<OpenTransactionFields[]> {
     const { partitions, metadata, clock } = this.#options;
     const found: { log: PartitionLog; topic: string; open: OpenTransaction; ageMs: number }[] = [];
-    const turns = new Turns(clock, "a report");
+    const slices = new TimeSlices(clock, "a report");
     for (const log of partitions.listOpen()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       if (!log.isServing || log.lastStableOffset === log.highWatermark) continue;
       const topic = metadata.image.getTopicById(log.topicId)?.name;
       if (topic === undefined || !isWanted(topic)) continue;

@@ -24,7 +24,7 @@ import { isEarlyProducerId } from "../metadata/links/early-producer-ids.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
 import { ForcedAborts } from "./forced-aborts.ts";
-import { RetryPace } from "./retry-pace.ts";
+import { RetryDelay } from "./retry-delay.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import { partitionKey, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
 import { transactionErrorCode } from "./transaction-errors.ts";
@@ -59,7 +59,7 @@ export class TransactionCoordinator implements TransactionGate {
   readonly #settings: TransactionShardSettings;
   readonly #metrics: TransactionMetrics;
   readonly #timers: TimerQueue;
-  readonly #markerRetries: RetryPace;
+  readonly #markerRetries: RetryDelay;
   readonly #rewrites: LogRewrites;
   readonly #shards: ShardSet<TransactionShard>;
   readonly #tasks: PeriodicTasks;
@@ -69,7 +69,7 @@ export class TransactionCoordinator implements TransactionGate {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options, "the expiry of transactions");
     this.#timers = new TimerQueue(clock);
-    this.#markerRetries = new RetryPace(clock);
+    this.#markerRetries = new RetryDelay(clock);
     this.#settings = {
       loadBufferBytes: config.getNumber("transaction.state.log.load.buffer.size"),
       idExpirationMs: config.getNumber("transactional.id.expiration.ms"),

@@ -37,7 +37,7 @@ import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { ForcedAbort, ForcedAborts } from "./forced-aborts.ts";
 import { HeldRequests } from "./held-requests.ts";
-import type { RetryPace } from "./retry-pace.ts";
+import type { RetryDelay } from "./retry-delay.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import {
   NO_EPOCH,
@@ -95,7 +95,7 @@ export interface TransactionShardOptions {
   readonly logger: Logger;
   readonly metrics: TransactionMetrics;
   readonly markers: MarkerWriter;
-  readonly markerRetries: RetryPace;
+  readonly markerRetries: RetryDelay;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
   readonly rewrites: LogRewrites;

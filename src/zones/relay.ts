@@ -14,8 +14,8 @@ import { InboundRelays } from "./lanes/inbound-relays.ts";
 import { STREAM_BYTE } from "./lanes/lane-messages.ts";
 import { OwnerChannels } from "./lanes/owner-channels.ts";
 import type { OpenLaneHandler } from "./lanes/owner-lane.ts";
-import { choosePaces } from "./parcels/parcel-pace.ts";
 import { ParcelReader } from "./parcels/parcel-reader.ts";
+import { chooseTimings } from "./parcels/parcel-timing.ts";
 import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.ts";
 import { ZoneStores, type ZoneStoresOptions } from "./parcels/zone-stores.ts";
 import { ReachWatch, type ReachWatchOptions } from "./reach-watch.ts";
@@ -25,7 +25,7 @@ import { RelayedSlices } from "./relayed-slices.ts";
 import { StrandedReaders, type StrandedReadersOptions } from "./stranded-readers.ts";
 
 export interface RelayOptions
-  extends Omit<ParcelWriterOptions, "paces" | "buffers">,
+  extends Omit<ParcelWriterOptions, "timings" | "buffers">,
     Pick<ZoneStoresOptions, "openSideStore">,
     Pick<RelayRoutesOptions, "topicRules" | "isDown">,
     Pick<StrandedReadersOptions, "renewLeaderEpochs"> {
@@ -81,7 +81,7 @@ export class Relay {
     this.buffers = buffers;
     const zoneStores = new ZoneStores(options);
     this.zoneStores = zoneStores;
-    this.writer = new ParcelWriter({ ...options, buffers, paces: choosePaces(config, zoneStores.hasOwn) });
+    this.writer = new ParcelWriter({ ...options, buffers, timings: chooseTimings(config, zoneStores.hasOwn) });
     this.stranded = new StrandedReaders(options);
     this.reader = new ParcelReader({ ...options, buffers, zoneStores });
     this.budgets = { outgoing: this.#makeBudget(), shipping: this.#makeBudget() };

@@ -4,7 +4,7 @@
  * zones even if relayed. The PUTs of an `express:` WAL are counted in the same way.
  */
 import type { Clock } from "../base/clock.ts";
-import { ZONE_BUCKET_PACE } from "../config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_TIMING } from "../config/zones/zone-buckets.ts";
 import {
   type ExpressWalFields,
   type ParcelCountFields,
@@ -15,7 +15,7 @@ import {
 import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
-import type { ParcelPace } from "./parcels/parcel-pace.ts";
+import type { ParcelTiming } from "./parcels/parcel-timing.ts";
 
 /**
  * The number of entries at which deleted topics are first removed. After that, they are removed whenever the number of entries has doubled.
@@ -39,7 +39,7 @@ export interface TopicTrafficParts {
   readonly clock: Clock;
   readonly zones: KnownZones;
   readonly clientZones: ClientZones;
-  readonly parcelPace: ParcelPace;
+  readonly parcelTiming: ParcelTiming;
   /** The minimum interval between two objects of a WAL with `express:`. */
   readonly expressMs: number;
   exists(topicId: string): boolean;
@@ -51,7 +51,7 @@ class ParcelCount {
   #closesMs = Number.NEGATIVE_INFINITY;
   #bytes = 0;
 
-  add(bytes: number, nowMs: number, { intervalMs, fullBytes }: ParcelPace): void {
+  add(bytes: number, nowMs: number, { intervalMs, fullBytes }: ParcelTiming): void {
     if (nowMs >= this.#closesMs || this.#bytes >= fullBytes) {
       this.count++;
       this.#closesMs = nowMs + intervalMs;
@@ -65,9 +65,9 @@ class Parcels {
   readonly #reads = new ParcelCount();
   readonly #all = new ParcelCount();
 
-  add(isFetch: boolean, bytes: number, nowMs: number, parcelPace: ParcelPace): void {
-    if (isFetch) this.#reads.add(bytes, nowMs, parcelPace);
-    this.#all.add(bytes, nowMs, parcelPace);
+  add(isFetch: boolean, bytes: number, nowMs: number, parcelTiming: ParcelTiming): void {
+    if (isFetch) this.#reads.add(bytes, nowMs, parcelTiming);
+    this.#all.add(bytes, nowMs, parcelTiming);
   }
 
   get fields(): ParcelCountFields {
@@ -94,7 +94,7 @@ export class TopicTraffic {
 
   constructor(parts: TopicTrafficParts) {
     this.#parts = parts;
-    this.#walObjects = new WalObjectCount({ ...ZONE_BUCKET_PACE, intervalMs: parts.expressMs });
+    this.#walObjects = new WalObjectCount({ ...ZONE_BUCKET_TIMING, intervalMs: parts.expressMs });
   }
 
   countProduced(request: CountedRequest, topic: CountedTopic, bytes: number, hasKeys = false): void {
@@ -146,10 +146,10 @@ export class TopicTraffic {
     (isFetch ? counts.fetched : counts.produced)[path] += bytes;
     if (hasKeys) counts.keyedBytes += bytes;
     if (path === "local" || path === "unknown") return;
-    const { clock, parcelPace } = this.#parts;
+    const { clock, parcelTiming } = this.#parts;
     const nowMs = clock.monotonicMs();
-    counts.parcels.add(isFetch, bytes, nowMs, parcelPace);
-    this.#shared.add(isFetch, bytes, nowMs, parcelPace);
+    counts.parcels.add(isFetch, bytes, nowMs, parcelTiming);
+    this.#shared.add(isFetch, bytes, nowMs, parcelTiming);
   }
 
   #countShared(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number): void {

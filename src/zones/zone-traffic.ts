@@ -13,7 +13,7 @@ import type { ZonePairFields } from "../protocol/cost-report.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import { ClientZones } from "./client-zones.ts";
 import { KnownZones } from "./known-zones.ts";
-import { choosePaces } from "./parcels/parcel-pace.ts";
+import { chooseTimings } from "./parcels/parcel-timing.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
 import { WireMeter } from "./wire-meter.ts";
 
@@ -49,7 +49,7 @@ export class ZoneTraffic {
       clock,
       zones: this.#zones,
       clientZones: this.clientZones,
-      parcelPace: choosePaces(config, hasZoneBucket)[hasZoneBucket ? "zone" : "cluster"],
+      parcelTiming: chooseTimings(config, hasZoneBucket)[hasZoneBucket ? "zone" : "cluster"],
       expressMs: getExpressIntervalMs(config),
       exists: (topicId) => this.#metadata?.image.getTopicById(topicId) !== undefined,
     });

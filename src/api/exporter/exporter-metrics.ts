@@ -10,7 +10,7 @@
  * | a group (`group-series.ts`)                  | its coordinator                           |
  * | brokers, topics, partitions without a leader | the listed broker with the lowest node id |
  */
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import type { ClusterAdmin } from "../../cluster/cluster-admin.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerView, ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
@@ -32,10 +32,10 @@ export interface ExporterSources extends GroupSources {
 }
 
 export function declareExporterMetrics(metrics: Metrics, sources: ExporterSources): void {
-  metrics.observedFamilies((turns) => collect(sources, turns));
+  metrics.observedFamilies((slices) => collect(sources, slices));
 }
 
-async function collect(sources: ExporterSources, turns: Turns | undefined): Promise<ObservedFamily[]> {
+async function collect(sources: ExporterSources, slices: TimeSlices | undefined): Promise<ObservedFamily[]> {
   const { nodeId, metadata, admin } = sources;
   const { image } = metadata;
   const series = new ExporterSeries();
@@ -48,10 +48,10 @@ async function collect(sources: ExporterSources, turns: Turns | undefined): Prom
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       const described = replicas.describe(topic, partition);
       if (described.leaderId < 0 ? isLowest : described.leaderId === nodeId) addPartition(series, sources, topic, partition, described);
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
   }
-  await addGroups(series, sources, { image, replicas, turns });
+  await addGroups(series, sources, { image, replicas, slices });
   return series.finish();
 }
 

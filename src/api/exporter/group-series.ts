@@ -5,7 +5,7 @@
  * Invariant: offsets are read before the high watermarks. Otherwise a fast consumer would have a negative lag.
  */
 import type { Clock } from "../../base/clock.ts";
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
 import type { LagSampler } from "../../group/lag/lag-sampler.ts";
@@ -24,7 +24,7 @@ export interface GroupSources {
 interface Scrape {
   readonly image: ImageView;
   readonly replicas: Replicas;
-  readonly turns: Turns | undefined;
+  readonly slices: TimeSlices | undefined;
 }
 
 /** The offsets of one group in one topic, by partition. */
@@ -46,7 +46,7 @@ const NO_OFFSET = -1;
 const LEADER_DEADLINE_MS = 1_000;
 
 export async function addGroups(series: ExporterSeries, sources: GroupSources, scrape: Scrape): Promise<void> {
-  const { turns } = scrape;
+  const { slices } = scrape;
   const commits = await collectGroups(series, sources, scrape);
   const ends = await readEnds(new Set(commits.map(({ topic }) => topic)), sources, scrape);
   for (const { consumergroup, topic, offsets } of commits) {
@@ -61,7 +61,7 @@ export async function addGroups(series: ExporterSeries, sources: GroupSources, s
       series.add("kafka_consumergroup_lag", labels, lag ?? NO_OFFSET);
       offsetSum += offset ?? NO_OFFSET;
       lagSum += lag ?? 0;
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
     series.add("kafka_consumergroup_current_offset_sum", { consumergroup, topic: topic.name }, offsetSum);
     series.add("kafka_consumergroup_lag_sum", { consumergroup, topic: topic.name }, lagSum);
@@ -69,7 +69,7 @@ export async function addGroups(series: ExporterSeries, sources: GroupSources, s
 }
 
 /** Adds the member counts, and returns the committed offsets. A shard that is loading is skipped, because its offsets would be stale. */
-async function collectGroups(series: ExporterSeries, { listShards }: GroupSources, { image, turns }: Scrape): Promise<Commits[]> {
+async function collectGroups(series: ExporterSeries, { listShards }: GroupSources, { image, slices }: Scrape): Promise<Commits[]> {
   const commits: Commits[] = [];
   const topics = new Map<string, TopicView | undefined>();
   for (const shard of [...listShards()]) {
@@ -86,7 +86,7 @@ async function collectGroups(series: ExporterSeries, { listShards }: GroupSource
         }
         commits.push({ consumergroup, topic, offsets });
       }
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
   }
   return commits;
@@ -96,7 +96,7 @@ async function collectGroups(series: ExporterSeries, { listShards }: GroupSource
  * Returns the end offsets of the partitions that have a leader, by topic id. A slow leader does not cause the responses of the others to be
  * lost.
  */
-async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSources, { image, replicas, turns }: Scrape) {
+async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSources, { image, replicas, slices }: Scrape) {
   const byTopic = new Map<string, End[]>();
   const byLeader = new Map<number, End[]>();
   for (const topic of topics) {
@@ -111,21 +111,21 @@ async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSo
       const end: End = { place: [topicId, partition], offset, isFresh: false };
       byTopic.getOrInsert(topicId, []).push(end);
       byLeader.getOrInsert(leaderId, []).push(end);
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
   }
   const read = async ([leaderId, ends]: [number, End[]]): Promise<void> => {
     const places: Place[] = [];
     for (const { place } of ends) {
       places.push(place);
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
     const responses = await withDeadline(clock, LEADER_DEADLINE_MS, sampler.readBounds(leaderId, places));
     for (const [at, bounds] of responses?.entries() ?? []) {
       if (bounds === null) continue;
       ends[at]!.offset = bounds[2];
       ends[at]!.isFresh = true;
-      if (turns?.isOver === true) await turns.next();
+      if (slices?.isOver === true) await slices.next();
     }
   };
   await Promise.all(Array.from(byLeader, read));

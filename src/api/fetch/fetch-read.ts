@@ -5,7 +5,7 @@
  * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is returned complete even above the limits
  * (KIP-74). What is in memory is read at once; of the rest up to MAX_COLD_READS partitions are read concurrently, each within its share of
  * what is left. The next ones follow as long as these were small and cached. A long-running consumer first gets the partitions whose
- * records are cached (`cold-turns.ts`).
+ * records are cached (`cold-rotation.ts`).
  *
  * Batches without records (from log compaction or an abandoned WAL) are left out, because several client libraries fail on them. Where no
  * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
@@ -26,7 +26,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { beginInTurns, findColdTurns } from "./cold-turns.ts";
+import { beginInRotation, findColdRotation } from "./cold-rotation.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions" | "ranges">;
@@ -478,17 +478,17 @@ function readCold(
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
   const { namesRanges, context, minBytes = 1 } = options;
-  const turns = namesRanges === undefined && cold.length > 1 ? findColdTurns(context.connection, services.clock) : undefined;
-  if (turns === undefined) return readGroups(services, read, cold, first, options);
-  return turns.read({
+  const rotation = namesRanges === undefined && cold.length > 1 ? findColdRotation(context.connection, services.clock) : undefined;
+  if (rotation === undefined) return readGroups(services, read, cold, first, options);
+  return rotation.read({
     cold,
     shareBytes: Math.floor(maxBytes / Math.min(cold.length, MAX_COLD_READS)),
     hasEnough: () => read.bytes >= Math.max(Math.min(minBytes, maxBytes), 1),
-    read: (reads) => readGroups(services, read, reads, first, { ...options, streamsInTurn: cold.length }),
+    read: (reads) => readGroups(services, read, reads, first, { ...options, streamsInRotation: cold.length }),
   });
 }
 
-type ColdOptions = FetchReadOptions & Pick<ReadLimits, "streamsInTurn">;
+type ColdOptions = FetchReadOptions & Pick<ReadLimits, "streamsInRotation">;
 
 /** Reads cold partitions in groups, and removes from `cold` those that it has read. */
 async function readGroups(
@@ -508,7 +508,7 @@ async function readGroups(
     const now = cold.splice(0, MAX_COLD_READS);
     const share = Math.max(0, Math.floor(left / now.length));
     const begin = (one: TargetRead, index: number) => readColdOne(services, read, one, share, hasNothing && index === 0, options);
-    await (options.streamsInTurn === undefined ? Promise.all(now.map(begin)) : beginInTurns(now, begin, clock));
+    await (options.streamsInRotation === undefined ? Promise.all(now.map(begin)) : beginInRotation(now, begin, clock));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
       // The right to exceed the limits by one batch passes to the next partition. Some readers stay in a gap until a record is appended
       // after it.
@@ -544,7 +544,7 @@ async function readColdOne(
 ): Promise<void> {
   if (!isReadable(one)) return;
   const { log } = one;
-  const { context, isReadCommitted, streamsInTurn } = options;
+  const { context, isReadCommitted, streamsInRotation } = options;
   const signal = context.connection.closed;
   const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
   try {
@@ -553,7 +553,7 @@ async function readColdOne(
       if (!checkPosition(one, isReadCommitted) || (maxBytes === 0 && !atLeastOneBatch)) return;
       if (tryName(services, read, one, { endOffset: one.seenEnd, maxBytes, atLeastOneBatch }, options)) return;
     }
-    const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES, streamsInTurn };
+    const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES, streamsInRotation };
     while (one.fromOffset < one.seenEnd) {
       const { fromOffset } = one;
       const { purgedEndOffset } = log;

@@ -63,7 +63,7 @@ class Poll {
   resume(): void {
     this.awaited?.logs.follow();
     try {
-      this.#owner.look(this);
+      this.#owner.check(this);
     } catch (error) {
       this.resolve(Promise.reject(error));
     }
@@ -89,11 +89,11 @@ export class RepeatedFetches {
   /** The request must neither use nor create a session. `maxBytes` is the limit for this client. */
   serve(repeated: RepeatedFetch, context: RequestContext, maxBytes: number): Promise<FetchResponse | undefined> {
     const beganMs = this.#options.services.clock.monotonicMs();
-    return new Promise((resolve) => this.look(new Poll(this, repeated, context, maxBytes, beganMs, resolve), beganMs));
+    return new Promise((resolve) => this.check(new Poll(this, repeated, context, maxBytes, beganMs, resolve), beganMs));
   }
 
   /** Completes the request, or lets it wait. It is public only for `Poll`. */
-  look(poll: Poll, nowMs = this.#options.services.clock.monotonicMs()): void {
+  check(poll: Poll, nowMs = this.#options.services.clock.monotonicMs()): void {
     const { repeated, context, beganMs, awaited } = poll;
     if (this.#tryShare(poll, nowMs)) return;
     // The targets of an earlier read know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.

@@ -34,7 +34,7 @@ import {
   type BatchProducer,
   type BatchRefusal,
   findFramingRefusal,
-  lookAtFirstBatch,
+  inspectFirstBatch,
   readBatchProducer,
   type ValidationContext,
   validateFramedBatch,
@@ -193,8 +193,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       needsDurability: false,
       fromMemory: undefined,
     };
-    const firstLook = lookAtBatches(request);
-    const refusedTransaction = firstLook === "transactional" && !this.#mayUseTransaction(transactionalId, context);
+    const firstCheck = inspectBatches(request);
+    const refusedTransaction = firstCheck === "transactional" && !this.#mayUseTransaction(transactionalId, context);
     for (const topicData of request.topicData) {
       const topic = findProducedTopic(image, topicData, context.apiVersion);
       const mayWrite = this.#mayWrite(topic, topicData.name, context);
@@ -203,7 +203,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       for (const { index, records } of topicData.partitionData) {
         const answer = newAnswer(index);
         partitions.push(answer);
-        if (typeof firstLook === "object") describeRefusal(answer, firstLook, -1);
+        if (typeof firstCheck === "object") describeRefusal(answer, firstCheck, -1);
         else if (refusedTransaction) answer.errorCode = ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
         else if (!mayWrite) answer.errorCode = PERMISSIONS[0].topic.refusal;
         else if (topic === undefined) answer.errorCode = unknownTopicCode(context.apiVersion);
@@ -315,11 +315,11 @@ function unknownTopicCode(apiVersion: number): number {
 }
 
 /** Scans the request's batches as Kafka does first. The scan stops at a transactional batch, or at bytes that are not a batch. */
-function lookAtBatches(request: ProduceRequest): "transactional" | "plain" | BatchRefusal {
+function inspectBatches(request: ProduceRequest): "transactional" | "plain" | BatchRefusal {
   for (const topic of request.topicData) {
     for (const { records } of topic.partitionData) {
-      const look = lookAtFirstBatch(records as Uint8Array | null);
-      if (look !== "plain") return look;
+      const verdict = inspectFirstBatch(records as Uint8Array | null);
+      if (verdict !== "plain") return verdict;
     }
   }
   return "plain";

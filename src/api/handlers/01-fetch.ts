@@ -8,7 +8,7 @@
  *
  * A partition that cannot be opened gets KAFKA_STORAGE_ERROR too, but does not end the long poll. The others are served meanwhile.
  *
- * Unlike in Kafka, a FindCoordinator on the same connection ends the long poll (`server/request-line.ts`).
+ * Unlike in Kafka, a FindCoordinator on the same connection ends the long poll (`server/request-queue.ts`).
  *
  * Equal requests without a session share one encoded response (`repeated-fetches.ts`).
  *

@@ -53,7 +53,7 @@ export class DescribeClusterHandler extends BaseHandler<Services, DescribeCluste
       const answer = await own.answer(ownRequest, context);
       if (answer === undefined) return response;
       if ("code" in answer) return refuse(answer);
-      return { ...response, unknownTaggedFields: await call.answer.writeInTurns(answer, startReport(this.services)) };
+      return { ...response, unknownTaggedFields: await call.answer.writeInSlices(answer, startReport(this.services)) };
     }
     return this.#describe(request, context);
   }

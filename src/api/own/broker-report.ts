@@ -1,6 +1,6 @@
 /** Reports the state, WAL and cordons of every broker, for `weir cluster brokers`. */
 
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
@@ -53,10 +53,10 @@ async function reportBrokers({ metadata, admin, clock }: Services): Promise<read
 }
 
 /** Counts the partitions by the node id of their leader. */
-async function countPartitions(image: ImageView, turns: Turns): Promise<ReadonlyMap<number, number>> {
+async function countPartitions(image: ImageView, slices: TimeSlices): Promise<ReadonlyMap<number, number>> {
   const counts = new Map<number, number>();
   for (const { topicId, partitionCount } of image.topics()) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     for (let partition = 0; partition < partitionCount; partition++) {
       const owner = image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
       counts.set(owner, (counts.get(owner) ?? 0) + 1);

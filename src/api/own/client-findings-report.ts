@@ -45,7 +45,7 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
 
     const partitions: PartitionWritersFields[] = [];
     const untilMs = clock.monotonicMs() + SAMPLES_WITHIN_MS;
-    const turns = startReport(services);
+    const slices = startReport(services);
     for (const { topic: name, partition } of request.partitions ?? []) {
       const topic = findTopic(name);
       if (topic === undefined) continue;
@@ -55,7 +55,7 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
       const sample = log?.isServing === true && leftMs > 0 ? sampleKeys(log, decompress, clock) : undefined;
       const keys = sample && (await withDeadline(clock, leftMs, sample).catch(ignoreTrouble));
       partitions.push({ topic: name, partition, writers, keys: keys ?? null });
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     return {
       metadataOnly: takeFirst(metadataOnly.filter(({ application }) => maySee(application))),

@@ -1,7 +1,7 @@
 /** Reports this broker's costs for the object store and for cross-zone traffic, for `weir cluster cost`. */
 
-import { collectInTurns, forEachInTurns } from "../../base/collections/in-turns.ts";
-import type { Turns } from "../../base/turns.ts";
+import { collectInSlices, forEachInSlices } from "../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { getZoneBucketPrices, getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -35,13 +35,13 @@ export async function reportCosts(
   isVisible: (name: string) => boolean,
   tables: TableSizes = new Map(),
 ): Promise<CostReportFields> {
-  const turns = startReport(services);
+  const slices = startReport(services);
   const usages = new Map<string, TopicUsage>();
-  await forEachInTurns(turns, await measureTopics(services, tables), ([name, usage]) =>
+  await forEachInSlices(slices, await measureTopics(services, tables), ([name, usage]) =>
     addUsage(usages.getOrInsertComputed(isVisible(name) ? name : HIDDEN_TOPICS, newUsage), usage),
   );
-  const topics = await collectInTurns(turns, usages, ([name, usage]) => ({ name, ...usage }));
-  const zones = await reportZones(services, isVisible, turns);
+  const topics = await collectInSlices(slices, usages, ([name, usage]) => ({ name, ...usage }));
+  const zones = await reportZones(services, isVisible, slices);
   return { ...reportStoreUsage(services), topics, ...(zones === undefined ? {} : { zones }) };
 }
 
@@ -82,14 +82,14 @@ function reportZoneBuckets({ storeUsage, config }: Pick<ApiServices, "config" | 
 async function reportZones(
   { zoneTraffic, metadata, topicRules, config }: Services,
   isVisible: (name: string) => boolean,
-  turns: Turns,
+  slices: TimeSlices,
 ): Promise<ZoneCostFields | undefined> {
   const zone = zoneTraffic.ownZone;
   if (zone === undefined) return undefined;
   const shared = zoneTraffic.topics.sharedParcels;
   const topics = new Map<string, TopicZoneFields>();
   for (const topic of metadata.image.topics()) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     const counts = zoneTraffic.topics.find(topic.topicId);
     if (counts === undefined) continue;
     const [name, relay] = isVisible(topic.name) ? [topic.name, topicRules.get(topic).relay] : [HIDDEN_TOPICS, null];

@@ -1,6 +1,6 @@
 /** Reports consumer lag and open transactions. ACLs are checked before anything is summed, and denials are not logged. */
 
-import { collectInTurns, filterInTurns } from "../../base/collections/in-turns.ts";
+import { collectInSlices, filterInSlices } from "../../base/collections/in-slices.ts";
 import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
 import {
   type FindingKind,
@@ -35,12 +35,12 @@ export const GROUP_LAG_SERVICE: OwnService<Services, LagRequest, { readonly grou
   permission: "per-resource",
   isBare: true,
   async answer(services, { groups, hasPartitions }, context) {
-    const turns = startReport(services);
-    const allowed = await filterInTurns(turns, groups, (groupId) => isAllowed(services, context, PERMISSIONS[60].group, groupId, true));
+    const slices = startReport(services);
+    const allowed = await filterInSlices(slices, groups, (groupId) => isAllowed(services, context, PERMISSIONS[60].group, groupId, true));
     const measured = await services.lag?.sampler.measure(allowed, hasPartitions);
     const isVisible = getVisibility(services, context);
     return (
-      measured && { groups: await collectInTurns(turns, measured, (group) => describeGroup(services, group, isVisible, hasPartitions)) }
+      measured && { groups: await collectInSlices(slices, measured, (group) => describeGroup(services, group, isVisible, hasPartitions)) }
     );
   },
 };

@@ -1,6 +1,6 @@
 /** The interface of a handler for one of Weir's own admin requests (`protocol/own-tags.ts`). */
 
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
@@ -27,7 +27,7 @@ export interface OwnHandler extends Omit<OwnService<never, unknown, object>, "an
 }
 
 /** Returns a helper that spreads a report over event-loop iterations. Use it for work that grows with the cluster's size. */
-export const startReport = ({ clock }: Pick<ApiServices, "clock">): Turns => new Turns(clock, "a report");
+export const startReport = ({ clock }: Pick<ApiServices, "clock">): TimeSlices => new TimeSlices(clock, "a report");
 
 /** Stands for the topics that the client may not describe. No topic can have this name. */
 export const HIDDEN_TOPICS = "(hidden by ACLs)";

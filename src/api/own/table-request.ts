@@ -3,7 +3,7 @@
  * that reveals records needs READ. A drop destroys rows that the topic may no longer have, so it needs the permission to delete the topic.
  */
 
-import { filterInTurns } from "../../base/collections/in-turns.ts";
+import { filterInSlices } from "../../base/collections/in-slices.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
@@ -40,7 +40,7 @@ export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> =
     const { image } = metadata;
     const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);
     const asked = topics === null ? image.topics() : topics.flatMap((name) => image.getTopic(name) ?? []);
-    const wanted = await filterInTurns(startReport(services), asked, (topic) => !isForHealth || isOn(topic));
+    const wanted = await filterInSlices(startReport(services), asked, (topic) => !isForHealth || isOn(topic));
     const found = await tables.list(wanted, isVisible, hasDetail).catch(keepTrouble);
     if ("code" in found) return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: found.message };
     const shown = found

@@ -4,7 +4,7 @@
  * Otherwise the only record that a restarted broker has received would pay for all of them.
  */
 
-import { forEachInTurns } from "../../base/collections/in-turns.ts";
+import { forEachInSlices } from "../../base/collections/in-slices.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { listLiveTenants, type Tenant } from "../../metadata/maps/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
@@ -40,7 +40,7 @@ async function report(services: Services, tenants: readonly Tenant[], hasRest: b
   const [rows, all] = [new Map(names.map((name) => [name, newRow()])), newRow()];
   const listSums = (tenant: string | undefined) => [all, rows.get(tenant ?? null) ?? rows.get(null) ?? newRow()];
   const usages = await measureTopics(services, await readTableSizes(services));
-  await forEachInTurns(startReport(services), usages, ([topic, usage]) => {
+  await forEachInSlices(startReport(services), usages, ([topic, usage]) => {
     for (const sum of listSums(tryReadTenantName(topic))) addUsage(sum, usage);
   });
   const { fetchedByTenant } = storeUsage;

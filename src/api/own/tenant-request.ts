@@ -1,6 +1,6 @@
 /** Serves the `weir tenant` commands. A change needs ALTER on the cluster, and succeeds when every running broker has applied it. */
 
-import { groupInTurns } from "../../base/collections/in-turns.ts";
+import { groupInSlices } from "../../base/collections/in-slices.ts";
 import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/security/authorizer-settings.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
@@ -257,9 +257,9 @@ async function report(
   { metadata: { image }, credentials, clock }: Services,
   tenants: readonly Tenant[],
 ): Promise<TenantAnswer & { readonly kind: "tenants" }> {
-  const turns = startReport({ clock });
-  const topics = await groupInTurns(turns, image.topics(), ({ tenantName }) => tenantName);
-  const users = await groupInTurns(turns, credentials.users(), (name) => findTenantOfName(image, name)?.name);
+  const slices = startReport({ clock });
+  const topics = await groupInSlices(slices, image.topics(), ({ tenantName }) => tenantName);
+  const users = await groupInSlices(slices, credentials.users(), (name) => findTenantOfName(image, name)?.name);
   const toReport = ({ name, admins, groups = [], clients = [], isClosed, limits }: Tenant): TenantReport => ({
     name,
     admins,

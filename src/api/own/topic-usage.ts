@@ -7,7 +7,7 @@
  * - A table counts where its topic's first partition does.
  */
 
-import { filterInTurns, forEachInTurns } from "../../base/collections/in-turns.ts";
+import { filterInSlices, forEachInSlices } from "../../base/collections/in-slices.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { HiddenTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { TopicState } from "../../metadata/entities.ts";
@@ -36,7 +36,7 @@ export function addUsage(sum: TopicUsage, added: TopicUsage): void {
 
 export async function readTableSizes(services: Services): Promise<TableSizes> {
   const { image } = services.metadata;
-  const topics = await filterInTurns(
+  const topics = await filterInSlices(
     startReport(services),
     image.topics(),
     ({ topicId }) => TABLE_BINDINGS.get(image, topicId) !== undefined && countsHere(services, topicId, 0),
@@ -54,12 +54,12 @@ export async function measureTopics(services: Services, tables: TableSizes): Pro
   const usages = new Map<string, TopicUsage>();
   const usageOf = (name: string): TopicUsage => usages.getOrInsertComputed(name, newUsage);
   const sharing = new Sharing(services);
-  const turns = startReport(services);
-  await forEachInTurns(turns, image.topics(), (topic) => sharing.add(topic));
-  await forEachInTurns(turns, image.topics(), (topic) => addStored(services, usageOf(topic.name), sharing.listPaid(topic)));
+  const slices = startReport(services);
+  await forEachInSlices(slices, image.topics(), (topic) => sharing.add(topic));
+  await forEachInSlices(slices, image.topics(), (topic) => addStored(services, usageOf(topic.name), sharing.listPaid(topic)));
   if (image.controllerNodeId === config.nodeId)
-    await forEachInTurns(turns, image.hiddenTopics(), (hidden) => addStored(services, usageOf(hidden.name), sharing.listKept(hidden)));
-  await forEachInTurns(turns, storeUsage.listPayloads(), ({ name, bytes }) => {
+    await forEachInSlices(slices, image.hiddenTopics(), (hidden) => addStored(services, usageOf(hidden.name), sharing.listKept(hidden)));
+  await forEachInSlices(slices, storeUsage.listPayloads(), ({ name, bytes }) => {
     usageOf(name).producedBytes += bytes;
   });
   for (const [name, bytes] of tables) Object.assign(usageOf(name), { tableBytes: bytes ?? 0, unknownTables: Number(bytes === null) });

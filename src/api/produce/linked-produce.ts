@@ -55,7 +55,7 @@ const NO_RETRY_LOG_START = -2n;
 const EARLIER_FAILED = "an earlier batch of this connection has failed";
 
 /** The state of the batches that one connection has sent to one partition. */
-interface Line {
+interface Queue {
   unanswered: number;
   /** Resolves when the newest forwarded batch has its outcome. */
   last: Promise<unknown>;
@@ -71,7 +71,7 @@ export class LinkedProduce {
   readonly #forwarder: Forwarder;
   readonly #order: FirstBatchGuard;
   readonly #counts: RecordCounts;
-  readonly #lines = new WeakMap<ConnectionView, Map<StreamKey, Line>>();
+  readonly #queues = new WeakMap<ConnectionView, Map<StreamKey, Queue>>();
   readonly #behindSinceMs = new WeakMap<PartitionLog, number>();
 
   constructor(services: Services, forwarder: Forwarder, order: FirstBatchGuard, counts: RecordCounts) {
@@ -118,8 +118,8 @@ export class LinkedProduce {
     if (typeof log === "string" || !this.wasLinked(topic, index, log)) return undefined;
     const id = { topicId: topic.topicId, partition: index };
     const entry = findCopy(metadata.image, topic.topicId);
-    const line = this.#lines.get(context.connection)?.get(streamKey(id));
-    const earlier = line !== undefined && line.unanswered > 0 ? line.last : undefined;
+    const queue = this.#queues.get(context.connection)?.get(streamKey(id));
+    const earlier = queue !== undefined && queue.unanswered > 0 ? queue.last : undefined;
     if (entry === undefined) return earlier;
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
     if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true) return undefined;
@@ -135,7 +135,7 @@ export class LinkedProduce {
     // The second batch waits for the outcome of the first. The source takes any sequence as a producer's first, and a leader that has just
     // been elected may refuse one batch and take the next.
     const { producerId } = readBatchProducer(records);
-    const isPipelined = producerId < 0 ? line?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
+    const isPipelined = producerId < 0 ? queue?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
     return isPipelined ? undefined : earlier;
   }
 
@@ -176,26 +176,26 @@ export class LinkedProduce {
 
   #send(produce: Produce): void {
     const { context } = produce;
-    const sent: { append: PendingAppend; line: Line; forward: Forward }[] = [];
+    const sent: { append: PendingAppend; queue: Queue; forward: Forward }[] = [];
     for (const append of produce.appends) {
       const { batch, log, answer } = append;
       if (batch.linked === undefined || log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
       const forward = this.#decide(produce, append, log);
-      if (forward !== undefined) sent.push({ append, line: this.#getLine(context.connection, log), forward });
+      if (forward !== undefined) sent.push({ append, queue: this.#getQueue(context.connection, log), forward });
     }
     if (sent.length === 0) return;
     const forwards = sent.map(({ forward }) => forward);
     const outcomes = this.#forwarder.forward(forwards, context.connection.closed, timeoutOf(produce));
-    const answers = sent.map(({ append, line, forward }, index) => {
-      line.unanswered++;
-      line.last = Promise.all([outcomes[index]!, line.last]).then(([outcome]) => {
-        const hasOvertaken = line.isBroken && outcome.kind === "written" && append.batch.producerId < 0;
+    const answers = sent.map(({ append, queue, forward }, index) => {
+      queue.unanswered++;
+      queue.last = Promise.all([outcomes[index]!, queue.last]).then(([outcome]) => {
+        const hasOvertaken = queue.isBroken && outcome.kind === "written" && append.batch.producerId < 0;
         this.#answer(produce, append, forward.log, hasOvertaken ? unknown(EARLIER_FAILED) : outcome);
-        line.hasWritten ||= outcome.kind === "written";
-        line.isBroken ||= isFailure(outcome);
-        line.unanswered--;
+        queue.hasWritten ||= outcome.kind === "written";
+        queue.isBroken ||= isFailure(outcome);
+        queue.unanswered--;
       });
-      return line.last;
+      return queue.last;
     });
     produce.forwarding = Promise.all(answers);
   }
@@ -206,11 +206,11 @@ export class LinkedProduce {
     const { context } = produce;
     const entry = findCopy(metadata.image, topic.topicId);
     const link = entry && LINKS.get(metadata.image, entry.link);
-    if (batch.linked === "append" && this.#lines.get(context.connection)?.has(streamKey(log)) !== true) return undefined;
-    const line = this.#getLine(context.connection, log);
-    const hasFailed = (): boolean => clock.monotonicMs() - line.failedMs < FAILURE_REMEMBERED_MS;
+    if (batch.linked === "append" && this.#queues.get(context.connection)?.has(streamKey(log)) !== true) return undefined;
+    const queue = this.#getQueue(context.connection, log);
+    const hasFailed = (): boolean => clock.monotonicMs() - queue.failedMs < FAILURE_REMEMBERED_MS;
     const onFailure = (): void => {
-      line.failedMs = clock.monotonicMs();
+      queue.failedMs = clock.monotonicMs();
     };
     const retry = (reason: string): undefined => {
       onFailure();
@@ -223,7 +223,7 @@ export class LinkedProduce {
         return retry("it is being switched or moved");
       if (!this.#forwarder.isFollowing(log)) return retry(`the copy is behind its source. \`weir link status ${link.name}\` shows why`);
       if (this.#forwarder.isFull) return retry("too many batches wait for the source");
-    } else if (line.unanswered > 0) return retry("an earlier batch waits for the source");
+    } else if (queue.unanswered > 0) return retry("an earlier batch waits for the source");
     if (hasFailed()) {
       this.#end(produce);
       return retry(EARLIER_FAILED);
@@ -233,9 +233,9 @@ export class LinkedProduce {
     return { link, entry, topicName: topic.name, log, batch, isWanted: () => !hasFailed() && !isAbandoned(produce, context), onFailure };
   }
 
-  #getLine(connection: ConnectionView, id: StreamId): Line {
-    const lines = this.#lines.getOrInsertComputed(connection, () => new Map());
-    return lines.getOrInsertComputed(streamKey(id), newLine);
+  #getQueue(connection: ConnectionView, id: StreamId): Queue {
+    const queues = this.#queues.getOrInsertComputed(connection, () => new Map());
+    return queues.getOrInsertComputed(streamKey(id), newQueue);
   }
 
   #answer(produce: Produce, append: PendingAppend, log: PartitionLog, outcome: ForwardOutcome): void {
@@ -295,7 +295,7 @@ function refuse(answer: PartitionProduceResponse, errorCode: number, message: st
   return undefined;
 }
 
-const newLine = (): Line => ({
+const newQueue = (): Queue => ({
   unanswered: 0,
   last: Promise.resolve(),
   failedMs: Number.NEGATIVE_INFINITY,

@@ -127,8 +127,8 @@ export class ProduceWaits {
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
     // A relay gives up by itself, and its client would not close this connection.
-    const line = produce.context.relayed === undefined ? storage.admission : undefined;
-    const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, line);
+    const queue = produce.context.relayed === undefined ? storage.admission : undefined;
+    const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, queue);
     const beganMs = clock.monotonicMs();
     try {
       return await storage.reserve(sizeBytes, ready.length, timeout.signal, produce.context.connection);

@@ -5,7 +5,7 @@
  * If the outcome of a forwarded request is unknown, the client's connection is closed, and nothing more of it is forwarded.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import { lookAtFirstBatch, tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
+import { inspectFirstBatch, tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type ProduceRequest, type ProduceResponse, produceApi, type TopicProduceData } from "../../protocol/messages/produce.ts";
 import { Writer } from "../../protocol/writer.ts";
@@ -114,10 +114,10 @@ export class RelayedProduce implements Handler {
 
   /** False: this broker's own handler refuses the whole request. */
   #mayForward({ topicData, transactionalId }: ProduceRequest, context: RequestContext): boolean {
-    const looks = topicData.flatMap(({ partitionData }) =>
-      partitionData.map(({ records }) => lookAtFirstBatch(records as Uint8Array | null)),
+    const verdicts = topicData.flatMap(({ partitionData }) =>
+      partitionData.map(({ records }) => inspectFirstBatch(records as Uint8Array | null)),
     );
-    const first = looks.find((look) => look !== "plain");
+    const first = verdicts.find((verdict) => verdict !== "plain");
     if (first !== "transactional") return first === undefined;
     return transactionalId !== null && isAllowed(this.#services, context, PERMISSIONS[0].transaction, transactionalId, true);
   }

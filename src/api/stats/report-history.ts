@@ -1,6 +1,6 @@
 /** This broker's part of the traffic history of topics, for the console's charts. */
 
-import { forEachInTurns } from "../../base/collections/in-turns.ts";
+import { forEachInSlices } from "../../base/collections/in-slices.ts";
 import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
 import { startReport } from "../own/own-service.ts";
 import type { ApiServices } from "../services.ts";
@@ -21,7 +21,7 @@ export async function reportTopicHistory(
   // The changes must be those that have led to this image, so they are read before the first pause.
   const changes = ownershipLog.list(new Set(topicIds));
   let [partitions, owned] = [0, 0];
-  await forEachInTurns(startReport({ clock }), topicIds, (topicId) => {
+  await forEachInSlices(startReport({ clock }), topicIds, (topicId) => {
     const count = image.getTopicById(topicId)?.partitionCount ?? 0;
     partitions += count;
     for (let partition = 0; partition < count; partition++) {

@@ -1,7 +1,7 @@
 /** Builds the web console's live stats. ACLs are checked before anything is summed, and denials are not logged. */
 
-import { collectInTurns, filterInTurns, forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
-import type { Turns } from "../../base/turns.ts";
+import { collectInSlices, filterInSlices, forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -50,7 +50,7 @@ export async function reportStats(
   context: RequestContext,
   request: StatsRequest,
 ): Promise<StatsReport> {
-  const turns = startReport(services);
+  const slices = startReport(services);
   const { image } = services.metadata;
   const isVisible = getVisibility(services, context);
   const ifVisible = (topic: TopicView | undefined) => (topic !== undefined && isVisible(topic.name) ? topic : undefined);
@@ -60,7 +60,7 @@ export async function reportStats(
     mayDescribeCluster: isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true),
     findById: (topicId) => ifVisible(image.getTopicById(topicId)),
     findByName: (name) => ifVisible(image.getTopic(name)),
-    survey: () => surveyTopics(services, context.connection, isVisible, turns),
+    survey: () => surveyTopics(services, context.connection, isVisible, slices),
   };
   if (request.group !== undefined && request.span !== undefined) {
     const isShown = (topicId: string): boolean => asked.findById(topicId) !== undefined;
@@ -69,8 +69,8 @@ export async function reportStats(
     return { rates: NO_RATES, tailBytes: 0, topics: [], lagHistory };
   }
   const { rates, latencies } = stats.sampler.readRecent();
-  const tails = await countTails(asked, turns);
-  const active = await collectInTurns(turns, new Set([...rates.keys(), ...tails.keys()]), asked.findById);
+  const tails = await countTails(asked, slices);
+  const active = await collectInSlices(slices, new Set([...rates.keys(), ...tails.keys()]), asked.findById);
   const summed = active.filter(({ isInternal }) => !isInternal);
   const toRow = (topic: TopicView): TopicRowFields => ({
     name: topic.name,
@@ -80,19 +80,19 @@ export async function reportStats(
   });
   const bytesOf = ({ topicId }: TopicView): number => (rates.get(topicId)?.[0] ?? 0) + (rates.get(topicId)?.[2] ?? 0);
   const pickTopics = async ({ topics = [], isSurveyed }: StatsRequest): Promise<readonly TopicView[]> => {
-    if (topics === "all") return isSurveyed ? filterInTurns(turns, image.topics(), ({ name }) => isVisible(name)) : active;
+    if (topics === "all") return isSurveyed ? filterInSlices(slices, image.topics(), ({ name }) => isVisible(name)) : active;
     if (topics === "busiest")
-      return (await sortInTurns(turns, summed, (left, right) => bytesOf(right) - bytesOf(left))).slice(0, BUSIEST_TOPICS);
+      return (await sortInSlices(slices, summed, (left, right) => bytesOf(right) - bytesOf(left))).slice(0, BUSIEST_TOPICS);
     return [...new Set(topics)].flatMap((name) => asked.findByName(name) ?? []);
   };
   return {
     rates: summed.reduce((sum, { topicId }) => addTo(sum, rates.get(topicId) ?? NO_RATES), [...NO_RATES] as number[]),
     tailBytes: summed.reduce((sum, { topicId }) => sum + (tails.get(topicId) ?? 0), 0),
-    topics: (await collectInTurns(turns, await pickTopics(request), toRow)).filter(
+    topics: (await collectInSlices(slices, await pickTopics(request), toRow)).filter(
       (row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0,
     ),
     summaries: request.hasSummaries
-      ? await summarizeTopics(services, context, await pickTopics({ ...request, isSurveyed: true }), turns)
+      ? await summarizeTopics(services, context, await pickTopics({ ...request, isSurveyed: true }), slices)
       : undefined,
     survey: request.isSurveyed && request.topics !== "all" ? await reportSurvey(asked) : undefined,
     vitals: asked.mayDescribeCluster
@@ -110,9 +110,9 @@ export async function reportStats(
 }
 
 /** By topic id. */
-async function countTails({ services, stats }: Asked, turns: Turns): Promise<ReadonlyMap<string, number>> {
+async function countTails({ services, stats }: Asked, slices: TimeSlices): Promise<ReadonlyMap<string, number>> {
   const tails = new Map<string, number>();
-  await forEachInTurns(turns, services.partitions.listOpen(), ({ topicId, stream }) => {
+  await forEachInSlices(slices, services.partitions.listOpen(), ({ topicId, stream }) => {
     if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + stats.getTailBytes(stream.id));
   });
   return tails;

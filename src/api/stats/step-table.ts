@@ -58,7 +58,7 @@ class Ring {
   }
 
   /** Makes `open` the cell of this step. `length` values are in use. */
-  turnTo(step: number, length: number): void {
+  advanceTo(step: number, length: number): void {
     const firstStep = step - (step % this.tier.cellSteps);
     if (firstStep === this.#openStep) return;
     if (this.#openStep !== undefined) {
@@ -124,7 +124,7 @@ export class StepTable {
   /** For counts: a cell has the sum of its steps. The row's values begin at `values[start]`. */
   add(step: number, row: number, values: ArrayLike<number>, start = 0): void {
     const width = this.#width;
-    this.#turnTo(step);
+    this.#advanceTo(step);
     for (const { open } of this.#rings) {
       for (let column = 0; column < width; column++) open[row * width + column]! += values[start + column]!;
     }
@@ -133,7 +133,7 @@ export class StepTable {
   /** For levels: a cell has the highest value of its steps. */
   raise(step: number, row: number, column: number, value: number): void {
     const at = row * this.#width + column;
-    this.#turnTo(step);
+    this.#advanceTo(step);
     for (const { open } of this.#rings) if (value > open[at]!) open[at] = value;
   }
 
@@ -153,9 +153,9 @@ export class StepTable {
     return cells.reverse();
   }
 
-  #turnTo(step: number): void {
+  #advanceTo(step: number): void {
     if (step === this.#step) return;
     this.#step = step;
-    for (const ring of this.#rings) ring.turnTo(step, this.#rowCount * this.#width);
+    for (const ring of this.#rings) ring.advanceTo(step, this.#rowCount * this.#width);
   }
 }

@@ -2,7 +2,7 @@
  * The partitions and stored bytes of each tenant on this broker. Summing them takes long in a large cluster, so a scrape starts the sum in
  * the background, spread over event-loop iterations, and shows the last complete result.
  */
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { listLiveTenants, TENANTS } from "../../metadata/maps/tenants.ts";
 import { MAX_TENANT_SERIES } from "../../security/tenants/tenant-quotas.ts";
 import { sumStoredBytes } from "../own/cost-report.ts";
@@ -24,11 +24,11 @@ export function declareTenantMetrics(services: Services): void {
   async function measure(names: readonly string[]): Promise<void> {
     staleFromMs = Number.POSITIVE_INFINITY;
     const sums: Sizes = new Map(names.slice(0, MAX_TENANT_SERIES).map((name) => [name, { partitions: 0, storedBytes: 0 }]));
-    const turns = new Turns(clock, "metrics");
+    const slices = new TimeSlices(clock, "metrics");
     for (const topic of [...metadata.image.topics()]) {
       const sum = sums.get(topic.tenantName ?? "");
       if (sum === undefined) continue;
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       sum.storedBytes += sumStoredBytes(services, topic);
       for (let partition = 0; partition < topic.partitionCount; partition++) {
         if (metadata.image.getPartition(topic.topicId, partition)?.ownerNodeId === services.config.nodeId) sum.partitions += 1;

@@ -3,9 +3,9 @@
  * opens no partition.
  */
 
-import { collectInTurns } from "../../base/collections/in-turns.ts";
+import { collectInSlices } from "../../base/collections/in-slices.ts";
 import { countRecords } from "../../base/collections/offset-gaps.ts";
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findGaps } from "../../partition/offset-gap.ts";
@@ -21,10 +21,10 @@ export function summarizeTopics(
   services: Services,
   context: RequestContext,
   topics: readonly TopicView[],
-  turns: Turns,
+  slices: TimeSlices,
 ): Promise<TopicSummaryFields[]> {
   const { config, metadata, partitions } = services;
-  return collectInTurns(turns, topics, ({ name, topicId, partitionCount, configs }) => {
+  return collectInSlices(slices, topics, ({ name, topicId, partitionCount, configs }) => {
     let [owned, records] = [0, 0n];
     for (let partition = 0; partition < partitionCount; partition++) {
       const view = metadata.image.getPartition(topicId, partition);

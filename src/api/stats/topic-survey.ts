@@ -1,6 +1,6 @@
 /** Counts and sizes of the topics that one client may describe. It is computed again only when the metadata log has changed. */
 
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import type { ApiServices } from "../services.ts";
@@ -39,7 +39,7 @@ export async function surveyTopics(
   services: Surveyed,
   connection: object,
   isVisible: (name: string) => boolean,
-  turns: Turns,
+  slices: TimeSlices,
 ): Promise<TopicSurvey> {
   const { image } = services.metadata;
   const known = surveys.get(connection);
@@ -53,7 +53,7 @@ export async function surveyTopics(
     partitions: new Map<number, number>(),
   };
   for (const topic of image.topics()) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     if (topic.isInternal) continue;
     if (!isVisible(topic.name)) {
       survey.hasHidden = true;

@@ -26,7 +26,7 @@ import type { TopicRequest } from "./topic-creation.ts";
 type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions" | "storage">;
 
 /** The interval at which the uploads of other brokers are polled. */
-const LOOK_MS = 50;
+const CHECK_INTERVAL_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
 /**
  * With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the
@@ -181,7 +181,7 @@ async function findEndOffsets(
   // If a partition that this broker leads is still missing, it ends below the offset, and the controller rejects the fork.
   while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
     if (clock.monotonicMs() >= endMs) return undefined;
-    await clock.sleep(LOOK_MS);
+    await clock.sleep(CHECK_INTERVAL_MS);
     await metadata.readOn();
   }
   return Promise.all(

@@ -122,11 +122,11 @@ export function whenSilent(
   limitMs: number,
   onSilent: () => void,
 ): { cancel(): void } {
-  const look = (): void => {
+  const check = (): void => {
     const leftMs = progress === undefined ? 0 : Math.floor(limitMs - progress.silentMs);
     if (leftMs <= 0) onSilent();
-    else timer = clock.schedule(leftMs, look);
+    else timer = clock.schedule(leftMs, check);
   };
-  let timer = clock.schedule(limitMs, look);
+  let timer = clock.schedule(limitMs, check);
   return { cancel: () => timer.cancel() };
 }

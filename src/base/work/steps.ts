@@ -1,9 +1,9 @@
 /**
  * Work that is mostly short and sometimes long, written once as a generator. Short work ends synchronously, without a promise. Long work
- * continues in time slices (`Turns`).
+ * continues in time slices (`TimeSlices`).
  */
 import type { Clock } from "../clock.ts";
-import { Turns } from "../turns.ts";
+import { TimeSlices } from "../time-slices.ts";
 
 /** A bare `yield` ends a step, after which others may run. The work waits for a promise that it yields, and fails if that rejects. */
 export type Steps<Result> = Generator<Promise<unknown> | undefined, Result, undefined>;
@@ -54,14 +54,14 @@ async function runRest<Result>(
   first: ReturnType<Steps<Result>["next"]>,
   doneCount: number,
 ): Promise<Result> {
-  const turns = new Turns(clock, work);
+  const slices = new TimeSlices(clock, work);
   let sinceMs = clock.monotonicMs();
   let step = first;
   for (let count = doneCount; step.done !== true; step = takeStep(steps)) {
     if (step.value === MICROTASK) await MICROTASK;
-    else if (step.value !== undefined || (count++ >= UNSPLIT_STEPS && turns.isOver)) {
+    else if (step.value !== undefined || (count++ >= UNSPLIT_STEPS && slices.isOver)) {
       if (openStepCount === 0) onTime?.(clock.monotonicMs() - sinceMs);
-      await (step.value ?? turns.next());
+      await (step.value ?? slices.next());
       if (step.value === undefined) signal?.throwIfAborted();
       sinceMs = clock.monotonicMs();
     }

@@ -5,7 +5,7 @@
  * The caller bounds the queue: a connection has at most one task in it. A task that throws is a bug, and ends the process.
  */
 import type { Clock } from "../clock.ts";
-import { Turns } from "../turns.ts";
+import { TimeSlices } from "../time-slices.ts";
 
 /** The number of tasks that run between two reads of the clock. */
 const TASKS_AT_ONCE = 4;
@@ -33,7 +33,7 @@ export class TaskQueue<Task> {
   async #runAll(): Promise<void> {
     this.#isRunning = true;
     await undefined;
-    const turns = new Turns(this.#clock, this.#work);
+    const slices = new TimeSlices(this.#clock, this.#work);
     let count = 0;
     while (this.#tasks.length > 0) {
       const tasks = this.#tasks;
@@ -42,7 +42,7 @@ export class TaskQueue<Task> {
         if (count > 0 && count % TASKS_AT_ONCE === 0) {
           // Most tasks resolve a promise. Its continuations run here, so that their time counts for the current time slice.
           await undefined;
-          if (turns.isOver) await turns.next();
+          if (slices.isOver) await slices.next();
         }
         count++;
         this.#run(task);

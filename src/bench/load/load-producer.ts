@@ -24,7 +24,7 @@ export const BUFFER_BYTES = 48 * 1024 * 1024;
 /** With `--rate max`, the most bytes that wait for a free request. More would only add latency. */
 const MAX_UNSENT_BYTES = 2 * 1024 * 1024;
 /** The most bytes that one event-loop iteration writes, so that responses are not kept waiting. */
-const TURN_BYTES = 1024 * 1024;
+const ITERATION_BYTES = 1024 * 1024;
 /** The interval between commits, the same as in Kafka Streams with exactly-once. */
 const COMMIT_INTERVAL_MS = 100;
 const ABORT_EVERY = 10;
@@ -202,7 +202,7 @@ export class LoadProducer {
 
   async #produce(session: Session): Promise<void> {
     while (!this.#isOver()) {
-      const isMore = this.#writeDue(session, TURN_BYTES);
+      const isMore = this.#writeDue(session, ITERATION_BYTES);
       session.sender.mayLinger = this.#hasMemory(session);
       session.sender.send();
       await this.#wait(session, isMore ? 0 : this.#findPauseMs());

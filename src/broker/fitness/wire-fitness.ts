@@ -4,7 +4,7 @@ import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Reachability } from "../../cluster/fitness/reachability.ts";
 import { Shedding } from "../../cluster/fitness/shedding.ts";
-import { LOOK_EVERY_MS, StallWatch } from "../../cluster/fitness/stall-watch.ts";
+import { CHECK_INTERVAL_MS, StallWatch } from "../../cluster/fitness/stall-watch.ts";
 import { StoreFitness } from "../../cluster/fitness/store-fitness.ts";
 import { StoreProbe } from "../../cluster/fitness/store-probe.ts";
 import { TakenAddress } from "../../cluster/fitness/taken-address.ts";
@@ -65,7 +65,7 @@ export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkM
       };
     },
     start() {
-      tasks.every(LOOK_EVERY_MS, () => stalls.look());
+      tasks.every(CHECK_INTERVAL_MS, () => stalls.check());
       among?.start();
     },
     beginDrain: () => among?.beginDrain(),

@@ -5,9 +5,9 @@ import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
 import type { Config } from "../../config/config.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import { usesZoneBuckets } from "../../config/wal-kinds.ts";
-import { getExpressIntervalMs, listSideBuckets, ZONE_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
+import { getExpressIntervalMs, listSideBuckets, ZONE_BUCKET_TIMING } from "../../config/zones/zone-buckets.ts";
 import { allowsBucket, FORMAT_LEVELS, type FormatSource, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
-import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";
+import type { SideTiming } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 
 /**
@@ -72,9 +72,9 @@ export function explainNoBucket({ rack, zoneBuckets }: Config): string {
     : `the only bucket of zone.buckets is in this broker's zone ${rack}, and would be lost with it`;
 }
 
-export function choosePace(config: Config, store: string): SidePace {
+export function chooseTiming(config: Config, store: string): SideTiming {
   const intervalMs = config.getNumber("wal.s3.interval.ms");
   if (!usesZoneBuckets(config)) return { intervalMs };
   if (store === CLUSTER_STORE) return { intervalMs: Math.max(intervalMs, STAND_IN_INTERVAL_MS) };
-  return { ...ZONE_BUCKET_PACE, intervalMs: getExpressIntervalMs(config), keepsRate: true };
+  return { ...ZONE_BUCKET_TIMING, intervalMs: getExpressIntervalMs(config), keepsRate: true };
 }

@@ -13,7 +13,7 @@ import { isAnswering } from "../../peer/peer-network.ts";
 import { BucketSide } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE, type SideListing, type WalSide } from "../../storage/wal/sides/wal-side.ts";
 import type { RegisteredParts } from "../parts.ts";
-import { choosePace, listWantedBuckets } from "./wanted-buckets.ts";
+import { chooseTiming, listWantedBuckets } from "./wanted-buckets.ts";
 
 /**
  * How long the metadata log may go unread before this broker suspects its own takeover. In a cluster of several brokers, the log is read
@@ -70,7 +70,7 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
       store: getFolder(listing.place.store),
       walId: metadata.wal.walId,
       listing,
-      ...choosePace(config, listing.place.store),
+      ...chooseTiming(config, listing.place.store),
       isReplaceable: changesSides(config),
       confirmByLog: () => metadata.confirmEpoch(),
       hasLease: () => lease?.isHeld ?? true,

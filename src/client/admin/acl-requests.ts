@@ -45,13 +45,13 @@ export async function findAcls(client: KafkaClient, filters: readonly AclFilter[
       expectSuccess(described, accessTask("ACLs cannot be listed", "see roles and ACLs", "DESCRIBE"));
       return described;
     });
-    const turns = startListing(client.options);
+    const slices = startListing(client.options);
     for (const { acls, ...pattern } of answer.resources) {
       for (const { permissionType, principal, host, operation } of acls) {
         const { resourceType, resourceName, patternType } = pattern;
         const acl = { resourceType, resourceName, patternType, principal, host, operation, permission: permissionType };
         if (filters.length === 1 || keys.add(JSON.stringify(acl)).size > found.length) found.push(acl);
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
       }
     }
   }

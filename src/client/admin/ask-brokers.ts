@@ -46,7 +46,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   const connection = await kafka.any();
   const homeId = findHome(connection.place.host);
   const first = await ask(connection, question);
-  const home = await STATS_CALL.answer.readInTurns(first, () => startListing(kafka.options));
+  const home = await STATS_CALL.answer.readInSlices(first, () => startListing(kafka.options));
   if (home === undefined) throw new Trouble({ code: "no-figures", message: `broker ${homeId} reports no stats`, retryable: true });
   if (first.throttleTimeMs > 0) await clock.sleep(first.throttleTimeMs);
   const otherIds = first.brokers.map(({ brokerId }) => brokerId).filter((id) => id !== homeId);
@@ -56,7 +56,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   const missing: MissingBroker[] = [];
   for (const [at, id] of otherIds.entries()) {
     const answer = answers[at];
-    const report = answer && (await STATS_CALL.answer.readInTurns(answer, () => startListing(kafka.options)));
+    const report = answer && (await STATS_CALL.answer.readInSlices(answer, () => startListing(kafka.options)));
     if (report === undefined) missing.push({ id, reason: answer === undefined ? NO_ANSWER : NO_STATS });
     else reports.set(id, report);
   }

@@ -47,7 +47,7 @@ export interface RecordFilter {
   /** For a search by key: the encodings that the key may have. */
   readonly keyForms?: readonly KeyForm[];
   /** Yields after each piece of a long record. */
-  look(record: SearchedRecord, decoded?: DecodedJson): Generator<void, Verdict>;
+  check(record: SearchedRecord, decoded?: DecodedJson): Generator<void, Verdict>;
 }
 
 export interface InvalidSearch {
@@ -67,9 +67,9 @@ export function compileFilter(search: RecordSearch): RecordFilter | InvalidSearc
 
 /** Runs the filter on the whole record without yielding. */
 export function judgeRecord(filter: RecordFilter, record: SearchedRecord, decoded?: DecodedJson): Verdict {
-  const look = filter.look(record, decoded);
+  const check = filter.check(record, decoded);
   for (;;) {
-    const step = look.next();
+    const step = check.next();
     if (step.done) return step.value;
   }
 }
@@ -79,7 +79,7 @@ function filterEachPart(place: Place, find: (bytes: Uint8Array) => Generator<voi
   const hasHeaders = mayBeHeader && (place === "all" || place === "headers");
   return {
     parts,
-    *look(record, decoded) {
+    *check(record, decoded) {
       let isPartly = false;
       for (const part of parts) {
         const json = decoded?.[part];
@@ -134,7 +134,7 @@ function filterByKey(text: string, decoder: DecoderChoice): RecordFilter | Inval
     parts: decoder === "auto" ? ["key"] : [],
     keyForms,
     // biome-ignore lint/correctness/useYield: a key is one piece
-    *look({ key }, decoded) {
+    *check({ key }, decoded) {
       if (key !== null && isOneOf(keyForms, key)) return "match";
       return decoder === "auto" && decoded?.key !== undefined && isDecodedKey(decoded.key) ? "match" : "none";
     },
@@ -146,7 +146,7 @@ function filterByHeader(name: string, text: string, decoder: DecoderChoice): Rec
   if ("problem" in forms) return { problem: `the header's value ${forms.problem}` };
   return {
     parts: [],
-    *look({ headers }) {
+    *check({ headers }) {
       return headers.some(({ key, value }) => key === name && (text === "" || (value !== null && isOneOf(forms, value))))
         ? "match"
         : "none";

@@ -4,7 +4,7 @@
  */
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
@@ -113,7 +113,7 @@ export class Balancer {
   }
 
   /** Checks whether a round is due, and starts it in the background. Call it with each survey. */
-  look(surveyed: readonly Surveyed[]): void {
+  check(surveyed: readonly Surveyed[]): void {
     const { metadata, clock, onBug } = this.#options;
     if (this.#isInRound) return;
     const situation = this.#assess(surveyed);
@@ -122,7 +122,7 @@ export class Balancer {
       this.#gaps.postpone();
     } else if (situation.isByLoad) {
       this.#moveDelay.observe(situation.usages, situation.mean, clock.monotonicMs());
-      const findGapZones = () => situation.findGapZones(new Turns(clock, "the balancer"));
+      const findGapZones = () => situation.findGapZones(new TimeSlices(clock, "the balancer"));
       this.#gaps.observe(findGapZones, metadata.image.parts.topicsById.size, clock.monotonicMs()).catch(onBug);
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
@@ -206,7 +206,7 @@ export class Balancer {
   }
 
   async #plan(situation: Situation, isDue: IsDue, isHomeDue: IsHomeDue, gapZones: readonly string[]): Promise<LoadPlan> {
-    await situation.prepare(new Turns(this.#options.clock, "the balancer"));
+    await situation.prepare(new TimeSlices(this.#options.clock, "the balancer"));
     return situation.plan({
       isDue,
       isHomeDue,

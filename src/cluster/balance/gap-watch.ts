@@ -1,21 +1,21 @@
 /** Tracks how long topics have had too few partitions in each zone, and decides when the balancer may fill those gaps. */
 import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
-const LOOK_EVERY_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 /**
  * The polling interval for each topic of the cluster. A poll reads every topic, which takes about a millisecond per thousand topics. So a
- * cluster with very many topics is polled less often than `LOOK_EVERY_MS`.
+ * cluster with very many topics is polled less often than `CHECK_INTERVAL_MS`.
  */
 const PAUSE_PER_TOPIC_MS = 3;
 
 export class GapWatch {
   /** The time since which each zone has had gaps. */
   #sinceMs = new Map<string, number>();
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #checkedMs = Number.NEGATIVE_INFINITY;
 
   async observe(listZonesWithGaps: () => Promise<Iterable<string>>, topicCount: number, nowMs: number): Promise<void> {
-    if (nowMs - this.#lookedMs < Math.max(LOOK_EVERY_MS, topicCount * PAUSE_PER_TOPIC_MS)) return;
-    this.#lookedMs = nowMs;
+    if (nowMs - this.#checkedMs < Math.max(CHECK_INTERVAL_MS, topicCount * PAUSE_PER_TOPIC_MS)) return;
+    this.#checkedMs = nowMs;
     const before = this.#sinceMs;
     const zones = await listZonesWithGaps();
     // The result of this poll is dropped if `postpone` was called meanwhile.

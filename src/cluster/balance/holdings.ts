@@ -1,7 +1,7 @@
 /** Which broker leads which partitions in one metadata image, and which of them the balancer may move. It is made for one plan. */
 
-import { forEachInTurns } from "../../base/collections/in-turns.ts";
-import type { Turns } from "../../base/turns.ts";
+import { forEachInSlices } from "../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { getHomeZone, listHeldZones } from "../../metadata/balance/home-zone.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { isPinned, isTopicPinned, PINS } from "../../metadata/balance/pins.ts";
@@ -44,9 +44,9 @@ export class Holdings {
     for (const topic of topics) this.#shelve(topic);
   }
 
-  static async makeInTurns(image: ClusterImage, wallMs: number, turns: Turns): Promise<Holdings> {
+  static async makeInSlices(image: ClusterImage, wallMs: number, slices: TimeSlices): Promise<Holdings> {
     const holdings = new Holdings(image, wallMs, []);
-    await forEachInTurns(turns, image.topics(), (topic) => holdings.#shelve(topic));
+    await forEachInSlices(slices, image.topics(), (topic) => holdings.#shelve(topic));
     return holdings;
   }
 

@@ -100,7 +100,7 @@ export class Planner {
   async #tick(): Promise<void> {
     const survey = await this.#surveyIfPlanner();
     if (survey === undefined) return;
-    this.#options.balancer.look(survey.list());
+    this.#options.balancer.check(survey.list());
     await this.#markSlow(survey.list());
     await this.#unmarkRecovered(survey.list()).catch(ignoreTrouble);
   }

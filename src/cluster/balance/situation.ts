@@ -1,6 +1,6 @@
 /** Makes one plan of the partition balancer. It asks the overloaded brokers for their busy partitions, and changes nothing. */
 
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -89,15 +89,15 @@ export class Situation {
   }
 
   /** The keys of `listGaps`. */
-  async findGapZones(turns: Turns): Promise<Iterable<string>> {
-    this.#gaps ??= await new ZoneSpread(this.#image, this.#localIds).listGapsInTurns(turns);
+  async findGapZones(slices: TimeSlices): Promise<Iterable<string>> {
+    this.#gaps ??= await new ZoneSpread(this.#image, this.#localIds).listGapsInSlices(slices);
     return this.#gaps.keys();
   }
 
   /** Reads the partitions over several event-loop iterations, so that `plan` and `listGaps` need not read them all at once. */
-  async prepare(turns: Turns): Promise<void> {
-    this.#holdings ??= await Holdings.makeInTurns(this.#image, this.#wallMs, turns);
-    await this.findGapZones(turns);
+  async prepare(slices: TimeSlices): Promise<void> {
+    this.#holdings ??= await Holdings.makeInSlices(this.#image, this.#wallMs, slices);
+    await this.findGapZones(slices);
   }
 
   /** Whether a plan may have moves. It is cheap. */

@@ -7,8 +7,8 @@
  * No rule applies to internal topics, to those with a home zone or `weir.balance=false`, or to those with fewer partitions than zones.
  */
 
-import { forEachInTurns } from "../../base/collections/in-turns.ts";
-import type { Turns } from "../../base/turns.ts";
+import { forEachInSlices } from "../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { getHomeZone, holdsZone } from "../../metadata/balance/home-zone.ts";
 import { isTopicPinned } from "../../metadata/balance/pins.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -71,9 +71,9 @@ export class ZoneSpread {
     return gaps;
   }
 
-  async listGapsInTurns(turns: Turns): Promise<ReadonlyMap<string, readonly string[]>> {
+  async listGapsInSlices(slices: TimeSlices): Promise<ReadonlyMap<string, readonly string[]>> {
     const gaps = new Map<string, string[]>();
-    if (this.zones.length > 0) await forEachInTurns(turns, this.#image.topics(), (topic) => this.#addGaps(topic, gaps));
+    if (this.zones.length > 0) await forEachInSlices(slices, this.#image.topics(), (topic) => this.#addGaps(topic, gaps));
     return gaps;
   }
 

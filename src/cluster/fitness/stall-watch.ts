@@ -17,7 +17,7 @@ export interface StallWatchOptions {
   readonly metrics: Metrics;
 }
 
-export const LOOK_EVERY_MS = 1_000;
+export const CHECK_INTERVAL_MS = 1_000;
 /** The time without success from which requests count as stalled. Retries and changes of the WAL replica fix most failures sooner. */
 const STALLED_MS = 2_000;
 /** The duration from which a stall is logged. It is longer than a single failure counts as a stall. */
@@ -38,7 +38,7 @@ export class StallWatch {
 
   constructor(options: StallWatchOptions) {
     this.#options = options;
-    this.#meters = new Map(WORKS.map((work) => [work, new StallMeter(options.clock, LOOK_EVERY_MS)]));
+    this.#meters = new Map(WORKS.map((work) => [work, new StallMeter(options.clock, CHECK_INTERVAL_MS)]));
     const help = "How long this kind of object store request has failed or hung without a success.";
     for (const work of WORKS)
       options.metrics.observedGauge("weir_work_stalled_seconds", help, () => (this.find(work)?.forMs ?? 0) / 1000, { work });
@@ -59,11 +59,11 @@ export class StallWatch {
     return { text, cause: findStoreCause(stall.trouble) ?? "store" };
   }
 
-  /** Call it every LOOK_EVERY_MS. */
-  look(): void {
+  /** Call it every CHECK_INTERVAL_MS. */
+  check(): void {
     const { logger } = this.#options;
     for (const [work, meter] of this.#meters) {
-      this.#countedMs.set(work, meter.look(this.#measure(work)?.forMs ?? 0));
+      this.#countedMs.set(work, meter.check(this.#measure(work)?.forMs ?? 0));
       const message = this.describe(work, LOG_AFTER_MS)?.text;
       if (message === undefined) {
         if (this.#logged.delete(work)) logger.info("work.resumed", `no ${NAMES[work]} is stalled any more`, { work });

@@ -13,7 +13,7 @@ import type { BetterPlace, Drawback, SidePreference } from "./side-preference.ts
 
 export interface AutoPreferenceOptions {
   readonly preferences: Readonly<Record<ReplicaKind, SidePreference>>;
-  readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "look">;
+  readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "check">;
   /** Returns true if the network is saturated, so that produced bytes queue in it. */
   readonly isNetworkFull: () => boolean;
   /** As `PeerPreference.hasSlowWrites`. */
@@ -78,7 +78,7 @@ export class AutoPreference implements SidePreference {
   takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
     const { choice, isNetworkFull, hasSlowWrites, windowMs, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    choice.look(place.kind === "peer" && isNetworkFull(), place.kind === "peer" && hasSlowWrites(place));
+    choice.check(place.kind === "peer" && isNetworkFull(), place.kind === "peer" && hasSlowWrites(place));
     if (this.#attempt?.isSurge === true && kindOf(place) === "express") this.#noteSurgeMove(nowMs);
     const notBeforeMs = choice.isSurging ? this.#nextSurgeMoveMs : this.#nextMoveMs;
     if (kindOf(place) === choice.wanted) {

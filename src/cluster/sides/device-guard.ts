@@ -17,14 +17,14 @@ export interface DeviceGuardOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-const LOOK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 export function guardDevice(options: DeviceGuardOptions): { close(): void } {
   const tasks = new PeriodicTasks(options);
-  const meter = new StallMeter(options.clock, LOOK_EVERY_MS);
-  tasks.every(LOOK_EVERY_MS, () => {
+  const meter = new StallMeter(options.clock, CHECK_INTERVAL_MS);
+  tasks.every(CHECK_INTERVAL_MS, () => {
     const hangMs = options.getHangMs();
-    if (meter.look(hangMs) < MIRROR_DEVICE_LIMIT_MS) return;
+    if (meter.check(hangMs) < MIRROR_DEVICE_LIMIT_MS) return;
     tasks.close();
     const message = `the WAL device has not finished an operation for ${Math.round(hangMs)} ms`;
     options.onHung(new Trouble({ code: "wal-failed", message, retryable: false, exitCode: 70 }));

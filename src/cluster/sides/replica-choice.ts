@@ -19,7 +19,7 @@ export interface ReplicaChoiceOptions {
   /** `wal.auto.window.ms` */
   readonly windowMs: number;
   /** The settings that limit the PUT rate of a WAL in a zone bucket. */
-  readonly pace: { readonly intervalMs: number; readonly sendBytes: number };
+  readonly timing: { readonly intervalMs: number; readonly sendBytes: number };
   readonly prices: ZoneBucketPriceFields;
   /** The price of a GB of traffic between zones. */
   readonly zonePrice: number;
@@ -61,7 +61,7 @@ export class ReplicaChoice {
   readonly #count: WalObjectCount;
   /** The oldest first. */
   readonly #slices: Slice[] = [];
-  #open: { sinceMs: number; puts: number; bytes: number; looks: number; fullLooks: number };
+  #open: { sinceMs: number; puts: number; bytes: number; checks: number; fullChecks: number };
   #period: { readonly sinceMs: number; readonly puts: number; readonly bytes: number };
   /** How many periods in a row had the load of a surge. */
   #surgePeriods = 0;
@@ -73,8 +73,8 @@ export class ReplicaChoice {
 
   constructor(options: ReplicaChoiceOptions) {
     this.#options = options;
-    this.#count = new WalObjectCount(options.pace);
-    this.#open = { sinceMs: options.clock.monotonicMs(), puts: 0, bytes: 0, looks: 0, fullLooks: 0 };
+    this.#count = new WalObjectCount(options.timing);
+    this.#open = { sinceMs: options.clock.monotonicMs(), puts: 0, bytes: 0, checks: 0, fullChecks: 0 };
     this.#period = this.#open;
   }
 
@@ -111,12 +111,12 @@ export class ReplicaChoice {
    * Takes one sample, and must be called at regular intervals. `isFull` means that the replica is on a peer, and its commits queue in the
    * network. `hasSlowWrites` means that it is on a peer whose writes are slow.
    */
-  look(isFull: boolean, hasSlowWrites: boolean): void {
+  check(isFull: boolean, hasSlowWrites: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.#endPeriodIfOver(nowMs, hasSlowWrites);
     this.#endSliceIfOver(nowMs);
-    this.#open.looks += 1;
-    if (isFull) this.#open.fullLooks += 1;
+    this.#open.checks += 1;
+    if (isFull) this.#open.fullChecks += 1;
   }
 
   /** True for some windows after the network was saturated. */
@@ -151,10 +151,10 @@ export class ReplicaChoice {
     const { windowMs } = this.#options;
     const [open, { puts, bytes }] = [this.#open, this.#count];
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
-    this.#open = { sinceMs: nowMs, puts, bytes, looks: 0, fullLooks: 0 };
+    this.#open = { sinceMs: nowMs, puts, bytes, checks: 0, fullChecks: 0 };
     // No sample was taken while the cluster's bucket was the fallback. Its low request rate would hide most of the PUTs.
-    if (open.looks === 0) return;
-    if (open.fullLooks > 0.8 * open.looks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
+    if (open.checks === 0) return;
+    if (open.fullChecks > 0.8 * open.checks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
     this.#slices.push({ puts: puts - open.puts, bytes: bytes - open.bytes, elapsedMs: nowMs - open.sinceMs });
     if (this.#slices.length > SLICES) this.#slices.shift();
     if (this.#slices.length >= LEAST_SLICES) this.#compare();

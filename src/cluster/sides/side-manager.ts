@@ -49,7 +49,7 @@ export interface SideManagerOptions {
 }
 
 const FALLBACK: SidePlace = { kind: "bucket", store: CLUSTER_STORE };
-const LOOK_EVERY_MS = 50;
+const CHECK_INTERVAL_MS = 50;
 const STALL_LIMIT_MS = 1_000;
 /** The stall limit of a new replica that no producer waits for. Its first request may need a connection and credentials. */
 const UNAWAITED_STALL_LIMIT_MS = 5_000;
@@ -90,12 +90,12 @@ export class SideManager {
   constructor(options: SideManagerOptions) {
     const { clock, metrics } = options;
     this.#options = options;
-    this.#listedStall = new StallMeter(clock, LOOK_EVERY_MS);
-    this.#newStall = new StallMeter(clock, LOOK_EVERY_MS);
+    this.#listedStall = new StallMeter(clock, CHECK_INTERVAL_MS);
+    this.#newStall = new StallMeter(clock, CHECK_INTERVAL_MS);
     this.#soundMs = clock.monotonicMs();
     this.#changes = declareMirrorMetrics(metrics, () => this.#isDegraded);
     this.#tasks = new PeriodicTasks(options);
-    this.#tasks.nowAndEvery(LOOK_EVERY_MS, () => this.#look());
+    this.#tasks.nowAndEvery(CHECK_INTERVAL_MS, () => this.#check());
   }
 
   /** For /readyz. */
@@ -139,14 +139,14 @@ export class SideManager {
     return this.#fault !== undefined || !this.#options.preference.isPreferred(this.#options.sides.listed.side.listing.place);
   }
 
-  #look(): void {
+  #check(): void {
     const { sides, isRetired } = this.#options;
     if (sides.isClosed || isRetired()) {
       this.close();
       return;
     }
     this.#noteFault(this.#findFault());
-    const newStallMs = this.#newStall.look(sides.change?.to.stallMs ?? 0);
+    const newStallMs = this.#newStall.check(sides.change?.to.stallMs ?? 0);
     if (sides.change !== undefined) this.#watchChange(sides.change, newStallMs);
     else if (!this.#isChanging) this.#changeIfNeeded();
     this.#report();
@@ -155,7 +155,7 @@ export class SideManager {
   #findFault(): string | undefined {
     const { sides, preference } = this.#options;
     const { side, stallMs, sinceAnswerMs, failure } = sides.listed;
-    const isStalled = this.#listedStall.look(stallMs) >= STALL_LIMIT_MS;
+    const isStalled = this.#listedStall.check(stallMs) >= STALL_LIMIT_MS;
     if (failure !== undefined) return failure.message;
     if (isStalled) return `it has not acknowledged a write for ${STALL_LIMIT_MS} ms`;
     return preference.isPreferred(side.listing.place) ? preference.findFault(side.listing.place, sinceAnswerMs) : undefined;
@@ -302,7 +302,7 @@ export class SideManager {
         tookMs,
       });
     }
-    this.#look();
+    this.#check();
   }
 
   #report(): void {

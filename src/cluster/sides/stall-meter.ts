@@ -7,21 +7,21 @@ import type { Clock } from "../../base/clock.ts";
 export class StallMeter {
   readonly #clock: Clock;
   readonly #maxStepMs: number;
-  #lastLookMs: number;
+  #lastCheckMs: number;
   #countedMs = 0;
 
-  /** `lookEveryMs` is the interval between two calls of `look` when the event loop is on time. */
-  constructor(clock: Clock, lookEveryMs: number) {
+  /** `checkIntervalMs` is the interval between two calls of `check` when the event loop is on time. */
+  constructor(clock: Clock, checkIntervalMs: number) {
     this.#clock = clock;
-    this.#maxStepMs = 2 * lookEveryMs;
-    this.#lastLookMs = clock.monotonicMs();
+    this.#maxStepMs = 2 * checkIntervalMs;
+    this.#lastCheckMs = clock.monotonicMs();
   }
 
   /** Returns how much of `stallMs` counts. */
-  look(stallMs: number): number {
+  check(stallMs: number): number {
     const nowMs = this.#clock.monotonicMs();
-    this.#countedMs = Math.min(stallMs, this.#countedMs + Math.min(nowMs - this.#lastLookMs, this.#maxStepMs));
-    this.#lastLookMs = nowMs;
+    this.#countedMs = Math.min(stallMs, this.#countedMs + Math.min(nowMs - this.#lastCheckMs, this.#maxStepMs));
+    this.#lastCheckMs = nowMs;
     return this.#countedMs;
   }
 }

@@ -44,11 +44,11 @@ export class UploadWatch {
   isUploaded({ walId, side }: RemoteWal): boolean {
     const { clock, onBug } = this.#options;
     const search = this.#searches.getOrInsert(side, { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs });
-    if (!search.isFound && clock.monotonicMs() >= search.nextMs) this.#look(search, walId, side.number).catch(onBug);
+    if (!search.isFound && clock.monotonicMs() >= search.nextMs) this.#check(search, walId, side.number).catch(onBug);
     return search.isFound;
   }
 
-  async #look(search: Search, walId: string, sideNumber: number): Promise<void> {
+  async #check(search: Search, walId: string, sideNumber: number): Promise<void> {
     const { store, clock } = this.#options;
     search.nextMs = Number.POSITIVE_INFINITY;
     const found = await listUploadedReplicas(store, walId, sideNumber).catch(ignoreTrouble);

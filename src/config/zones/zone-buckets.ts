@@ -6,7 +6,7 @@ import { badValue, splitList } from "../values.ts";
 import { usesZoneBuckets } from "../wal-kinds.ts";
 
 /** Under load, an object is sent after each `intervalMs`, or earlier when `sendBytes` are waiting. */
-export const ZONE_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
+export const ZONE_BUCKET_TIMING = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
 
 const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";
 
@@ -41,7 +41,7 @@ export function findOwnBucket({ zoneBuckets, rack }: Pick<Config, "zoneBuckets" 
  */
 export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "zoneBuckets" | "isSet" | "getNumber">): number {
   const isSet = usesZoneBuckets(config) && config.isSet("wal.s3.interval.ms");
-  return isSet ? config.getNumber("wal.s3.interval.ms") : ZONE_BUCKET_PACE.intervalMs;
+  return isSet ? config.getNumber("wal.s3.interval.ms") : ZONE_BUCKET_TIMING.intervalMs;
 }
 
 /**

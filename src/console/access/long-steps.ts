@@ -6,17 +6,17 @@ import type { Clock } from "../../base/clock.ts";
  */
 const LONG_STEP_BYTES = 32 * 1024;
 /** The bytes up to which steps share one event-loop iteration, so that a busy broker still serves many requests a second. */
-const TURN_BYTES = 256 * 1024;
+const ITERATION_BYTES = 256 * 1024;
 
 /** For each broker, the tail of the queue. It resolves with the bytes used in the event-loop iteration of the last step. */
-const lastInLine = new WeakMap<Clock, Promise<number>>();
+const lastInQueue = new WeakMap<Clock, Promise<number>>();
 
 /** Await it before a step that works on `bytes` at once. The long steps of a broker run in order, and the event loop runs between them. */
 export function waitBeforeStep(clock: Clock, bytes: number): Promise<unknown> | undefined {
   if (bytes < LONG_STEP_BYTES) return undefined;
-  const turn = (lastInLine.get(clock) ?? Promise.resolve(0)).then((used) =>
-    used + bytes <= TURN_BYTES ? used + bytes : new Promise<number>((resolve) => clock.defer(() => resolve(bytes))),
+  const turn = (lastInQueue.get(clock) ?? Promise.resolve(0)).then((used) =>
+    used + bytes <= ITERATION_BYTES ? used + bytes : new Promise<number>((resolve) => clock.defer(() => resolve(bytes))),
   );
-  lastInLine.set(clock, turn);
+  lastInQueue.set(clock, turn);
   return turn;
 }

@@ -7,7 +7,7 @@ import { GrowingBytes } from "./growing-bytes.ts";
 /** The time that any request body may take. It gets one more second for each BYTES_PER_SECOND that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
-export const READS_OF_A_TURN = 256;
+export const READS_PER_ITERATION = 256;
 
 /** Returns the maximum size of a body with records. In JSON they may be base64. */
 export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil((sizeLimits.largestBatchBytes * 4) / 3) + 1024 ** 2;
@@ -52,7 +52,7 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
       bytes.add(read.value);
       // While no read is pending, the runtime joins the chunks that arrive. Otherwise it delivers a million tiny ones in one event-loop
       // iteration.
-      if (++reads % READS_OF_A_TURN === 0) await new Promise<void>((resolve) => clock.defer(resolve));
+      if (++reads % READS_PER_ITERATION === 0) await new Promise<void>((resolve) => clock.defer(resolve));
     }
   } catch (error) {
     stop();

@@ -1,24 +1,24 @@
 /** Searches, sorts and paginates the lists of the HTTP API. */
 
-import { collectInTurns, filterInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
-import type { Turns } from "../../base/turns.ts";
+import { collectInSlices, filterInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import type { PageQuery } from "./api-router.ts";
 
 type Key = string | number | bigint | null;
 
 /** The sort is stable. Null comes last in both orders. */
 export async function sortBy<Item>(
-  turns: Turns,
+  slices: TimeSlices,
   items: Iterable<Item>,
   keyOf: (item: Item) => Key,
   order: "asc" | "desc",
 ): Promise<Item[]> {
   const sign = order === "asc" ? 1 : -1;
-  const keyed = await collectInTurns(turns, items, (item) => ({ item, key: keyOf(item) }));
-  const sorted = await sortInTurns(turns, keyed, ({ key: a }, { key: b }) =>
+  const keyed = await collectInSlices(slices, items, (item) => ({ item, key: keyOf(item) }));
+  const sorted = await sortInSlices(slices, keyed, ({ key: a }, { key: b }) =>
     a === b ? 0 : a === null ? 1 : b === null ? -1 : a < b ? -sign : sign,
   );
-  return collectInTurns(turns, sorted, ({ item }) => item);
+  return collectInSlices(slices, sorted, ({ item }) => item);
 }
 
 export function matches(search: string | undefined): (text: string) => boolean {
@@ -31,9 +31,9 @@ export function takePage<Item>(items: readonly Item[], { skip, limit }: { readon
 }
 
 /** Returns one page of a list that is read completely. `textsOf` returns the texts that are searched, and that the rows are sorted by. */
-export async function searchPage<Row>(turns: Turns, rows: Iterable<Row>, query: PageQuery, textsOf: (row: Row) => readonly string[]) {
+export async function searchPage<Row>(slices: TimeSlices, rows: Iterable<Row>, query: PageQuery, textsOf: (row: Row) => readonly string[]) {
   const keyOf = (row: Row): string => textsOf(row).join("\0").toLowerCase();
   const isFound = matches(query.search);
-  const found = await filterInTurns(turns, rows, (row) => !query.search || isFound(keyOf(row)));
-  return { items: takePage(await sortBy(turns, found, keyOf, "asc"), query), total: found.length };
+  const found = await filterInSlices(slices, rows, (row) => !query.search || isFound(keyOf(row)));
+  return { items: takePage(await sortBy(slices, found, keyOf, "asc"), query), total: found.length };
 }

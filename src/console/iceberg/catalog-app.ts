@@ -21,7 +21,7 @@ const TOKENS_PATH = "/v1/oauth/tokens";
 const FORM_BYTES = 16 * 1024;
 /** The maximum size of a body. A body is read only to be discarded, so that its sender gets the response. */
 const BODY_BYTES = 1024 ** 2;
-const TURN_WITHIN_MS = 9000;
+const MAX_QUEUE_WAIT_MS = 9000;
 
 export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): HttpHandler {
   const { config, clock } = services;
@@ -58,7 +58,7 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
     const user = by === "nothing" ? who.host : principal;
     using taken = new DisposableStack();
     taken.defer(open.take(user));
-    taken.defer(await running.wait(user, clock, TURN_WITHIN_MS));
+    taken.defer(await running.wait(user, clock, MAX_QUEUE_WAIT_MS));
     await readBody(request, { clock, maxBytes: BODY_BYTES, charge: () => {} });
     return await answerRoute(services, who, request, path);
   }

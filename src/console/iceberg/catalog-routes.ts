@@ -5,7 +5,7 @@
  * Snapshot ids need 64 bits, so a table's metadata is passed on as text.
  */
 
-import { filterInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
+import { filterInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { startListing } from "../../client/start-listing.ts";
 import { TABLE_POINTERS, type TablePointer } from "../../metadata/maps/table-pointers.ts";
@@ -114,9 +114,9 @@ async function listTables({ services, who, query }: Call): Promise<Response> {
     const found = name > after ? getTable(services, who, name) : undefined;
     return found !== undefined && services.authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.TOPIC, found.topic, true);
   };
-  const turns = startListing(services);
-  const shown = await filterInTurns(turns, TABLE_POINTERS.resources(services.metadata.image), isShown);
-  const names = await sortInTurns(turns, shown, (left, right) => (left < right ? -1 : 1));
+  const slices = startListing(services);
+  const shown = await filterInSlices(slices, TABLE_POINTERS.resources(services.metadata.image), isShown);
+  const names = await sortInSlices(slices, shown, (left, right) => (left < right ? -1 : 1));
   const page = size === null ? names : names.slice(0, Number(size));
   const identifiers = page.map((name) => ({ namespace: [services.config.table.namespace], name }));
   return Response.json({ identifiers, "next-page-token": page.length < names.length ? page.at(-1) : null });

@@ -1,7 +1,7 @@
 /** Parses the JSON of REST Proxy requests without rounding numbers. A null field counts as absent. An unknown field is rejected. */
 import { isUtf8 } from "node:buffer";
 import type { Clock } from "../../base/clock.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { looksLikeArray, measureStructure, splitInSteps } from "../../client/records/json-pieces.ts";
 import { trimLine } from "../../client/records/record-lines.ts";
 import { type ExactJson, ExactNumber, parseExactJson } from "../../schema/exact-json.ts";
@@ -94,11 +94,11 @@ export class Fields {
 
 /** Returns the first `most` pieces. */
 export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefined>, most: number): Promise<Buffer[]> {
-  const turns = new Turns(clock, "an import");
+  const slices = new TimeSlices(clock, "an import");
   const pieces: Buffer[] = [];
   for (const piece of steps) {
     if (piece !== undefined && pieces.push(piece) === most) break;
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
   }
   return pieces;
 }

@@ -1,9 +1,9 @@
 /** The REST Proxy's metadata routes that producer libraries need: the cluster's id, its brokers, topics and partitions. */
 import type { Context, Hono } from "hono";
-import { collectInTurns } from "../../base/collections/in-turns.ts";
-import { encodeJsonInTurns } from "../../base/text/json-in-turns.ts";
+import { collectInSlices } from "../../base/collections/in-slices.ts";
+import { encodeJsonInSlices } from "../../base/text/json-in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { Turns } from "../../base/turns.ts";
 import { readConfigs, topicResource } from "../../client/admin/configs.ts";
 import type { TopicInfo, TopicPartitionInfo } from "../../client/kafka-client.ts";
 import { startListing } from "../../client/start-listing.ts";
@@ -28,15 +28,15 @@ async function listTopics(call: ProxyCall) {
   const { kafka } = call;
   const { topics } = await kafka.retrying(() => kafka.metadata(null));
   const listed = topics.filter(({ errorCode, isInternal }) => errorCode === ErrorCodes.NONE && !isInternal);
-  return collectInTurns(startListing(call.services), listed, ({ name, partitions }) => ({
+  return collectInSlices(startListing(call.services), listed, ({ name, partitions }) => ({
     name: showTopicName(call, name ?? ""),
     partitions,
   }));
 }
 
 /** Works like `Response.json`, but yields to the event loop while it encodes. */
-async function respondInTurns(turns: Turns, value: object): Promise<Response> {
-  return new Response(await encodeJsonInTurns(turns, value), { headers: { "content-type": "application/json;charset=utf-8" } });
+async function respondInSlices(slices: TimeSlices, value: object): Promise<Response> {
+  return new Response(await encodeJsonInSlices(slices, value), { headers: { "content-type": "application/json;charset=utf-8" } });
 }
 
 const toPartition = ({ partition, leaderId, replicas, isr }: TopicPartitionInfo) => ({
@@ -82,7 +82,7 @@ function addV3Routes(app: Hono<ProxyEnv>, clusters: `${(typeof V3_ROOTS)[number]
     return {
       cluster: { ...toResource("KafkaCluster", "", ""), topics: { related: `${base}/${clusterId}/topics` } },
       toList: (kind: string, path: string | undefined, data: readonly object[]) =>
-        respondInTurns(startListing(services), {
+        respondInSlices(startListing(services), {
           kind,
           metadata: { self: path === undefined ? base : `${base}/${clusterId}${path}`, next: null },
           data,
@@ -104,7 +104,7 @@ function addV3Routes(app: Hono<ProxyEnv>, clusters: `${(typeof V3_ROOTS)[number]
   app.get(`${clusters}/:cluster/topics`, async (context) => {
     const { toList, toTopic } = open(context);
     const topics = await listTopics(context.env);
-    const data = await collectInTurns(startListing(context.env.services), topics, ({ name, partitions }) =>
+    const data = await collectInSlices(startListing(context.env.services), topics, ({ name, partitions }) =>
       toTopic(name, false, partitions.length, partitions[0]?.replicaNodes.length),
     );
     return toList("KafkaTopicList", "/topics", data);

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { GrowingBytes } from "../access/growing-bytes.ts";
 import { waitBeforeStep } from "../access/long-steps.ts";
 import { STOPPING } from "../access/refusal.ts";
-import { READS_OF_A_TURN } from "../access/request-body.ts";
+import { READS_PER_ITERATION } from "../access/request-body.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { ObjectCutter } from "./object-cutter.ts";
 import { printReports, produceObjects, type Target } from "./produce-v3.ts";
@@ -58,7 +58,7 @@ class ReadAhead {
       .catch(() => undefined)
       .then(async (read) => {
         // As in `readBody`, the runtime joins tiny chunks meanwhile.
-        if (++this.#reads % READS_OF_A_TURN === 0) await new Promise<void>((resolve) => this.#clock.defer(resolve));
+        if (++this.#reads % READS_PER_ITERATION === 0) await new Promise<void>((resolve) => this.#clock.defer(resolve));
         this.#reading = undefined;
         this.#isOver = read?.value === undefined;
         if (read?.value === undefined) return;

@@ -1,5 +1,5 @@
 /** The produce routes of the REST Proxy's API v2 and v1. If one record cannot be encoded, none is stored. */
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { printExactJson } from "../../schema/exact-json.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
@@ -33,9 +33,9 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
   const maxJsonBytes = getMaxJsonBytes(call, request.storedName, format in SCHEMA_FORMATS);
   // A record that is too large fails alone.
   const tooLarge = new Map<number, ProxyError>();
-  const turns = new Turns(clock, "an import");
+  const slices = new TimeSlices(clock, "an import");
   for (const [at, item] of items.entries()) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     const name = `record ${at + 1}`;
     if (item.length > maxJsonBytes) {
       tooLarge.set(at, toProxyError(tooMuchJson(name, item), call.services));

@@ -1,6 +1,6 @@
 /** The produce routes of the REST Proxy's API v3. Each record names its own formats, and gets its own delivery report. */
 import { z } from "zod";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import { type ExactJson, ExactNumber, printExactJson } from "../../schema/exact-json.ts";
@@ -74,10 +74,10 @@ export async function produceV3(call: ProxyCall, target: Target, body: Buffer): 
 export async function produceObjects(call: ProxyCall, target: Target, objects: readonly Buffer[]): Promise<Report[]> {
   const { clock } = call.services;
   const maxJsonBytes = getMaxJsonBytes(call, target.storedName, true);
-  const turns = new Turns(clock, "an import");
+  const slices = new TimeSlices(clock, "an import");
   const drafts: (Draft | ProxyError)[] = [];
   for (const json of objects) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     await waitBeforeStep(clock, json.length);
     drafts.push(
       tryRead(call, () => {
@@ -93,11 +93,11 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
   const { clock } = call.services;
   const { items } = await splitBody(clock, body, "entries", [], MAX_RECORDS);
   const maxJsonBytes = getMaxJsonBytes(call, target.storedName, true);
-  const turns = new Turns(clock, "an import");
+  const slices = new TimeSlices(clock, "an import");
   // Parsed JSON takes up to a hundred times its size, so only the drafts are kept.
   const entries = new Map<string, Draft | ProxyError>();
   for (const json of items) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     const name = `entry ${entries.size + 1}`;
     // This entry cannot fail alone, because its id is not known.
     if (json.length > maxJsonBytes) throw tooMuchJson(name, json);

@@ -26,7 +26,7 @@ import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 import { getProxyMode } from "./proxy-mode.ts";
 import { readTopicName } from "./topic-names.ts";
 
-const TURN_WITHIN_MS = 9000;
+const MAX_QUEUE_WAIT_MS = 9000;
 const NO_CONSUMERS =
   "Weir does not offer the consumer routes of the REST Proxy: use a Kafka client, or GET /api/v1/topics/TOPIC/records with its cursor";
 const NO_ROUTE =
@@ -72,7 +72,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
     };
     // A stream that was cancelled may still finish a write.
     const charge = (bytes: number): void => void (ended.signal.aborted || charges.push(bodies.take(who, bytes)));
-    const takeTurn = async (): Promise<void> => void places.push(await running.wait(who, clock, TURN_WITHIN_MS));
+    const takeTurn = async (): Promise<void> => void places.push(await running.wait(who, clock, MAX_QUEUE_WAIT_MS));
     let isStream = false;
     const call: ProxyCall & Admission = {
       services,

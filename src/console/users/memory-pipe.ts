@@ -10,7 +10,7 @@ import { copyBytes } from "../../base/copy-bytes.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 
 /** The maximum bytes that are delivered in one event-loop iteration. The receiver copies a chunk, and producers wait meanwhile. */
-const TURN_BYTES = 128 * 1024;
+const ITERATION_BYTES = 128 * 1024;
 const MIN_POOLED_BYTES = 16 * 1024;
 /** The pool retains enough memory for the chunks of one Fetch response. */
 const POOL = { retainedBytes: 2 * 1024 * 1024, idleMs: 500 };
@@ -37,7 +37,8 @@ class PipeEnd implements TransportConnection {
 
   write(bytes: Uint8Array): number {
     if (this.#state !== "open") return 0;
-    for (let at = 0; at < bytes.length; at += TURN_BYTES) this.other.#arrived.push(this.other.#copy(bytes.subarray(at, at + TURN_BYTES)));
+    for (let at = 0; at < bytes.length; at += ITERATION_BYTES)
+      this.other.#arrived.push(this.other.#copy(bytes.subarray(at, at + ITERATION_BYTES)));
     this.other.#schedule();
     return bytes.length;
   }
@@ -92,7 +93,7 @@ class PipeEnd implements TransportConnection {
 
   #deliver(): void {
     this.#isScheduled = false;
-    for (let roomBytes = TURN_BYTES; !this.#isPaused && this.#arrived.length > 0; ) {
+    for (let roomBytes = ITERATION_BYTES; !this.#isPaused && this.#arrived.length > 0; ) {
       if (roomBytes <= 0) {
         this.#schedule();
         return;

@@ -8,7 +8,7 @@ import { keepTrouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { withFolder } from "../../objectstore/scoped-store.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
-import { type DeletionResult, deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+import { type DeletionResult, deleteAtLimitedRate, logDeletionTrouble } from "./limited-deletion.ts";
 import { type BucketChore, type OtherBuckets, tryPassOver } from "./removed-buckets.ts";
 import { getPauseUntilFirst, type SweepDependencies } from "./sweep-times.ts";
 
@@ -88,6 +88,6 @@ export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends
 
   protected delete(store: ObjectStore, pages: AsyncIterable<readonly string[]>): Promise<DeletionResult> {
     const { signal } = this.tasks;
-    return deletePaced(pages, { store, clock: this.deps.clock, signal, mayGoOn: () => !signal.aborted });
+    return deleteAtLimitedRate(pages, { store, clock: this.deps.clock, signal, mayGoOn: () => !signal.aborted });
   }
 }

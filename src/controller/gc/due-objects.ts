@@ -9,7 +9,7 @@ import type { ObjectState } from "../../metadata/entities.ts";
 import { depthOf } from "../../metadata/pages/page-members.ts";
 import type { SegmentObject } from "../../metadata/range-run.ts";
 import type { DeadPages } from "./dead-pages.ts";
-import { MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
+import { MAX_KEYS_PER_REQUEST } from "./limited-deletion.ts";
 import { REPLACED_PER_PAGE } from "./replaced-paging.ts";
 
 /**

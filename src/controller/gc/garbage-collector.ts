@@ -10,7 +10,7 @@
  *
  * An object whose data was rewritten into other objects stays longer, by the wall clock. That allows recovery from a faulty rewrite.
  *
- * A *pass* deletes all objects that were garbage a grace period ago, in requests of up to 1,000 objects (`deletion-pace.ts`). If the store
+ * A *pass* deletes all objects that were garbage a grace period ago, in requests of up to 1,000 objects (`deletion-rate.ts`). If the store
  * rejects some objects of a request, the next pass retries them. A pass also loads the metadata pages whose objects are due
  * (`due-objects.ts`), and moves the metadata of rewritten objects out to pages (`replaced-paging.ts`).
  */
@@ -25,11 +25,11 @@ import { isSettled } from "../../metadata/maps/settled-counts.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { PageWriter } from "../page-writer.ts";
 import { DeadPages } from "./dead-pages.ts";
-import { DeletionPace } from "./deletion-pace.ts";
+import { DeletionRate } from "./deletion-rate.ts";
 import { DueObjects } from "./due-objects.ts";
 import { HiddenExpiry } from "./hidden-expiry.ts";
+import { deleteAtLimitedRate, logDeletionTrouble } from "./limited-deletion.ts";
 import { OrphanSweep } from "./orphan-sweep.ts";
-import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
 import { ParcelSweep } from "./parcel-sweep.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { chooseReplaced, REPLACED_PER_PAGE } from "./replaced-paging.ts";
@@ -81,7 +81,7 @@ export class GarbageCollector {
   readonly #tasks: PeriodicTasks;
   readonly #sweeps: { close(): void }[];
   readonly #pages: DeadPages;
-  readonly #pace = new DeletionPace();
+  readonly #rate = new DeletionRate();
   /**
    * The unreferenced objects that the garbage collector will delete in its next run. They are noted one run ahead, because readers may
    * still use them and get a grace period to finish. The grace period begins at the start of the run that notes them.
@@ -186,9 +186,16 @@ export class GarbageCollector {
       due.noteDeleted(objectKeys.length);
       await channel.submit({ kind: "remove-objects", objectKeys });
     };
-    const requestsPerSecond = this.#pace.choose(due.objectCount);
-    const deleted = await deletePaced(due.requests(), { store, clock, mayGoOn: isActiveController, signal, requestsPerSecond, onDeleted });
-    this.#pace.notePass(requestsPerSecond, deleted);
+    const requestsPerSecond = this.#rate.choose(due.objectCount);
+    const deleted = await deleteAtLimitedRate(due.requests(), {
+      store,
+      clock,
+      mayGoOn: isActiveController,
+      signal,
+      requestsPerSecond,
+      onDeleted,
+    });
+    this.#rate.notePass(requestsPerSecond, deleted);
     this.#leftPageKeys = due.pageKeys;
     const result = { ...deleted, trouble: deleted.trouble ?? due.trouble };
     if (result.trouble !== undefined) {

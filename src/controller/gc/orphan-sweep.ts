@@ -35,7 +35,7 @@ import { findSettledCount, isBelowSettled, listUnsweptEpochs, listUnsweptWriters
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { keyPrefixAt } from "../../storage/upload/object-keys.ts";
 import type { Change, SweptEpoch } from "../changes.ts";
-import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+import { deleteAtLimitedRate, logDeletionTrouble } from "./limited-deletion.ts";
 import { getFirstSweepPauseMs, getPauseUntilFirst, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
 interface PlannedSweep {
@@ -122,7 +122,7 @@ export class OrphanSweep {
     const { signal } = this.#tasks;
     const mayGoOn = (): boolean => isInCharge() && !signal.aborted;
     if (!mayGoOn()) return false;
-    const result = await deletePaced(
+    const result = await deleteAtLimitedRate(
       listOrphans(store, () => log.image, epochs),
       { store, clock, mayGoOn, signal },
     );

@@ -12,7 +12,7 @@ import { hasEnded } from "../../metadata/maps/ended-epochs.ts";
 import { PARCEL_BUCKETS, PARCEL_SWEEPS, readParcelBuckets } from "../../metadata/maps/parcel-buckets.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
 import { BucketSweep, type TimedChore } from "./bucket-sweep.ts";
-import type { DeletionResult } from "./paced-deletion.ts";
+import type { DeletionResult } from "./limited-deletion.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 

@@ -8,7 +8,7 @@ import { PeriodicTasks } from "../../base/periodic.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
 import { listWholeFolder } from "../../objectstore/object-store.ts";
 import { RESCUED_PREFIX, tryParseRescuedTopic } from "../../storage/wal/sides/rescued-keys.ts";
-import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+import { deleteAtLimitedRate, logDeletionTrouble } from "./limited-deletion.ts";
 import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
@@ -24,7 +24,7 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
       const { slot } = log.image;
       pauseMs = sweepIntervalMs;
       if (!isInCharge() || slot === sweptSlot) return;
-      const result = await deletePaced(listDeadKeys(dependencies), { store, clock, signal, mayGoOn: isInCharge });
+      const result = await deleteAtLimitedRate(listDeadKeys(dependencies), { store, clock, signal, mayGoOn: isInCharge });
       if (signal.aborted) return;
       if (result.trouble === undefined) sweptSlot = slot;
       // This cleanup logs a failed DELETE, but not a failed LIST. Other code already reports outages of the object store, and in most

@@ -4,8 +4,8 @@
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import type { UncleanedStep } from "../../metadata/entities.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { UncleanedRelease } from "../changes.ts";
@@ -95,17 +95,17 @@ export class UncleanedExpiry {
   async #listExpired(): Promise<UncleanedRelease[]> {
     const { log, clock, uncleanedRetentionMs } = this.#deps;
     const sinceMs = clock.earliestWallMs() - uncleanedRetentionMs;
-    const turns = new Turns(clock, "garbage collection of objects");
+    const slices = new TimeSlices(clock, "garbage collection of objects");
     const releases: UncleanedRelease[] = [];
     let keptBytes = 0;
     for (const { topicId, partitions } of log.image.topics()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       for (const [partition, { uncleaned }] of partitions.entries()) {
         if (uncleaned === undefined) continue;
         for (const { ranges } of uncleaned) for (const { sizeBytes } of ranges) keptBytes += sizeBytes;
         const last = findLastExpired(uncleaned, sinceMs);
         if (last !== undefined) releases.push({ topicId, partition, lastSlot: last.slot });
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
       }
     }
     this.#keptBytes = keptBytes;

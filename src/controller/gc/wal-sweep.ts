@@ -21,7 +21,7 @@ import type { Change } from "../changes.ts";
 import { listDeadClaims } from "../node-id.ts";
 import { isStillNeeded, isSweptTwice } from "../removal-rules.ts";
 import { BucketSweep, type TimedChore } from "./bucket-sweep.ts";
-import { type DeletionResult, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
+import { type DeletionResult, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "./limited-deletion.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { Rescue, type RescueOptions } from "./rescue.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";

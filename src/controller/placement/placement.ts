@@ -9,7 +9,7 @@
  *
  * A topic with a home zone gets the brokers of that zone, if there are any (`metadata/balance/home-zone.ts`). A broker that a client has
  * explicitly assigned overrides the zone. Other topics are spread over the zones, so that clients find partitions in their own zone. New
- * partitions go round-robin to the zones (`zone-turns.ts`). Moved partitions stay in their zone until its brokers are full.
+ * partitions go round-robin to the zones (`zone-rotation.ts`). Moved partitions stay in their zone until its brokers are full.
  *
  * Only brokers with the status "serving" receive partitions (`metadata/broker-status.ts`). The metadata log learns late that a broker has
  * died, so the controller also leaves out every broker that has not just responded to it (`../absence.ts`).
@@ -23,7 +23,7 @@ import type { ImageDraft } from "../../metadata/image-draft.ts";
 import type { Placement } from "../../metadata/record-parts.ts";
 import type { HandedPartition } from "../changes.ts";
 import { findRoom, findRoomInZone, type Load, sumHeadroom } from "./room.ts";
-import { hasSeveralZones, takeZoneTurns } from "./zone-turns.ts";
+import { hasSeveralZones, rotateZones } from "./zone-rotation.ts";
 
 export type IsAbsent = (broker: BrokerState) => boolean;
 /** The last reported load of each broker, by node id. It may include brokers that have failed since. */
@@ -94,7 +94,7 @@ export class PartitionPlacer {
     if (owners?.length === count) return this.#placeOn(owners, living, brokers[0]!);
     const runLength = Math.ceil(count / (brokers.length * RUNS_PER_BROKER));
     const placements: Placement[] = [];
-    const takeTurn = hasSeveralZones(brokers) ? this.#takeZoneTurns(brokers, topicId) : () => brokers[placements.length % brokers.length]!;
+    const takeTurn = hasSeveralZones(brokers) ? this.#rotateZones(brokers, topicId) : () => brokers[placements.length % brokers.length]!;
     for (let placed = 0; placed < count; placed += runLength) {
       const length = Math.min(runLength, count - placed);
       const { nodeId, walId } = takeTurn(length);
@@ -104,12 +104,12 @@ export class PartitionPlacer {
     return placements;
   }
 
-  #takeZoneTurns(brokers: readonly BrokerState[], topicId: string | undefined): (count: number) => BrokerState {
+  #rotateZones(brokers: readonly BrokerState[], topicId: string | undefined): (count: number) => BrokerState {
     const existing = topicId === undefined ? [] : (this.#draft.getTopic(topicId)?.partitions ?? []);
     const byZone = Map.groupBy(existing, ({ ownerNodeId }) => this.#draft.getBroker(ownerNodeId)?.rack);
     const isFull = (members: readonly BrokerState[]): boolean =>
       this.#loads !== undefined && sumHeadroom(this.#loads, idsOf(members)) === 0;
-    return takeZoneTurns(brokers, (zone) => byZone.get(zone)?.length ?? 0, isFull);
+    return rotateZones(brokers, (zone) => byZone.get(zone)?.length ?? 0, isFull);
   }
 
   /**

@@ -14,12 +14,12 @@
 import type { Clock } from "../../base/clock.ts";
 import { Progress } from "../../base/waits/progress.ts";
 import { DeliveryWindow, type WindowShape } from "./delivery-window.ts";
-import { Pace } from "./pace.ts";
-import { TransferLine, type TransferLineOptions } from "./transfer-line.ts";
+import { OptionalRateLimiter } from "./optional-rate-limiter.ts";
+import { TransferQueue, type TransferQueueOptions } from "./transfer-queue.ts";
 
 /** The priorities whose transfers may wait. `background`: merging, log compaction, tables and backfills. */
-export const LINES = ["parcels", "uploads", "reads", "background"] as const;
-export type Priority = "metadata" | "wal" | (typeof LINES)[number];
+export const QUEUES = ["parcels", "uploads", "reads", "background"] as const;
+export type Priority = "metadata" | "wal" | (typeof QUEUES)[number];
 
 const MEBIBYTE = 1024 * 1024;
 /** The network or the volume counts as full for this long after its last queue. */
@@ -40,12 +40,12 @@ const UNWATCHED = { share: 1 / 4, fastestBytesPerMs: 1_000 };
 
 export class Bandwidth {
   readonly wal = new DeliveryWindow({ queueMs: 400, firstBytes: MEBIBYTE });
-  readonly parcels: TransferLine;
-  readonly uploads: TransferLine;
-  readonly reads: TransferLine;
-  readonly background: TransferLine;
+  readonly parcels: TransferQueue;
+  readonly uploads: TransferQueue;
+  readonly reads: TransferQueue;
+  readonly background: TransferQueue;
   /** The rate limiter of background work. It is also for bytes that reach this machine on another path than `background`. */
-  readonly backgroundPace: Pace;
+  readonly backgroundLimiter: OptionalRateLimiter;
   readonly #clock: Clock;
   /** When the network was last full. The time can be in the future, because throttled producers send nothing that could queue. */
   #fullMs = Number.NEGATIVE_INFINITY;
@@ -57,19 +57,19 @@ export class Bandwidth {
     const onLate = (): void => {
       this.#lateMs = clock.monotonicMs();
     };
-    const makeLine = (shape: WindowShape, rules?: Partial<TransferLineOptions>): TransferLine =>
-      new TransferLine({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
-    this.parcels = makeLine({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
+    const makeQueue = (shape: WindowShape, rules?: Partial<TransferQueueOptions>): TransferQueue =>
+      new TransferQueue({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
+    this.parcels = makeQueue({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
     // Uploads are limited only while the WAL's side has a queue. If producers wait only for uploads, fewer parallel uploads would make that
     // worse.
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
-    this.uploads = makeLine({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
-    this.reads = makeLine({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
+    this.uploads = makeQueue({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
+    this.reads = makeQueue({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
     // The window of uploads counts too, because a WAL without a remote side is faster than the network.
     const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
-    this.backgroundPace = new Pace(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
-    const yielding = { pace: this.backgroundPace, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
-    this.background = makeLine({ queueMs: 4_000, firstBytes: 64 * MEBIBYTE }, yielding);
+    this.backgroundLimiter = new OptionalRateLimiter(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
+    const yielding = { limiter: this.backgroundLimiter, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
+    this.background = makeQueue({ queueMs: 4_000, firstBytes: 64 * MEBIBYTE }, yielding);
   }
 
   get isFull(): boolean {

@@ -35,8 +35,8 @@ export function isSameLimit(rate: number, limit: number): boolean {
 
 export class LimitTrial {
   readonly rate: number;
-  #isPacing = true;
-  #pacedUntilMs: number;
+  #isLimiting = true;
+  #limitedUntilMs: number;
   /**
    * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. If writes still stall for at least this fraction
    * of the time during the slowdown, the limit is not confirmed.
@@ -52,16 +52,16 @@ export class LimitTrial {
 
   constructor(nowMs: number, rate: number, { kind, spanMs, stalledShare }: Throttling) {
     this.rate = rate;
-    this.#pacedUntilMs = nowMs + TRIAL_MS;
+    this.#limitedUntilMs = nowMs + TRIAL_MS;
     this.#uselessShare = stalledShare * (kind === "queued" && spanMs < QUEUE.mostSpanMs ? QUEUE.helpedShare : HELPED_SHARE);
   }
 
-  get isPacing(): boolean {
-    return this.#isPacing;
+  get isLimiting(): boolean {
+    return this.#isLimiting;
   }
 
   noteStall(lengthMs: number): void {
-    if (this.#isPacing) this.#stalledMs += lengthMs;
+    if (this.#isLimiting) this.#stalledMs += lengthMs;
   }
 
   /**
@@ -69,8 +69,8 @@ export class LimitTrial {
    * `loadedMs` is how long the I/O rate was near the suspected limit since the last call.
    */
   review(nowMs: number, loadedMs: number): void {
-    if (!this.#isPacing) this.#loadedMs += loadedMs;
-    else if (nowMs >= this.#pacedUntilMs) this.#endPacing(nowMs);
+    if (!this.#isLimiting) this.#loadedMs += loadedMs;
+    else if (nowMs >= this.#limitedUntilMs) this.#endLimiting(nowMs);
   }
 
   /**
@@ -82,17 +82,17 @@ export class LimitTrial {
     const isSame = isSameLimit(delivered, this.rate);
     // The broker is slowing down to test whether its disk volume has a rate limit. If writes still stall, and at a rate clearly below the
     // suspected limit, that limit is not the cause. The slowdown then ends early.
-    if (this.#isPacing && stalledShare >= this.#uselessShare && !isSame && delivered < this.rate) {
+    if (this.#isLimiting && stalledShare >= this.#uselessShare && !isSame && delivered < this.rate) {
       this.#stalledMs = Number.POSITIVE_INFINITY;
-      this.#endPacing(nowMs);
+      this.#endLimiting(nowMs);
     }
-    if (this.#isPacing || nowMs - spanMs < this.#pacedUntilMs) return "paced";
+    if (this.#isLimiting || nowMs - spanMs < this.#limitedUntilMs) return "paced";
     const hasHelped = this.#stalledMs < this.#uselessShare * TRIAL_MS;
     return isSame && hasHelped && this.#loadedMs <= 2 * spanMs + RETURN_MS ? "confirmed" : "unconfirmed";
   }
 
-  #endPacing(nowMs: number): void {
-    this.#isPacing = false;
-    this.#pacedUntilMs = nowMs;
+  #endLimiting(nowMs: number): void {
+    this.#isLimiting = false;
+    this.#limitedUntilMs = nowMs;
   }
 }

@@ -10,7 +10,7 @@ import { OPERATION_BYTES } from "./allowance.ts";
 /** A write is overdue after this time, plus OVERDUE_FACTOR times the volume's usual write time, plus 1 ms for each 256 KiB of its size. */
 const OVERDUE_MS = 4;
 const OVERDUE_FACTOR = 3;
-const LOOK_EVERY_MS = 1;
+const CHECK_INTERVAL_MS = 1;
 const WATCH_MS = 3_000;
 /**
  * The volume's usual write time is measured in periods of this length. It is the duration of the fastest write in the current and the
@@ -54,7 +54,7 @@ export class StallWatch {
     const overdueMs = nowMs + OVERDUE_MS + OVERDUE_FACTOR * this.#usualMs + bytes / OPERATION_BYTES;
     const write = { bytes, startedMs: nowMs, overdueMs, seenMs: 0, unfinishedMs: 0 };
     this.#writes.push(write);
-    if (nowMs < this.#watchUntilMs) this.#timer ??= this.#clock.schedule(overdueMs - nowMs, this.#look);
+    if (nowMs < this.#watchUntilMs) this.#timer ??= this.#clock.schedule(overdueMs - nowMs, this.#check);
     return write;
   }
 
@@ -66,7 +66,7 @@ export class StallWatch {
     this.#noteDuration(nowMs, nowMs - write.startedMs);
     if (nowMs >= write.overdueMs) this.#watchUntilMs = nowMs + WATCH_MS;
     const stalledMs = write.unfinishedMs - Math.max(write.startedMs, this.#countedUntilMs);
-    if (stalledMs < 2 * LOOK_EVERY_MS) return 0;
+    if (stalledMs < 2 * CHECK_INTERVAL_MS) return 0;
     this.#countedUntilMs = write.unfinishedMs;
     return stalledMs;
   }
@@ -84,7 +84,7 @@ export class StallWatch {
     this.#usualMs = Math.min(this.#usualMs, tookMs);
   }
 
-  readonly #look = (): void => {
+  readonly #check = (): void => {
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
     let nextMs = Number.POSITIVE_INFINITY;
@@ -97,6 +97,6 @@ export class StallWatch {
     // Polling for stalled writes stops if no write is in flight, or if one is more than 3 s overdue. Such a write is hanging and not
     // throttled, and `storage/wal/hang-watch.ts` reports it.
     if (nextMs === Number.POSITIVE_INFINITY || nowMs - nextMs > WATCH_MS) return;
-    this.#timer = this.#clock.schedule(Math.max(LOOK_EVERY_MS, nextMs - nowMs), this.#look);
+    this.#timer = this.#clock.schedule(Math.max(CHECK_INTERVAL_MS, nextMs - nowMs), this.#check);
   };
 }

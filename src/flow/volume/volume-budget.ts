@@ -2,7 +2,7 @@
  * Keeps a WAL below the IOPS and throughput limits of its volume. A cloud volume applies these limits to reads and writes together, and
  * beyond them it delays requests by tens of milliseconds. docs/decisions/0016 has the reasons for these rules:
  *
- * - A small commit waits for a rate limiter, and collects more requests meanwhile (`write-pace.ts`). The first writes after a quiet time
+ * - A small commit waits for a rate limiter, and collects more requests meanwhile (`write-rate.ts`). The first writes after a quiet time
  *   never wait.
  * - A commit that cannot save an operation by growing waits only for limits that are configured.
  * - Writes for other brokers' WAL replicas never wait, because those brokers limit their rate. They leave less capacity for this WAL.
@@ -22,7 +22,7 @@ import { StallWatch, type WatchedWrite } from "./stall-watch.ts";
 import { ThrottleDetector, type Throttling } from "./throttle-detector.ts";
 import { VolumeLimit } from "./volume-limit.ts";
 import { VolumeReport } from "./volume-report.ts";
-import { WritePace } from "./write-pace.ts";
+import { WriteRate } from "./write-rate.ts";
 
 const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
 /** Throttling below both of these rates is not reported. The smallest cloud volumes allow 100 IOPS. */
@@ -90,7 +90,7 @@ export class VolumeBudget {
   readonly #clock: Clock;
   readonly #operations: VolumeLimit;
   readonly #bytes: VolumeLimit;
-  readonly #pace: WritePace;
+  readonly #rate: WriteRate;
   readonly #stalls: StallWatch;
   readonly #throttles = new ThrottleDetector();
   readonly #reads: ReadQueue;
@@ -128,7 +128,7 @@ export class VolumeBudget {
     this.#operations = new VolumeLimit({ stated: iops, assumed: assumedIops, lowest: LOWEST.operations / walCount });
     this.#bytes = new VolumeLimit({ stated: bytesPerSecond, assumed: assumedBytes, lowest: LOWEST.bytes / walCount });
     const usualPerSecond = Math.min(USUAL_WRITES_PER_SECOND, Math.max(FEWEST_WRITES_PER_SECOND, assumedIops * WRITE_SHARE));
-    this.#pace = new WritePace(Math.max(usualPerSecond, (iops ?? 0) * WRITE_SHARE));
+    this.#rate = new WriteRate(Math.max(usualPerSecond, (iops ?? 0) * WRITE_SHARE));
     this.#stalls = new StallWatch(clock);
     this.#report = new VolumeReport({ clock, logger, metrics, operations: this.#operations, bytes: this.#bytes });
     this.#reads = new ReadQueue({
@@ -173,7 +173,7 @@ export class VolumeBudget {
     this.#charge(nowMs, writtenBytes);
     this.#window.writtenBytes += writtenBytes;
     this.#report.writes.count(writtenBytes, nowMs - (held?.sinceMs ?? nowMs));
-    if (this.#pace.noteWrite(nowMs, usedBytes, nowMs - (held?.grownMs ?? nowMs))) this.#setRates();
+    if (this.#rate.noteWrite(nowMs, usedBytes, nowMs - (held?.grownMs ?? nowMs))) this.#setRates();
     return this.#stalls.begin(nowMs, writtenBytes);
   }
 
@@ -294,8 +294,8 @@ export class VolumeBudget {
     this.#stated.rates = { operations: ifStated(this.#operations), bytes: ifStated(this.#bytes) };
     this.#statedWrites.rates = this.#stated.rates;
     const allowed = this.#operations.known === undefined ? Number.POSITIVE_INFINITY : this.#operations.allowed * this.#writeShare;
-    this.#pace.ceiling = Math.max(allowed - this.#copyOperationsPerSecond, allowed * OWN_WRITE_SHARE, FEWEST_WRITES_PER_SECOND);
-    this.#smallWrites.rates = { ...NO_LIMIT, operations: this.#pace.perSecond };
+    this.#rate.ceiling = Math.max(allowed - this.#copyOperationsPerSecond, allowed * OWN_WRITE_SHARE, FEWEST_WRITES_PER_SECOND);
+    this.#smallWrites.rates = { ...NO_LIMIT, operations: this.#rate.perSecond };
   }
 
   #setReserves(writtenBytesPerSecond: number): void {

@@ -72,11 +72,11 @@ export class VolumeLimit {
    * happened.
    */
   get known(): number | undefined {
-    return this.#trial?.isPacing ? this.#trial.rate : (this.stated ?? this.#measured);
+    return this.#trial?.isLimiting ? this.#trial.rate : (this.stated ?? this.#measured);
   }
 
   get allowed(): number {
-    return this.#trial?.isPacing ? this.#trial.rate * MEASURED_SHARE : this.#allowed;
+    return this.#trial?.isLimiting ? this.#trial.rate * MEASURED_SHARE : this.#allowed;
   }
 
   isExhaustedBy(used: number): boolean {
@@ -119,11 +119,11 @@ export class VolumeLimit {
    * rate during the last `elapsedMs`. A period without writes leaves the cap unchanged, because only writes reveal throttling by the disk.
    */
   review(nowMs: number, elapsedMs: number, used: number, hasWrites: boolean): void {
-    const wasPacing = this.#trial?.isPacing === true;
+    const wasLimiting = this.#trial?.isLimiting === true;
     this.#trial?.review(nowMs, hasWrites && used >= MEASURED_SHARE * this.#trial.rate ? elapsedMs : 0);
     if (this.stated !== undefined || !hasWrites) return;
     this.#history = [...this.#history.filter(({ atMs }) => nowMs - atMs <= HISTORY_MS), { atMs: nowMs, used }];
-    if (wasPacing || nowMs < this.#riseFromMs || !this.isExhaustedBy(used)) return;
+    if (wasLimiting || nowMs < this.#riseFromMs || !this.isExhaustedBy(used)) return;
     const isAssumptionWrong = used > this.#allowed / MEASURED_SHARE;
     this.#patientReviews = isAssumptionWrong ? 0 : Math.max(0, this.#patientReviews - 1);
     if (this.#patientReviews > 0) return;

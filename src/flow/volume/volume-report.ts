@@ -30,7 +30,7 @@ export interface VolumeReportOptions {
 export class DirectionMeters {
   readonly #operations: Counter;
   readonly #bytes: Counter;
-  readonly #pacedSeconds: Counter;
+  readonly #delayedSeconds: Counter;
 
   constructor(metrics: Metrics, direction: "read" | "write") {
     const labels = { direction };
@@ -40,7 +40,7 @@ export class DirectionMeters {
       labels,
     );
     this.#bytes = metrics.counter("weir_wal_volume_bytes_total", "Bytes read from and written to the WAL's volume", labels);
-    this.#pacedSeconds = metrics.counter(
+    this.#delayedSeconds = metrics.counter(
       "weir_wal_volume_paced_seconds_total",
       "Time that commits and reads were held back to keep the volume below its limits",
       labels,
@@ -50,7 +50,7 @@ export class DirectionMeters {
   count(bytes: number, waitedMs: number): void {
     this.#operations.add(countOperations(bytes));
     this.#bytes.add(bytes);
-    if (waitedMs > 0) this.#pacedSeconds.add(waitedMs / 1000);
+    if (waitedMs > 0) this.#delayedSeconds.add(waitedMs / 1000);
   }
 }
 

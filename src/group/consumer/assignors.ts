@@ -198,7 +198,7 @@ function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, Read
  */
 function balance(holders: readonly Holder[]): void {
   const subscribers = subscribersOf(holders);
-  const budget = { looks: MAX_CHAIN_LOOKS };
+  const budget = { checks: MAX_CHAIN_CHECKS };
   for (let hasMoved = true; hasMoved; ) {
     hasMoved = false;
     for (const [topicId, of] of subscribers) {
@@ -212,19 +212,19 @@ function balance(holders: readonly Holder[]): void {
  * The most members that the chain searches of one assignment may visit. That takes some tens of milliseconds. A group of thousands of
  * members with different topics may end up less balanced.
  */
-const MAX_CHAIN_LOOKS = 1_000_000;
+const MAX_CHAIN_CHECKS = 1_000_000;
 
 /** If a member cannot give a partition directly to one with two fewer, it may pass one along a chain of other members. */
 function moveAlongChains(
   holders: readonly Holder[],
   subscribers: ReadonlyMap<string, readonly Holder[]>,
-  budget: { looks: number },
+  budget: { checks: number },
 ): boolean {
   let hasMoved = false;
   /** The members that a failed search has reached. No later search can succeed through them. */
   const settled = new Set<Holder>();
   for (const holder of [...holders].sort((a, b) => b.count - a.count)) {
-    while (!settled.has(holder) && budget.looks > 0) {
+    while (!settled.has(holder) && budget.checks > 0) {
       const steps = findChain(holder, subscribers, settled, budget);
       for (const { from, topicId, to } of steps) {
         const partition = choosePartition(from, topicId);
@@ -251,7 +251,7 @@ function findChain(
   source: Holder,
   subscribers: ReadonlyMap<string, readonly Holder[]>,
   settled: Set<Holder>,
-  budget: { looks: number },
+  budget: { checks: number },
 ): ChainStep[] {
   const reachedBy = new Map<Holder, ChainStep | undefined>([[source, undefined]]);
   const seenTopics = new Set<string>();
@@ -260,7 +260,7 @@ function findChain(
       if (seenTopics.has(topicId)) continue;
       seenTopics.add(topicId);
       const takers = subscribers.get(topicId) ?? [];
-      budget.looks -= takers.length;
+      budget.checks -= takers.length;
       for (const to of takers) {
         if (reachedBy.has(to) || settled.has(to)) continue;
         reachedBy.set(to, { from, topicId, to });

@@ -2,8 +2,8 @@
  * The part of a sampling round that checks the members of groups. Its work is limited, and the groups that have waited longest come first.
  */
 import type { Clock } from "../../base/clock.ts";
-import { forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
-import type { Turns } from "../../base/turns.ts";
+import { forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { AnyGroup } from "../any-group.ts";
 import type { GroupHistory } from "../history/group-history.ts";
@@ -25,11 +25,11 @@ interface Subject {
   readonly watched: WatchedGroup;
 }
 
-export async function lookAtConsumers(options: ConsumerRoundOptions, subjects: readonly Subject[], turns: Turns): Promise<void> {
+export async function checkConsumers(options: ConsumerRoundOptions, subjects: readonly Subject[], slices: TimeSlices): Promise<void> {
   const { clock, metadata, fetchProbes, partitionProbes, history } = options;
   const due: (Subject & { readonly watch: ConsumerWatch })[] = [];
   const beganMs = clock.monotonicMs();
-  await forEachInTurns(turns, subjects, ({ group, watched }) => {
+  await forEachInSlices(slices, subjects, ({ group, watched }) => {
     if (group.kind === "share" || group.state === "Empty") return;
     watched.consumers ??= new ConsumerWatch(group.groupId, beganMs);
     if (watched.consumers.dueMs <= beganMs) due.push({ group, watched, watch: watched.consumers });
@@ -37,8 +37,8 @@ export async function lookAtConsumers(options: ConsumerRoundOptions, subjects: r
 
   const probes: Probe[] = [];
   const planned: { readonly watched: WatchedGroup; readonly watch: ConsumerWatch; readonly from: number; readonly to: number }[] = [];
-  const ordered = await sortInTurns(turns, due, (left, right) => left.watch.dueMs - right.watch.dueMs);
-  await forEachInTurns(turns, ordered, ({ group, watched, watch }) => {
+  const ordered = await sortInSlices(slices, due, (left, right) => left.watch.dueMs - right.watch.dueMs);
+  await forEachInSlices(slices, ordered, ({ group, watched, watch }) => {
     const from = probes.length;
     if (from + GROUP_PROBES_MAX > FETCH_QUERIES_MAX) return;
     probes.push(...watch.plan(group, watched.topics, metadata.image, beganMs));
@@ -54,7 +54,7 @@ export async function lookAtConsumers(options: ConsumerRoundOptions, subjects: r
   const bounds = new Map((await partitionProbes.readBounds(places, owners)).map((each, at) => [late[at]!, each ?? undefined]));
 
   const nowMs = clock.monotonicMs();
-  await forEachInTurns(turns, planned, ({ watched, watch, from, to }) => {
+  await forEachInSlices(slices, planned, ({ watched, watch, from, to }) => {
     const results = probes
       .slice(from, to)
       .map((probe, at) => ({ ...probe, fetchers: fetchers[from + at] ?? null, bounds: bounds.get(probe) }));

@@ -13,7 +13,7 @@ import type { Bounds } from "./partition-probes.ts";
 import type { Position, WatchedTopic } from "./position.ts";
 
 /** The interval between two checks of a group. It is a little less than three sampling rounds. */
-const LOOK_EVERY_MS = 28_000;
+const CHECK_INTERVAL_MS = 28_000;
 /** For this long after a group gets members, it is checked in every round. So the offsets at which it began are reported soon. */
 const NEW_MS = 25_000;
 /** The most probes for one group in one round. */
@@ -58,7 +58,7 @@ export class ConsumerWatch {
 
   /** Stalled partitions come first, and among them those that were probed longest ago. */
   plan(group: AnyGroup, topics: Topics, image: Image, nowMs: number): Probe[] {
-    this.dueMs = nowMs - this.#sinceMs < NEW_MS ? nowMs : nowMs + LOOK_EVERY_MS;
+    this.dueMs = nowMs - this.#sinceMs < NEW_MS ? nowMs : nowMs + CHECK_INTERVAL_MS;
     const consumers = listConsumers(group, image);
     if (group.state === "Stable" && group.kind !== "streams")
       this.#assignments.judge(this.#groupId, consumers, group.kind === "classic", image, nowMs);

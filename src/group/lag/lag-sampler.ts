@@ -5,9 +5,9 @@
  * Invariant: offsets are read after the bounds. Otherwise records that were deleted after a later commit would count as lost.
  */
 
-import { collectInTurns, forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
+import { collectInSlices, forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -18,7 +18,7 @@ import type { AnyGroup } from "../any-group.ts";
 import type { CoordinatorShard } from "../coordinator-shard.ts";
 import { LAG_SERIES_MAX } from "../group-metrics.ts";
 import { StateCalls, type StateCallsOptions } from "../share/state-calls.ts";
-import { type ConsumerRoundOptions, lookAtConsumers } from "./consumer-round.ts";
+import { type ConsumerRoundOptions, checkConsumers } from "./consumer-round.ts";
 import { FetchProbes, type FetchProbesOptions } from "./fetch-probes.ts";
 import { type Bounds, LAG_WORK, PartitionProbes, type PartitionProbesOptions, type Place, type Search } from "./partition-probes.ts";
 import { Position } from "./position.ts";
@@ -132,41 +132,41 @@ export class LagSampler {
 
   /** Measures those of the groups that are coordinated here. With `isWatched`, no time is estimated if its record can be read. */
   async measure(groupIds: readonly string[], isWatched: boolean): Promise<readonly WatchedGroup[]> {
-    const turns = new Turns(this.#options.clock, LAG_WORK);
-    const subjects = await collectInTurns(turns, groupIds, (groupId) => this.#findSubject(groupId));
-    await this.#measure(subjects, isWatched, turns);
-    await this.#judge(subjects, turns);
+    const slices = new TimeSlices(this.#options.clock, LAG_WORK);
+    const subjects = await collectInSlices(slices, groupIds, (groupId) => this.#findSubject(groupId));
+    await this.#measure(subjects, isWatched, slices);
+    await this.#judge(subjects, slices);
     return subjects.map(({ watched }) => watched);
   }
 
   /** Runs one sampling round. */
   async sample(): Promise<void> {
     const { listShards, clock } = this.#options;
-    const turns = new Turns(clock, LAG_WORK);
+    const slices = new TimeSlices(clock, LAG_WORK);
     const subjects: Subject[] = [];
     const loaded = [...listShards()].filter((shard) => shard.loaded !== undefined);
     for (const shard of [...listShards()]) {
       if (shard.isServing) for (const group of shard.groups()) subjects.push(this.#toSubject(shard, group));
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     if (this.#groups.size === 0) return;
     const measurement = this.#measurements + 1;
     if (this.#groups.size > subjects.length) this.#forgetGroups(new Set(subjects.map(({ watched }) => watched)));
-    await this.#measure(subjects, false, turns);
+    await this.#measure(subjects, false, slices);
     for (const shard of loaded) this.#sampledShards.add(shard);
-    await lookAtConsumers(this.#consumerRound, subjects, turns);
-    await this.#judge(subjects, turns);
-    await this.#forgetPartitions(measurement, turns);
+    await checkConsumers(this.#consumerRound, subjects, slices);
+    await this.#judge(subjects, slices);
+    await this.#forgetPartitions(measurement, slices);
     const atMs = clock.wallMs();
     const lags: TopicLag[] = [];
     let toldCount = 0;
-    await forEachInTurns(turns, subjects, ({ watched }, at) => {
+    await forEachInSlices(slices, subjects, ({ watched }, at) => {
       watched.sumTopics(atMs, lags);
       if (this.#tasks.isClosed || (lags.length - toldCount < LAGS_PER_CALL && at < subjects.length - 1)) return;
       for (const listener of this.#listeners) listener(lags.slice(toldCount), atMs);
       toldCount = lags.length;
     });
-    const ordered = lags.length <= LAG_SERIES_MAX ? lags : await sortInTurns(turns, lags, byLongestLag);
+    const ordered = lags.length <= LAG_SERIES_MAX ? lags : await sortInSlices(slices, lags, byLongestLag);
     if (!this.#tasks.isClosed) this.#lags = ordered;
   }
 
@@ -198,8 +198,8 @@ export class LagSampler {
     }
   }
 
-  #forgetPartitions(measurement: number, turns: Turns): Promise<void> {
-    return forEachInTurns(turns, this.#partitions, ([topicId, partitions]) => {
+  #forgetPartitions(measurement: number, slices: TimeSlices): Promise<void> {
+    return forEachInSlices(slices, this.#partitions, ([topicId, partitions]) => {
       for (let number = 0; number < partitions.length; number++) {
         if ((partitions[number]?.askedIn ?? measurement) < measurement) partitions[number] = undefined;
       }
@@ -207,20 +207,20 @@ export class LagSampler {
     });
   }
 
-  async #measure(subjects: readonly Subject[], isWatched: boolean, turns: Turns): Promise<void> {
+  async #measure(subjects: readonly Subject[], isWatched: boolean, slices: TimeSlices): Promise<void> {
     const { clock } = this.#options;
     const forEach = (visit: (subject: Subject) => void) =>
-      forEachInTurns(turns, subjects, (subject) => this.#tasks.isClosed || visit(subject));
+      forEachInSlices(slices, subjects, (subject) => this.#tasks.isClosed || visit(subject));
     const measurement = ++this.#measurements;
     const asked: WatchedPartition[] = [];
     // A lookup in the image is the most expensive step for a partition, so each topic is looked up once.
     const topics = new Map<string, TopicView>();
     await forEach((subject) => this.#collectPartitions(subject, measurement, topics, asked));
-    const places = await collectInTurns(turns, asked, ({ place }) => place);
+    const places = await collectInSlices(slices, asked, ({ place }) => place);
     const askedMs = clock.wallMs();
     const bounds = await this.#probes.readBounds(places, asked);
     const answeredMs = clock.wallMs();
-    await forEachInTurns(turns, bounds, (each, at) => asked[at]!.note(each, measurement, askedMs, answeredMs));
+    await forEachInSlices(slices, bounds, (each, at) => asked[at]!.note(each, measurement, askedMs, answeredMs));
 
     const shared = await this.#readShareOffsets(subjects);
     const planned: Planned[] = [];
@@ -229,19 +229,19 @@ export class LagSampler {
       if (offsets !== undefined) this.#update(shard, watched, offsets, topics, isWatched, planned);
     });
     const found = await this.#probes.findUnread(
-      await collectInTurns(turns, planned, ({ search }) => search),
-      await collectInTurns(turns, planned, ({ position }) => position.partition),
+      await collectInSlices(slices, planned, ({ search }) => search),
+      await collectInSlices(slices, planned, ({ position }) => position.partition),
     );
-    await forEachInTurns(turns, planned, ({ position, search, compactedEnd }, at) => {
+    await forEachInSlices(slices, planned, ({ position, search, compactedEnd }, at) => {
       const unread = found[at];
       if (unread) position.noteFound(search, unread, compactedEnd);
     });
   }
 
-  #judge(subjects: readonly Subject[], turns: Turns): Promise<void> {
+  #judge(subjects: readonly Subject[], slices: TimeSlices): Promise<void> {
     const { clock, history } = this.#options;
     const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
-    return forEachInTurns(turns, subjects, ({ group, watched }) => {
+    return forEachInSlices(slices, subjects, ({ group, watched }) => {
       if (this.#tasks.isClosed) return;
       watched.judge(group, history, nowMs, wallMs);
       if (watched.findings.length > 0 && this.#groups.get(group.groupId) === watched) this.#troubled.add(watched);

@@ -4,10 +4,10 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { collectInTurns, groupInTurns } from "../../base/collections/in-turns.ts";
+import { collectInSlices, groupInSlices } from "../../base/collections/in-slices.ts";
 import type { Gap } from "../../base/collections/offset-gaps.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
@@ -88,7 +88,7 @@ export class PartitionProbes {
   ): Promise<(Answer | null)[]> {
     const { clock } = this.#options;
     const answers = new Array<Answer | null>(queries.length).fill(null);
-    const byOwner = await groupInTurns(new Turns(clock, LAG_WORK), owners.keys(), (at) => owners[at]!.owner);
+    const byOwner = await groupInSlices(new TimeSlices(clock, LAG_WORK), owners.keys(), (at) => owners[at]!.owner);
     byOwner.delete(-1);
     const work = Array.from(byOwner, async ([owner, indexes]) => {
       for (let from = 0; from < indexes.length; from += QUERIES_MAX) {
@@ -105,7 +105,7 @@ export class PartitionProbes {
   }
 
   #listBounds(places: readonly Place[]): Promise<(Bounds | null)[]> {
-    return collectInTurns(new Turns(this.#options.clock, LAG_WORK), places, (place) => this.#getBounds(place));
+    return collectInSlices(new TimeSlices(this.#options.clock, LAG_WORK), places, (place) => this.#getBounds(place));
   }
 
   /** A log that is not open ends where its objects end. */
@@ -126,19 +126,19 @@ export class PartitionProbes {
 
   async #search(searches: readonly Search[]): Promise<readonly (Unread | null)[]> {
     const { clock } = this.#options;
-    const turns = new Turns(clock, LAG_WORK);
-    const answers = await collectInTurns(turns, searches, (search) => this.#estimate(search));
+    const slices = new TimeSlices(clock, LAG_WORK);
+    const answers = await collectInSlices(slices, searches, (search) => this.#estimate(search));
     const wanted = [...searches.keys()].filter((at) => searches[at]![4] || answers[at] === null);
     if (wanted.length === 0) return answers;
     // Equal searches run only once, because groups are often at the same offset.
-    const queue = (await groupInTurns(turns, wanted, (at) => searches[at]!.slice(0, 4).join())).values();
+    const queue = (await groupInSlices(slices, wanted, (at) => searches[at]!.slice(0, 4).join())).values();
     const budget = { coldReads: COLD_READS_MAX, isOver: false };
     const work = async (): Promise<void> => {
       for (const indexes of queue) {
         if (budget.isOver) return;
         const found = await this.#read(searches[indexes[0]!]!, budget).catch(ignoreTrouble);
         if (found !== undefined) for (const at of indexes) answers[at] = found;
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
       }
     };
     await withDeadline(clock, SEARCH_MS, Promise.all(Array.from({ length: PARALLEL_SEARCHES }, work)));

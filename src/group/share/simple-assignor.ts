@@ -74,13 +74,13 @@ function spread(members: readonly SimpleMember[], topics: Assignment): Taker[] {
 
 /** Assigns round-robin, so that each topic's partitions go to many members. */
 function fill(takers: readonly Taker[], places: readonly Place[], most: number): void {
-  const line = takers.filter((taker) => taker.places.size < most);
+  const queue = takers.filter((taker) => taker.places.size < most);
   for (const place of places) {
-    for (let tries = line.length; tries > 0 && place.free > 0; tries--) {
-      const taker = line.shift();
+    for (let tries = queue.length; tries > 0 && place.free > 0; tries--) {
+      const taker = queue.shift();
       if (taker === undefined) return;
       take(taker, place);
-      if (taker.places.size < most) line.push(taker);
+      if (taker.places.size < most) queue.push(taker);
     }
   }
 }

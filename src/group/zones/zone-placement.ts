@@ -199,13 +199,13 @@ function countRoom<I extends Item>({ vacancies, lots }: Area<I>): number {
 
 /** Assigns round-robin, so that each topic's partitions go to many members. */
 function fill<I extends Item>(vacancies: readonly Vacancy<I>[], lots: readonly Lot<I>[]): void {
-  const line = vacancies.filter((vacancy) => vacancy.lots.size < vacancy.quota);
+  const queue = vacancies.filter((vacancy) => vacancy.lots.size < vacancy.quota);
   let next = 0;
   for (const lot of lots) {
-    for (let tries = line.length - next; tries > 0 && lot.free > 0; tries--) {
-      const vacancy = line[next++]!;
+    for (let tries = queue.length - next; tries > 0 && lot.free > 0; tries--) {
+      const vacancy = queue[next++]!;
       take(vacancy, lot);
-      if (vacancy.lots.size < vacancy.quota) line.push(vacancy);
+      if (vacancy.lots.size < vacancy.quota) queue.push(vacancy);
     }
   }
 }

@@ -7,10 +7,10 @@ import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, CONTROL_BIT, LAST_OFFSET_DELTA_
 import { FOLLOWING_LAG_MS } from "../link-ports.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { CopyOptions } from "./copy-context.ts";
-import { type GapTurns, getGapEnd, LostMarkers } from "./lost-markers.ts";
+import { type GapHooks, getGapEnd, LostMarkers } from "./lost-markers.ts";
 import { compactedAway } from "./stops.ts";
 
-export interface AppendTurns extends GapTurns {
+export interface AppendHooks extends GapHooks {
   /** This is awaited after each slice of the bytes, so that other work can run on the event loop. */
   pause(): Promise<void>;
   countBytes(bytes: number): void;
@@ -41,16 +41,16 @@ export async function appendFetched(
   options: CopyOptions,
   copy: CopiedPartition,
   records: Uint8Array,
-  turns: AppendTurns,
+  hooks: AppendHooks,
 ): Promise<"done" | "not-owner" | LinkStop> {
   const { storage, clock, crc32c, config } = options;
-  const { sender, signal } = turns;
+  const { sender, signal } = hooks;
   const log = copy.log!;
   const context = { crc32c, largestBatchBytes: config.sizeLimits.largestBatchBytes };
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.latestWallMs()];
   const exceededMs = findExceededRetention(options, copy);
   let [bytes, offsets, shareBytes] = [0, 0, 0];
-  const lostMarkers = new LostMarkers(options, copy, turns);
+  const lostMarkers = new LostMarkers(options, copy, hooks);
   try {
     for (let at = 0; ; ) {
       const batch = checkCopiedBatch(records, at, context);
@@ -66,7 +66,7 @@ export async function appendFetched(
       const fromOffset = Math.max(log.logEndOffset, copy.sourceStartOffset ?? 0);
       let outcome: ReturnType<typeof log.appendCopy>;
       try {
-        outcome = turns.isWanted() ? log.appendCopy(batch, reservation, wallMs) : "not-owner";
+        outcome = hooks.isWanted() ? log.appendCopy(batch, reservation, wallMs) : "not-owner";
       } finally {
         reservation.release();
       }
@@ -80,12 +80,12 @@ export async function appendFetched(
       shareBytes += Math.max(sizeBytes, LEAST_BATCH_BYTES);
       if (shareBytes >= SHARE_BYTES && at < records.length) {
         shareBytes = 0;
-        await turns.pause();
+        await hooks.pause();
       }
     }
   } finally {
     copy.countCopied(bytes, offsets);
-    turns.countBytes(bytes);
+    hooks.countBytes(bytes);
   }
 }
 

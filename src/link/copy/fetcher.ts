@@ -7,7 +7,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import type { Pacer } from "../../base/rates/pacer.ts";
+import type { RateLimiter } from "../../base/rates/rate-limiter.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
@@ -18,7 +18,7 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { type FetchResponse, fetchApi, type PartitionData } from "../../protocol/messages/fetch.ts";
 import { FOLLOWING_LAG_MS } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
-import { type AppendTurns, appendFetched, findNextOffset } from "./append-fetched.ts";
+import { type AppendHooks, appendFetched, findNextOffset } from "./append-fetched.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer, toOffset } from "./copy-context.ts";
 import { type FetchLimits, FetchSession, type FetchState } from "./fetch-session.ts";
@@ -34,7 +34,7 @@ export interface FetcherKind {
 
 /** What all fetchers of a broker share. */
 export interface FetcherBudget {
-  readonly pacer: Pacer;
+  readonly limiter: RateLimiter;
   fetchers: number;
   isDraining: boolean;
 }
@@ -72,7 +72,7 @@ const MAX_WAIT_MS = 400;
 const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
 /** The total size limit for one response of each fetcher. */
 const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
-const LEAST_PACED_BYTES = 16 * 1024;
+const LEAST_LIMITED_BYTES = 16 * 1024;
 /** The pause between empty fetches, if the source does not wait itself. */
 const IDLE_PAUSE_MS = 50;
 const WAL_PAUSE_MS = 10;
@@ -186,7 +186,8 @@ export class Fetcher {
       );
       if (pauseMs > 0) await clock.sleep(pauseMs, signal);
       const bytes = loads.reduce((sum, { records }) => sum + records.length, 0);
-      if (this.kind.isBackfill && Number.isFinite(this.#budget.pacer.bytesPerSecond)) await this.#budget.pacer.spend(bytes, tookMs, signal);
+      if (this.kind.isBackfill && Number.isFinite(this.#budget.limiter.bytesPerSecond))
+        await this.#budget.limiter.spend(bytes, tookMs, signal);
       signal.throwIfAborted();
     }
     const version = connection.pickVersion(fetchApi, { max: this.#maxVersion });
@@ -200,11 +201,11 @@ export class Fetcher {
   }
 
   #getLimits(): FetchLimits {
-    const { fetchers, pacer } = this.#budget;
+    const { fetchers, limiter } = this.#budget;
     const shareBytes = Math.max(MEBIBYTE, Math.min(MAX_ANSWER_BYTES, Math.floor(ALL_ANSWERS_BYTES / fetchers)));
     if (!this.kind.isBackfill) return { maxWaitMs: MAX_WAIT_MS, maxBytes: shareBytes, partitionMaxBytes: MAX_ANSWER_BYTES / 2 };
-    const pacedBytes = Math.min(Math.floor(pacer.bytesPerSecond / 4), this.#options.bandwidth.backgroundPace.portionBytes);
-    const maxBytes = Math.min(shareBytes, Math.max(LEAST_PACED_BYTES, pacedBytes));
+    const limitedBytes = Math.min(Math.floor(limiter.bytesPerSecond / 4), this.#options.bandwidth.backgroundLimiter.portionBytes);
+    const maxBytes = Math.min(shareBytes, Math.max(LEAST_LIMITED_BYTES, limitedBytes));
     return { maxWaitMs: MAX_WAIT_MS, maxBytes, partitionMaxBytes: maxBytes };
   }
 
@@ -318,19 +319,19 @@ export class Fetcher {
     );
     assert(nextOffset >= fromOffset, "a fetch moves no position back", copy.name, nextOffset);
     if (log.logEndOffset !== fromOffset) return this.#retry(fetchState);
-    const turns: AppendTurns = {
+    const hooks: AppendHooks = {
       isWanted: () => this.#has(fetchState),
       pause: () => this.#pause(),
       fetchAt: (offset) => this.#owner.fetchAt(copy, offset),
       countBytes: (bytes) => {
         this.#owner.countBytes(bytes);
-        if (this.kind.isBackfill) this.#options.bandwidth.backgroundPace.spend(bytes);
+        if (this.kind.isBackfill) this.#options.bandwidth.backgroundLimiter.spend(bytes);
       },
       // A backfill has no sender, because it would otherwise count its own waits as those of producers.
       sender: this.kind.isBackfill ? undefined : this,
       signal: this.#closing.signal,
     };
-    const outcome = records.length === 0 ? "done" : await appendFetched(this.#options, copy, records, turns);
+    const outcome = records.length === 0 ? "done" : await appendFetched(this.#options, copy, records, hooks);
     if (!this.#has(fetchState)) return;
     if (typeof outcome === "object") {
       this.remove(copy);

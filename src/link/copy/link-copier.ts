@@ -307,8 +307,8 @@ export class LinkCopier implements FetcherOwner {
     let outcome: ReturnType<NonNullable<CopiedPartition["log"]>["skipCopyTo"]>;
     try {
       const log = copy.log!;
-      const turns = { isWanted: () => isChecking(copy), fetchAt: (at: number) => this.fetchAt(copy, at) };
-      const ended = await new LostMarkers(this.#options, copy, turns).skipTo(offset);
+      const hooks = { isWanted: () => isChecking(copy), fetchAt: (at: number) => this.fetchAt(copy, at) };
+      const ended = await new LostMarkers(this.#options, copy, hooks).skipTo(offset);
       if (ended === "not-owner") this.retry(copy);
       else if (ended !== "done") this.refuse(copy, ended);
       if (ended !== "done") return false;

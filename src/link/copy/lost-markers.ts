@@ -20,7 +20,7 @@ import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
 import { markersLost } from "./stops.ts";
 
-export interface GapTurns {
+export interface GapHooks {
   /** Appending ends when it returns false. */
   isWanted(): boolean;
   /** Fetches the source's batches from this offset on. Rejects with a Trouble. */
@@ -39,16 +39,16 @@ export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch):
 export class LostMarkers {
   readonly #options: CopyOptions;
   readonly #copy: CopiedPartition;
-  readonly #turns: GapTurns;
+  readonly #hooks: GapHooks;
   /** A transaction that begins in the response still had its marker when the response was read. */
   readonly #answerOffset: number;
   /** The open transactions whose records the source has removed. This is undefined until the source has been asked. */
   #removed: OpenTransaction[] | undefined;
 
-  constructor(options: CopyOptions, copy: CopiedPartition, turns: GapTurns) {
+  constructor(options: CopyOptions, copy: CopiedPartition, hooks: GapHooks) {
     this.#options = options;
     this.#copy = copy;
-    this.#turns = turns;
+    this.#hooks = hooks;
     this.#answerOffset = copy.log!.logEndOffset;
   }
 
@@ -121,7 +121,7 @@ export class LostMarkers {
   /** Reads at least one batch. Each batch ends after the previous one. */
   async #read(offset: number): Promise<CopiedBatch[]> {
     const context = { crc32c: this.#options.crc32c, largestBatchBytes: Number.POSITIVE_INFINITY };
-    const records = await this.#turns.fetchAt(offset);
+    const records = await this.#hooks.fetchAt(offset);
     const batches: CopiedBatch[] = [];
     for (let at = 0; ; ) {
       const batch = checkCopiedBatch(records, at, context);
@@ -136,9 +136,9 @@ export class LostMarkers {
   async #abort(transactions: readonly OpenTransaction[]): Promise<GapOutcome> {
     const { storage, clock } = this.#options;
     for (const open of transactions) {
-      const reservation = storage.tryReserve(MARKER_BATCH_BYTES, 1) ?? (await storage.reserve(MARKER_BATCH_BYTES, 1, this.#turns.signal));
+      const reservation = storage.tryReserve(MARKER_BATCH_BYTES, 1) ?? (await storage.reserve(MARKER_BATCH_BYTES, 1, this.#hooks.signal));
       try {
-        if (!this.#turns.isWanted() || !this.#copy.log!.abortCopied(open, reservation, clock.latestWallMs())) return "not-owner";
+        if (!this.#hooks.isWanted() || !this.#copy.log!.abortCopied(open, reservation, clock.latestWallMs())) return "not-owner";
       } finally {
         reservation.release();
       }

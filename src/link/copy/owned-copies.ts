@@ -1,5 +1,5 @@
 /** Starts and stops copying the linked partitions that this broker leads, with one `LinkCopier` for each cluster link. */
-import { Pacer } from "../../base/rates/pacer.ts";
+import { RateLimiter } from "../../base/rates/rate-limiter.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { findCopy, LINKED_TOPICS, LINKS } from "../../metadata/links/link-maps.ts";
@@ -29,7 +29,7 @@ export class OwnedCopies implements LocalCopies {
     const { clock, config, metadata, ownership, metrics } = options;
     this.#options = options;
     const getRate = () => config.getNumber("link.bytes.per.second") || Number.POSITIVE_INFINITY;
-    this.#budget = { pacer: new Pacer(clock, getRate), fetchers: 0, isDraining: false };
+    this.#budget = { limiter: new RateLimiter(clock, getRate), fetchers: 0, isDraining: false };
     ownership.onChange(() => {
       this.#tokens = [];
     });

@@ -26,7 +26,7 @@ export const IDLE_MS = 30_000;
 const SWEEP_MS = 1_000;
 
 interface Queue {
-  turn: Promise<void>;
+  tail: Promise<void>;
   /** The number of requests that are being routed. */
   routing: number;
   readonly channels: Map<string, SourceChannel>;
@@ -72,7 +72,7 @@ export class SourceRoutes {
         source.leaders.find(topicName, sourceTopicId, partition).catch((error: unknown) => keepTrouble(error).message),
       ),
     );
-    queue.turn = Promise.all([finding, queue.turn])
+    queue.tail = Promise.all([finding, queue.tail])
       .then(([places]) => {
         this.#route(source, queue, batches, places);
         queue.routing--;
@@ -164,7 +164,7 @@ export class SourceRoutes {
   }
 }
 
-const newQueue = (): Queue => ({ turn: Promise.resolve(), routing: 0, channels: new Map(), pins: new Map() });
+const newQueue = (): Queue => ({ tail: Promise.resolve(), routing: 0, channels: new Map(), pins: new Map() });
 
 function pin({ leaders }: Source, { pins }: Queue, key: string, channel: SourceChannel, batch: ChannelBatch): ChannelBatch {
   const pinned = pins.getOrInsertComputed(key, () => ({ channel, count: 0 }));

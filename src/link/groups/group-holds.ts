@@ -86,16 +86,16 @@ export class GroupHolds implements GroupGate {
   async #hold(request: Request): Promise<GroupError | undefined> {
     const { clock, groups } = this.#options;
     const { groupId, use } = request;
-    const isPaced = use !== "commit" && use !== "administration";
-    const endMs = clock.monotonicMs() + (isPaced ? HELD_JOIN_MS : CHANGE_WAIT_MS);
+    const isRateLimited = use !== "commit" && use !== "administration";
+    const endMs = clock.monotonicMs() + (isRateLimited ? HELD_JOIN_MS : CHANGE_WAIT_MS);
     const local = await groups.withShard(groupId, (shard) => new LocalGroup(shard, groupId));
     if (typeof local === "string") return local;
     const hold = await withDeadline(clock, endMs - clock.monotonicMs(), this.#admit(request, local), () => UNDECIDED);
     if (hold === undefined) return undefined;
-    if (isPaced) await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
+    if (isRateLimited) await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
     // Some libraries pass COORDINATOR_LOAD_IN_PROGRESS of a JoinGroup on to the application.
     if (use === "join") return "unknown-member";
-    if (isPaced || (hold.code !== MEMBERS_AT_SOURCE && !local.hasMembers)) return "loading";
+    if (isRateLimited || (hold.code !== MEMBERS_AT_SOURCE && !local.hasMembers)) return "loading";
     return use === "commit" ? "unknown-member" : "non-empty-group";
   }
 

@@ -1,7 +1,7 @@
 /** Replays the `_schemas` of a link's source, and imports the result into a tenant as `weir schema import --tenant` does. */
 import type { Clock } from "../../base/clock.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { nonRetryable } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import { byLeader, EARLIEST, fetchFrom, LATEST, listBatches, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -58,7 +58,7 @@ export class SourceSchemas {
     const readEnd = async (which: bigint): Promise<bigint> => (await readOffsets(source, topic, which)).get(0) ?? 0n;
     const [startOffset, endOffset] = [await readEnd(EARLIEST), await readEnd(LATEST)];
     if (this.#offset < startOffset || this.#offset > endOffset) this.#offset = startOffset;
-    const turns = new Turns(clock, "the schema registry");
+    const slices = new TimeSlices(clock, "the schema registry");
     const ask = { topic: topic.name, maxWaitMs: 0, maxBytes: FETCH_BYTES, partitionMaxBytes: FETCH_BYTES, isCommitted: false };
     while (this.#offset < endOffset) {
       if (this.#state.sizeBytes > config.getNumber("schema.registry.max.bytes"))
@@ -69,7 +69,7 @@ export class SourceSchemas {
       // Log compaction or a lost WAL has left no record before the end.
       if (batches.length === 0) return;
       for (const { bytes, nextOffset, isHidden } of batches) {
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
         // The source's registry skips an unreadable record too.
         const options = { fromOffset: Number(this.#offset), decompress, replay: this.#state.replay.bind(this.#state), setAside: () => {} };
         if (!isHidden) replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);

@@ -1,7 +1,7 @@
 /** The two passes of log compaction (`partition-compaction.ts`) over the batches. They run as a job, which also holds the key map. */
 import { assert } from "../../base/assert.ts";
 import type { JobKind } from "../../base/jobs.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { KeyTables } from "../../native/addon.ts";
 import { readStoredBatch, type StoredBatch, toEntryTime } from "../../partition/batch/batch-layout.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
@@ -79,7 +79,7 @@ export class CompactionJob extends RewriteJob {
   }
 
   prepare(): Promise<void> {
-    return this.#map.prepare(new Turns(this.#tools.clock, "log compaction"));
+    return this.#map.prepare(new TimeSlices(this.#tools.clock, "log compaction"));
   }
 
   protected visit(bytes: Uint8Array): boolean {

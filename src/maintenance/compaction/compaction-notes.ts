@@ -53,7 +53,7 @@ export class CompactionNotes {
     this.#aging = { endOffset, sinceMs: nowMs };
   }
 
-  look(compactedEnd: number, isDirty: boolean, nowMs: number): void {
+  check(compactedEnd: number, isDirty: boolean, nowMs: number): void {
     if (compactedEnd !== this.#compactedEnd) {
       this.#compactedEnd = compactedEnd;
       this.#seenMs = nowMs;

@@ -16,8 +16,8 @@
 
 import { assert } from "../../base/assert.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import { pageMissing } from "../../metadata/pages/page-reader.ts";
@@ -276,13 +276,13 @@ export class Compaction {
   async #listDue(): Promise<readonly Candidate[]> {
     const { metadata, ownership, topicRules, clock } = this.#options;
     const nowMs = clock.earliestWallMs();
-    const turns = new Turns(clock, "log compaction");
+    const slices = new TimeSlices(clock, "log compaction");
     const due: Candidate[] = [];
     const allNotes = new Map<StreamKey, CompactionNotes>();
     let dirtyBytes = 0;
     this.#isUploadWanted = false;
     for (const stream of ownership.list()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const topic = metadata.image.getTopicById(stream.topicId);
       if (topic === undefined || topic.isInternal) continue;
       const rules = topicRules.get(topic);
@@ -294,7 +294,7 @@ export class Compaction {
       dirtyBytes += sizeOf(dirty);
       const notes = this.#notes.get(streamKey(stream)) ?? new CompactionNotes();
       allNotes.set(streamKey(stream), notes);
-      notes.look(compactedEnd, dirty.length > 0, nowMs);
+      notes.check(compactedEnd, dirty.length > 0, nowMs);
       notes.noteRule(Number.isFinite(findKeptOffset(all, rules.compaction)));
       notes.age(all.at(-1)?.endOffset ?? 0, rules.compaction.minLagMs, clock.monotonicMs());
       if (notes.isPaused(clock.monotonicMs())) continue;

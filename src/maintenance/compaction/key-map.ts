@@ -7,8 +7,8 @@
  */
 
 import { freeNow } from "../../base/buffer-pool.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { Turns } from "../../base/turns.ts";
 import type { KeyTables, SiftedRecords } from "../../native/addon.ts";
 
 export const SECRET_BYTES = 16;
@@ -57,10 +57,10 @@ export class KeyMap {
    * Makes the memory resident, a little in each time slice. Otherwise the first batches would do it. Each of their keys lies in another
    * memory page, and page faults for a thousand keys can take tens of milliseconds.
    */
-  async prepare(turns: Turns): Promise<void> {
+  async prepare(slices: TimeSlices): Promise<void> {
     for (let at = 0; at < this.#table.length; at += PAGE_BYTES) {
       this.#table[at] = 0;
-      if ((at / PAGE_BYTES) % PAGES_AT_ONCE === 0 && turns.isOver) await turns.next();
+      if ((at / PAGE_BYTES) % PAGES_AT_ONCE === 0 && slices.isOver) await slices.next();
     }
   }
 

@@ -6,8 +6,8 @@
 import { assert } from "../../base/assert.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { CROWDED, isCrowded } from "../../metadata/crowding.ts";
@@ -94,13 +94,13 @@ export class Paging {
     const { metadata, ownership, clock, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return;
     const due = new Set<string>();
-    const turns = new Turns(clock, "paging");
+    const slices = new TimeSlices(clock, "paging");
     let pageCount = 0;
     await forEachAtOnce(ownership.list(), PAGES_AT_ONCE, async (stream) => {
       for (let page = this.#findDue(stream, due); page !== undefined; page = this.#findDue(stream, due)) {
         if (await this.#tryPageIn(stream, page)) pageCount += 1;
       }
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     });
     for (const key of this.#unreadable.keys()) if (!due.has(key)) this.#unreadable.delete(key);
     if (pageCount > 0)
@@ -189,9 +189,9 @@ export class Paging {
 
   async *#listRuns(): AsyncGenerator<{ readonly stream: StreamId; readonly run: readonly RangeEntry[] }> {
     const { metadata, clock } = this.#options;
-    const turns = new Turns(clock, "paging");
+    const slices = new TimeSlices(clock, "paging");
     for (const stream of this.#listStreams()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const topic = this.#findKept(stream);
       if (topic === undefined) continue;
       for (const run of planPageOuts(metadata.image, stream, this.#makeRules(topic, stream))) yield { stream, run };

@@ -8,7 +8,7 @@
  * Nothing here is stored. A new process, or the new owner of a partition, surveys again.
  */
 import type { Clock } from "../../base/clock.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { forEachUse, type ObjectUse } from "../../metadata/object-uses.ts";
@@ -222,11 +222,11 @@ export class ObjectSurvey {
   }
 
   async #forEachPartition(image: ClusterImage, visit: (topic: TopicState, partition: number) => void): Promise<void> {
-    const turns = new Turns(this.#options.clock, "reclaiming");
+    const slices = new TimeSlices(this.#options.clock, "reclaiming");
     for (const topic of image.topicsAndHidden()) {
       for (let partition = 0; partition < topic.partitionCount; partition += 1) {
         visit(topic, partition);
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
       }
     }
   }

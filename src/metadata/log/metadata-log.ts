@@ -24,7 +24,7 @@ import { Floor } from "./floor.ts";
 import { ImpatientStore } from "./impatient-store.ts";
 import { floorKey, slotKey } from "./keys.ts";
 import { decodeLogBatch, encodeLogBatch, type LogBatch, mayReadAgain } from "./log-batch.ts";
-import { ReadTurns } from "./read-turns.ts";
+import { LogReadQueue } from "./log-read-queue.ts";
 import { type SlotOutcome, SlotWriter } from "./slot-writer.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -79,15 +79,15 @@ export class MetadataLog {
   #image: ClusterImage;
   #bytesSinceSnapshot = 0;
   #newest: SlotCopy | undefined;
-  readonly #reads: ReadTurns;
+  readonly #reads: LogReadQueue;
   /** The callers that wait for a certain metadata log entry. Each is resolved as soon as that entry is applied, by any read or write. */
   readonly #waiters = new Set<{ readonly slot: number; readonly resolve: () => void }>();
-  #turn: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
 
   private constructor(clusterId: string, dependencies: MetadataLogDependencies) {
     const { store, logger, crc32c } = dependencies;
     this.#deps = dependencies;
-    this.#reads = new ReadTurns(dependencies.clock);
+    this.#reads = new LogReadQueue(dependencies.clock);
     this.#store = new ImpatientStore(store, dependencies.clock);
     this.#floor = new Floor(this.#store, crc32c);
     this.#writer = new SlotWriter({ ...dependencies, store: this.#store, floor: this.#floor });
@@ -176,7 +176,7 @@ export class MetadataLog {
    */
   async accept({ slot, bytes }: SlotCopy): Promise<void> {
     if (this.#image.slot >= slot) return;
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       if (this.#image.slot + 1 === slot) this.#applyBatch(bytes, slotKey(slot));
     });
     await this.reach(slot);
@@ -213,7 +213,7 @@ export class MetadataLog {
    * again. While the object store is unavailable, the write is retried until `signal` aborts.
    */
   propose(proposal: Proposal, signal: AbortSignal): Promise<SlotOutcome> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const { draft, records, nodeId } = proposal;
       if (draft.slot !== this.#image.slot + 1) return "lost";
       const nonce = randomUuid(this.#deps.random);
@@ -261,7 +261,7 @@ export class MetadataLog {
       // not be applied. The floor is read after the entries were fetched, because only that order proves that they were valid when fetched.
       const floor = await this.#floor.read();
       if (floor > first) {
-        await this.#inTurn(async () => {
+        await this.#enqueue(async () => {
           if (floor > this.#image.slot + 1) await this.#reload();
         });
         continue;
@@ -270,7 +270,7 @@ export class MetadataLog {
       if (first + count - 1 > this.#image.slot) {
         try {
           if (count < window && first + count - 1 === this.#image.slot + 1) onEnd?.(this.#makeDraft(found[count - 1]!, keys[count - 1]!));
-          await this.#inTurn(async () => {
+          await this.#enqueue(async () => {
             // Some of the fetched log entries may have been applied meanwhile, because this broker wrote them, was sent them or read them
             // in another call. Those are skipped.
             for (let index = this.#image.slot + 1 - first; index < count; index++) this.#applyBatch(found[index]!, keys[index]!);
@@ -289,7 +289,7 @@ export class MetadataLog {
    * it is often the same entry.
    */
   async #readFrom(slot: number): Promise<void> {
-    await this.#turn;
+    await this.#queueTail;
     if (this.#image.slot < slot) await this.readToEnd(FIRST_READ_WINDOW);
   }
 
@@ -370,9 +370,9 @@ export class MetadataLog {
     for (const { slot, resolve } of this.#waiters) if (slot <= image.slot) resolve();
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work, work);
-    this.#turn = result.catch(() => {});
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queueTail.then(work, work);
+    this.#queueTail = result.catch(() => {});
     return result;
   }
 }

@@ -16,8 +16,8 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble, unlessTrouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import { deleteAll, listPages, type ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { DamagedBytes } from "../byte-codec.ts";
@@ -101,10 +101,10 @@ export class Snapshots {
     const newest = await this.#findNewestOf(listing);
     const reusable = new Map(newest?.chunks.filter(({ key }) => listing.chunkKeys.has(key)).map((chunk) => [chunk.hash, chunk]));
     const chunks: SnapshotChunkRef[] = [];
-    const turns = new Turns(this.#deps.clock, "a snapshot");
+    const slices = new TimeSlices(this.#deps.clock, "a snapshot");
     for (const bytes of encodeChunks(image, crc32c)) {
       if (bytes === undefined) {
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
         continue;
       }
       const hash = chunkHash(bytes);

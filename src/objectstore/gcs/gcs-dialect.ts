@@ -1,7 +1,7 @@
 /** Cloud Storage's JSON API for `HttpStore`. A create is an upload with `ifGenerationMatch=0`. `gcs-errors.ts` judges rejections. */
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import type { Checksum } from "../http/checksums.ts";
-import type { DeletePace } from "../http/delete-pace.ts";
+import type { DeleteLimiter } from "../http/delete-limiter.ts";
 import type { Dialect, HttpAnswer, Verdict } from "../http/dialect.ts";
 import type { Expiring } from "../http/renewed-credentials.ts";
 import { encodeUrlPart, type HttpRequest } from "../http/send-request.ts";
@@ -17,7 +17,7 @@ export interface GcsCredentials extends Expiring {
 
 export interface GcsDialectParts {
   readonly checksum: Checksum;
-  readonly pace: DeletePace;
+  readonly limiter: DeleteLimiter;
   askCredentials(): Promise<GcsCredentials>;
 }
 
@@ -38,11 +38,11 @@ export class GcsDialect implements Dialect<GcsCredentials> {
   readonly checksum: Checksum;
   readonly askCredentials: () => Promise<GcsCredentials>;
   readonly #named: GcsBucket;
-  readonly #pace: DeletePace;
+  readonly #limiter: DeleteLimiter;
 
   constructor(named: GcsBucket, parts: GcsDialectParts) {
     this.#named = named;
-    this.#pace = parts.pace;
+    this.#limiter = parts.limiter;
     this.checksum = parts.checksum;
     this.askCredentials = parts.askCredentials;
   }
@@ -80,12 +80,12 @@ export class GcsDialect implements Dialect<GcsCredentials> {
   }
 
   delayDeletion(): number {
-    return this.#pace.takeTurn();
+    return this.#limiter.takeTurn();
   }
 
   judge(answer: HttpAnswer): Verdict {
     const verdict = judgeGcsAnswer(answer);
-    if (isThrottled(answer, verdict)) this.#pace.noteThrottled();
+    if (isThrottled(answer, verdict)) this.#limiter.noteThrottled();
     return verdict;
   }
 

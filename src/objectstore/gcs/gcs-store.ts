@@ -4,7 +4,7 @@
  */
 import type { Environment } from "../../base/system/process-environment.ts";
 import { makeCrc32cChecksum } from "../http/checksums.ts";
-import { DeletePace } from "../http/delete-pace.ts";
+import { DeleteLimiter } from "../http/delete-limiter.ts";
 import { HttpStore, type HttpStoreOptions } from "../http/http-store.ts";
 import type { BodyParts } from "../kinds/store-kind.ts";
 import { storeTrouble } from "../troubles.ts";
@@ -21,7 +21,7 @@ export interface GcsStoreOptions extends Omit<HttpStoreOptions, "prefix">, Pick<
 }
 
 /** The stores of one bucket share their deletion rate limiter, because one store writes the WAL's objects and another deletes them. */
-const paces = new WeakMap<GcsBucket, DeletePace>();
+const limiters = new WeakMap<GcsBucket, DeleteLimiter>();
 
 export class GcsStore extends HttpStore<GcsCredentials> {
   /** It makes no request. Throws the Trouble "store-bad-prefix". */
@@ -30,7 +30,7 @@ export class GcsStore extends HttpStore<GcsCredentials> {
     const source = token === undefined ? findTokenSource(named, environment) : undefined;
     const dialect = new GcsDialect(named, {
       checksum: makeCrc32cChecksum(crc32c),
-      pace: paces.getOrInsertComputed(named, () => new DeletePace(clock)),
+      limiter: limiters.getOrInsertComputed(named, () => new DeleteLimiter(clock)),
       askCredentials: async () => (source === undefined ? { token } : this.#askToken(source, options)),
     });
     super(dialect, { ...options, prefix: named.prefix });

@@ -1,7 +1,7 @@
 /** OSS's own API. Its S3 API has no conditional write, and Alibaba documents `x-oss-forbid-overwrite` only for this one. */
 import type { Clock } from "../../base/clock.ts";
 import { MD5, sumWhole } from "../http/checksums.ts";
-import { DeletePace } from "../http/delete-pace.ts";
+import { DeleteLimiter } from "../http/delete-limiter.ts";
 import type { BulkDeletion, Dialect, HttpAnswer, Meaning, Verdict } from "../http/dialect.ts";
 import type { HttpRequest } from "../http/send-request.ts";
 import { MAX_LIST_PAGE } from "../keys.ts";
@@ -70,10 +70,10 @@ export class OssDialect implements Dialect<OssKeys> {
   hasSeenVersion = false;
   readonly #place: OssBucket;
   readonly #signer: OssSigner;
-  readonly #pace: DeletePace;
+  readonly #limiter: DeleteLimiter;
 
   constructor(place: OssBucket, askCredentials: () => Promise<OssKeys>, clock: Clock) {
-    this.#pace = new DeletePace(clock);
+    this.#limiter = new DeleteLimiter(clock);
     this.#place = place;
     this.#signer = new OssSigner(place);
     this.askCredentials = askCredentials;
@@ -129,11 +129,11 @@ export class OssDialect implements Dialect<OssKeys> {
   }
 
   delayDeletion(): number {
-    return this.#pace.takeTurn();
+    return this.#limiter.takeTurn();
   }
 
   judge({ operation, status, headers, text }: HttpAnswer): Verdict {
-    if (status === 429 || status === 503) this.#pace.noteThrottled();
+    if (status === 429 || status === 503) this.#limiter.noteThrottled();
     // The response to HEAD has its document in a header.
     const error = tryParseDocument(text || Buffer.from(headers.get("x-oss-err") ?? "", "base64").toString(), "Error");
     const [code, message = "", endpoint] = ["Code", "Message", "Endpoint"].map((name) => findText(error, name));

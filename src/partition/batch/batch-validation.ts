@@ -183,7 +183,7 @@ export function findFramingRefusal(
 }
 
 /** Returns whether a partition's first batch is transactional, or a rejection if the bytes are not a batch (RequestUtils.flag). */
-export function lookAtFirstBatch(bytes: Uint8Array | null): "transactional" | "plain" | BatchRefusal {
+export function inspectFirstBatch(bytes: Uint8Array | null): "transactional" | "plain" | BatchRefusal {
   if (bytes === null) return "plain";
   const first = measureBatch(bytes, 0);
   if (typeof first !== "number") return first;

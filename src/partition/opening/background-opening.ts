@@ -10,11 +10,11 @@
  * clients. A fork without records of its own may never get any, and opening it can append markers.
  */
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
-import { forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
+import { forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import type { Random } from "../../base/random.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import type { CommittedRangesPort } from "../../storage/ports.ts";
@@ -123,7 +123,7 @@ export class BackgroundOpening {
   #openAtOnceIfBusy(ids: readonly StreamId[]): Promise<void> {
     const { partitions, clock } = this.#options;
     const sinceMs = clock.earliestWallMs() - BUSY_MS;
-    return forEachInTurns(new Turns(clock, OPENING), ids, (id) => {
+    return forEachInSlices(new TimeSlices(clock, OPENING), ids, (id) => {
       const isBusy = !this.#tasks.isClosed && (this.#findCandidate(id)?.writtenMs ?? 0) >= sinceMs;
       if (isBusy) partitions.open(id.topicId, id.partition).catch(ignoreTrouble);
     });
@@ -164,15 +164,15 @@ export class BackgroundOpening {
   /** Adds the arrived partitions to the queue, which keeps only as many as could ever fit into the memory limit. */
   async #enqueueArrived(): Promise<void> {
     const { clock, memoryBytes = MEMORY_BYTES } = this.#options;
-    const turns = new Turns(clock, OPENING);
+    const slices = new TimeSlices(clock, OPENING);
     const found = new Map<string, Candidate>();
     for (const ids of [this.#queue, ...this.#arrived.splice(0)]) {
-      await forEachInTurns(turns, ids, (id) => {
+      await forEachInSlices(slices, ids, (id) => {
         const candidate = this.#findCandidate(id);
         if (candidate !== undefined) found.set(streamKey(id), candidate);
       });
     }
-    const sorted = await sortInTurns(turns, [...found.values()], (left, right) => left.writtenMs - right.writtenMs);
+    const sorted = await sortInSlices(slices, [...found.values()], (left, right) => left.writtenMs - right.writtenMs);
     this.#queue = sorted.slice(-Math.ceil(memoryBytes / LOG_BYTES));
   }
 

@@ -57,13 +57,13 @@ const SIZED_RANGES = 64;
 export class LogLoader {
   readonly #options: LogLoaderOptions;
   /** Each log that is being loaded has at most one task here. */
-  readonly #turns: TaskQueue<() => void>;
+  readonly #waiting: TaskQueue<() => void>;
   #loadingCount = 0;
   #stepCount = 0;
 
   constructor(options: LogLoaderOptions) {
     this.#options = options;
-    this.#turns = new TaskQueue(options.clock, OPENING, (resume) => resume());
+    this.#waiting = new TaskQueue(options.clock, OPENING, (resume) => resume());
   }
 
   /** A counter that rises while any opening makes progress. The reads of consumers count too, because a log may wait behind them. */
@@ -95,7 +95,7 @@ export class LogLoader {
     this.#loadingCount += 1;
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
-      if (this.#loadingCount > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#turns.add(resume));
+      if (this.#loadingCount > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#waiting.add(resume));
       const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
       const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
       if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();

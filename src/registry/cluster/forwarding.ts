@@ -29,7 +29,7 @@ import { type Caller, REGISTRY_CALL, type RegistryCall, type RegistryReply } fro
 /** The timeout of a request. It is longer than a takeover, and shorter than the 30 s after which Confluent's clients give up. */
 const ANSWER_WITHIN_MS = 20_000;
 /** The interval at which a waiting request polls for a new leader. A lost machine sends no TCP reset. */
-const LOOK_EVERY_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
 /** The initial size limit for a call's response. If that is too small, the call is repeated with a larger one. */
 const FIRST_ROOM_BYTES = 64 * 1024;
@@ -99,7 +99,7 @@ export class Forwarding {
     let queue: Queue = method === "GET" ? "GET" : "other";
     const tenant = method !== "GET" || PARSING_READ.test(target) ? names.member : undefined;
     for (;;) {
-      const withinMs = Math.ceil(startedMs + (known === undefined ? ANSWER_WITHIN_MS : LOOK_EVERY_MS) - clock.monotonicMs());
+      const withinMs = Math.ceil(startedMs + (known === undefined ? ANSWER_WITHIN_MS : CHECK_INTERVAL_MS) - clock.monotonicMs());
       try {
         const ask = () => this.#askOnce({ ...request, withinMs, roomBytes }, queue);
         const { status, body: answered } = await (tenant === undefined ? ask() : this.#forTenant(tenant, ask));
@@ -209,12 +209,12 @@ export class Forwarding {
     const { clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + withinMs;
     const givenUp = Promise.withResolvers<never>();
-    const look = (): void => {
+    const check = (): void => {
       const leftMs = deadlineMs - clock.monotonicMs();
-      if (leftMs > 0 && !isReplaced()) timer = clock.schedule(Math.min(leftMs, LOOK_EVERY_MS), look);
+      if (leftMs > 0 && !isReplaced()) timer = clock.schedule(Math.min(leftMs, CHECK_INTERVAL_MS), check);
       else givenUp.reject(new Trouble({ code: "registry-timeout", message: `the leader of ${SCHEMAS_TOPIC} timed out`, retryable: true }));
     };
-    let timer = clock.schedule(Math.min(Math.max(1, withinMs), LOOK_EVERY_MS), look);
+    let timer = clock.schedule(Math.min(Math.max(1, withinMs), CHECK_INTERVAL_MS), check);
     try {
       return await Promise.race([reply, givenUp.promise]);
     } finally {

@@ -6,8 +6,9 @@
  * - Changes run one at a time, each on the state at the log's end.
  * - The partition's leader epoch is the fence. An owner that was replaced while it waited for the decoder cannot append.
  */
+
+import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { readRange } from "../../coordinator/load-to-end.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, recordBytes } from "../../coordinator/plain-batch.ts";
@@ -155,13 +156,13 @@ export class RegistryShard implements LogShard {
     const records: DecodedRecord[] = [];
     const options = { fromOffset, decompress, replay: (record: DecodedRecord) => records.push(record), setAside: this.#setAside };
     const view = viewOf(bytes);
-    const turns = new Turns(clock, "the schema registry");
+    const slices = new TimeSlices(clock, "the schema registry");
     for (let at = 0; at < bytes.length; ) {
       const batch = readStoredBatch(view, at);
       at = batch.end;
       if ((batch.attributes & CONTROL_BIT) === 0) replayRecords(bytes, batch, options);
       for (const record of records.splice(0)) {
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
         orSetAside(
           () => registry.replay(record),
           (reason) => this.#setAside(Number(record.offset), reason, false),

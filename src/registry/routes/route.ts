@@ -1,7 +1,7 @@
 /** The type of a route of the schema registry's REST API, and helpers that read its request. */
 import type { z } from "zod";
 import { isObject } from "../../base/text/json.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import { quote, RegistryError } from "../registry-error.ts";
 import { isTooDeep, MAX_INT32 } from "../state/stored-records.ts";
@@ -139,7 +139,7 @@ export async function writeList<Item>(
 ): Promise<Written> {
   const limit = getCount(request, "limit") ?? Number.POSITIVE_INFINITY;
   let skipped = getCount(request, "offset") ?? 0;
-  const turns = new Turns(request.clock, "the schema registry");
+  const slices = new TimeSlices(request.clock, "the schema registry");
   const texts: string[] = [];
   let sizeBytes = 2;
   for (const item of items.slice()) {
@@ -151,7 +151,7 @@ export async function writeList<Item>(
       expectRoom(request, sizeBytes);
     }
     if (texts.length >= limit) break;
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
   }
   return new Written(`[${texts.join(",")}]`);
 }

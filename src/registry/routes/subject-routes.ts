@@ -8,7 +8,7 @@ import { Candidate } from "../work/candidate.ts";
 import { checkCompatibility, describeProblem } from "../work/compatibility.ts";
 import { getProperty } from "../work/contracts.ts";
 import { deleteSubject, deleteVersion } from "../work/deletion.ts";
-import { findVersion } from "../work/look-up.ts";
+import { findVersion } from "../work/lookup.ts";
 import { register } from "../work/registration.ts";
 import { getFlag, getVersionName, type RouteRequest, type Routes, Written, writeList } from "./route.ts";
 import { readRegistration, readRetagging } from "./schema-body.ts";

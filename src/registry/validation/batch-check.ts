@@ -16,7 +16,7 @@ import { SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RegistryPort } from "../registry.ts";
 import { AcceptedIds } from "./accepted-ids.ts";
-import { IdLookUps, LOOK_UP_TIMEOUT_MS, type Verdict } from "./id-look-ups.ts";
+import { IdLookups, LOOKUP_TIMEOUT_MS, type Verdict } from "./id-lookups.ts";
 import { openRecords, type Records, visitIds } from "./record-ids.ts";
 
 export interface BatchCheckOptions {
@@ -51,7 +51,7 @@ const ACCEPTED: Verdict = { kind: "accepted" };
 
 export class BatchCheck {
   readonly #options: BatchCheckOptions;
-  readonly #lookUps: IdLookUps;
+  readonly #lookUps: IdLookups;
   #accepted = new AcceptedIds();
   /** The topic id of `_schemas` and the count of purges for which `#accepted` is valid. */
   #topicId: string | undefined;
@@ -59,7 +59,7 @@ export class BatchCheck {
 
   constructor(options: BatchCheckOptions) {
     this.#options = options;
-    this.#lookUps = new IdLookUps(options.clock, (demand, id) => this.#ask(demand, id));
+    this.#lookUps = new IdLookups(options.clock, (demand, id) => this.#ask(demand, id));
   }
 
   get cachedCount(): number {
@@ -96,7 +96,7 @@ export class BatchCheck {
   /** Returns undefined if all ids are registered. It stops at the first id that is not, so a bad batch costs one look-up. Never rejects. */
   async confirm(batch: Uint8Array, unverified: readonly UnverifiedId[], timeoutMs: number): Promise<BatchRefusal | TryAgain | undefined> {
     const { clock, decompress } = this.#options;
-    const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, LOOK_UP_TIMEOUT_MS);
+    const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, LOOKUP_TIMEOUT_MS);
     const reconfirmByMs = Math.min(deadlineMs, clock.monotonicMs() + RECONFIRM_WITHIN_MS);
     for (const { demand, id } of unverified) {
       const wasAccepted = (): boolean => this.#getAccepted().getConfirmedMs(demand, id) !== undefined;

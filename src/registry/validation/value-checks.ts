@@ -19,7 +19,7 @@ import { BatchChecker, type BatchResult, LATEST } from "../../schema/decoder/bat
 import type { DecoderParts } from "../../schema/decoder/dispatcher.ts";
 import type { SchemaId } from "../../schema/wire-format.ts";
 import { type BatchCheckOptions, RECONFIRM_WITHIN_MS, REFRESH_MS, refuseBatch, type TryAgain } from "./batch-check.ts";
-import { IdLookUps, LOOK_UP_TIMEOUT_MS, type Verdict } from "./id-look-ups.ts";
+import { IdLookups, LOOKUP_TIMEOUT_MS, type Verdict } from "./id-lookups.ts";
 
 export type ValueChecksOptions = Omit<BatchCheckOptions, "decompress"> & DecoderParts;
 
@@ -59,14 +59,14 @@ function refuseWhole(why: string): BatchRefusal {
 export class ValueChecks {
   readonly #options: ValueChecksOptions;
   readonly #checker: BatchChecker;
-  readonly #lookUps: IdLookUps;
+  readonly #lookUps: IdLookups;
   /** The registry's responses stay unparsed, because one may have megabytes. */
   readonly #schemas = new LruCache<{ readonly schema: Buffer; readMs: number }>(MAX_CACHED_BYTES);
 
   constructor(options: ValueChecksOptions) {
     this.#options = options;
     this.#checker = new BatchChecker(options);
-    this.#lookUps = new IdLookUps(options.clock, (demand, id) => this.#read(demand, id));
+    this.#lookUps = new IdLookups(options.clock, (demand, id) => this.#read(demand, id));
   }
 
   get waitingBytes(): number {
@@ -138,7 +138,7 @@ export class ValueChecks {
         const verdict = await this.#lookUps.lookUp(
           demand,
           id,
-          Math.min(deadlineMs - nowMs, cached ? RECONFIRM_WITHIN_MS : LOOK_UP_TIMEOUT_MS),
+          Math.min(deadlineMs - nowMs, cached ? RECONFIRM_WITHIN_MS : LOOKUP_TIMEOUT_MS),
         );
         if (verdict.kind === "refused") return refuseRecord(index, verdict.message);
         if (verdict.kind === "accepted") schema = verdict.schema;

@@ -10,7 +10,7 @@ import { type Asked, expectVersion, expectWritable, isLive } from "./asked.ts";
 import { Candidate, checkSize } from "./candidate.ts";
 import { checkCompatibility, describeProblem } from "./compatibility.ts";
 import { mergeContract, withVersionProperty } from "./contracts.ts";
-import { findVersion } from "./look-up.ts";
+import { findVersion } from "./lookup.ts";
 import { expectNotFull } from "./room.ts";
 import { invalidSchema, missingReference } from "./sources.ts";
 

@@ -23,7 +23,7 @@ interface Parsed {
 }
 
 /** The time slice of a request. After it, the remaining records wait for other jobs. */
-const TURN_MS = 50;
+const SLICE_MS = 50;
 const MAX_CACHED_SCHEMAS = 256;
 /** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
@@ -52,7 +52,7 @@ export class FormatRunner {
     const startMs = this.#clock.monotonicMs();
     const inputs = hasRecords(task) ? records : [Buffer.alloc(0)];
     for (const [index, record] of inputs.entries()) {
-      if (index > 0 && this.#clock.monotonicMs() - startMs > TURN_MS) {
+      if (index > 0 && this.#clock.monotonicMs() - startMs > SLICE_MS) {
         this.#write(encodeAnswer("paused"));
         return;
       }

@@ -8,7 +8,7 @@ import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listLiveTenants, TENANTS, type TenantLimits } from "../../metadata/maps/tenants.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { getTenantName, type User } from "../authorizer.ts";
-import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
+import { TENANT_QUOTAS, TenantLimiter, type TenantQuota } from "./tenant-limiter.ts";
 
 /** The maximum number of series of each metric. */
 export const MAX_TENANT_SERIES = 5_000;
@@ -16,7 +16,7 @@ export const MAX_TENANT_SERIES = 5_000;
 /** What a tenant has used since the broker started. */
 export interface TenantUse {
   limits: TenantLimits;
-  readonly pacer: TenantPacer;
+  readonly limiter: TenantLimiter;
   /** `amount` is in bytes, or in percent of a second. */
   readonly counts: Readonly<Record<TenantQuota, { amount: number; throttles: number; throttleMs: number }>>;
 }
@@ -50,11 +50,11 @@ export class TenantQuotas {
   }
 
   /** Returns the tenant's rate limiter, or undefined if this user's requests never wait. */
-  findPacer(user: User): TenantPacer | undefined {
+  findLimiter(user: User): TenantLimiter | undefined {
     const use = this.find(user);
     if (use === undefined) return undefined;
     const { produceBytesPerSecond, fetchBytesPerSecond, requestPercentage } = use.limits;
-    return (produceBytesPerSecond ?? fetchBytesPerSecond ?? requestPercentage) === undefined ? undefined : use.pacer;
+    return (produceBytesPerSecond ?? fetchBytesPerSecond ?? requestPercentage) === undefined ? undefined : use.limiter;
   }
 
   #getUses(): ReadonlyMap<string, TenantUse> {
@@ -65,8 +65,8 @@ export class TenantQuotas {
   #makeUse(name: string): TenantUse {
     const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
     // A request may still wait when the tenant is deleted.
-    const pacer = new TenantPacer(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
-    return { limits: {}, pacer, counts: { produce: none(), fetch: none(), request: none() } };
+    const limiter = new TenantLimiter(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
+    return { limits: {}, limiter, counts: { produce: none(), fetch: none(), request: none() } };
   }
 
   #declareMetrics(metrics: Metrics): void {
@@ -79,9 +79,9 @@ export class TenantQuotas {
     const declareByQuota = (name: string, help: string, read: (counts: TenantUse["counts"][TenantQuota]) => number): void =>
       metrics.observedSeries(name, help, ["tenant", "quota"], () =>
         Iterator.from(this.#getUses())
-          .flatMap(([tenant, { pacer, counts }]) =>
+          .flatMap(([tenant, { limiter, counts }]) =>
             TENANT_QUOTAS.flatMap((quota) =>
-              pacer.getRate(quota) === undefined ? [] : { labels: { tenant, quota }, value: read(counts[quota]) },
+              limiter.getRate(quota) === undefined ? [] : { labels: { tenant, quota }, value: read(counts[quota]) },
             ),
           )
           .take(MAX_TENANT_SERIES),

@@ -1,6 +1,6 @@
 /** The part of log compaction that filters record batches off the event loop. A subclass decides what becomes of each batch. */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
 import { moveBlock, type RepackedBatch, type RepackedBlock, type RepackOptions, repackBlock } from "../segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
@@ -119,7 +119,7 @@ class NewObject {
   async add({ objectKey, entry }: RangeBlock, block: DataBlock, batchCount: number, rules: BatchRules): Promise<void> {
     const { leaderEpoch } = entry;
     const hasYielded = isYieldedKey(objectKey) && this.#options.zstdLevel > 0;
-    const turns = new Turns(this.#options.clock, "log compaction");
+    const slices = new TimeSlices(this.#options.clock, "log compaction");
     if (leaderEpoch !== this.#leaderEpoch) await this.#closeBlock();
     this.#leaderEpoch = leaderEpoch;
     for (let batch = 0; batch < batchCount; batch += 1) {
@@ -128,7 +128,7 @@ class NewObject {
       this.#isChanged ||= kept?.bytes !== old && Buffer.compare(rules.empty(old).bytes, old) !== 0;
       const offsets = { baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) };
       this.#removed = kept === undefined && batch === batchCount - 1 ? { ...rules.empty(old), ...offsets } : undefined;
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       if (kept === undefined) continue;
       if (this.#pending.length > 0 && this.#pendingBytes + kept.bytes.length > BLOCK_TARGET_BYTES) await this.#closeBlock();
       const isLarge = kept.bytes.length > BLOCK_TARGET_BYTES;
@@ -150,12 +150,12 @@ class NewObject {
 
   async write(memory: Uint8Array): Promise<RewrittenObject> {
     const { stream, crc32c, buffers, clock } = this.#options;
-    const turns = new Turns(clock, "log compaction");
+    const slices = new TimeSlices(clock, "log compaction");
     const writer = new SegmentWriter(memory, crc32c);
     writer.beginStream(stream, undefined);
     for (const block of this.#blocks.splice(0)) {
       moveBlock(block, writer, buffers);
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     return { bytes: writer.finish(), sizeBytes: this.#payloadBytes, maxTimestampMs: this.#maxTimestampMs };
   }

@@ -8,7 +8,7 @@
  */
 
 import type { RunningJob } from "../../base/jobs.ts";
-import type { Pacer } from "../../base/rates/pacer.ts";
+import type { RateLimiter } from "../../base/rates/rate-limiter.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import { type RangeLimits, RangeSpan } from "../merge/merge-plan.ts";
 import type { CommittedRange, ObjectReplacementPort, RangeCompaction } from "../ports.ts";
@@ -30,7 +30,7 @@ export interface RewriterOptions extends BlockScannerOptions {
   /** Shared with uploads. */
   readonly budget: MemoryBudget;
   /** Paces the bytes that are read and written. Shared with merging. */
-  readonly pacer: Pacer;
+  readonly limiter: RateLimiter;
 }
 
 export interface RewriteRules {
@@ -81,7 +81,7 @@ export class Rewriter {
       for await (const { block, isLast } of this.#scanner.scan(stream, ranges, signal)) {
         if (!(await job.step("scan", block))) return whole;
         whole += Number(isLast);
-        await this.#pace(block.entry.storedBytes, signal);
+        await this.#throttle(block.entry.storedBytes, signal);
       }
       return whole;
     } finally {
@@ -111,7 +111,7 @@ export class Rewriter {
         const storedBefore = output.progress.storedBytes;
         output.progress = await job.step("add", block);
         total.readBytes += block.entry.storedBytes;
-        await this.#pace(block.entry.storedBytes + output.progress.storedBytes - storedBefore, signal);
+        await this.#throttle(block.entry.storedBytes + output.progress.storedBytes - storedBefore, signal);
         if (!isRangeEnd) continue;
         output.take(range);
         at += 1;
@@ -160,8 +160,8 @@ export class Rewriter {
     }
   }
 
-  #pace(movedBytes: number, signal: AbortSignal): Promise<void> {
-    return this.#options.pacer.spend(movedBytes, CREDIT_MS, signal);
+  #throttle(movedBytes: number, signal: AbortSignal): Promise<void> {
+    return this.#options.limiter.spend(movedBytes, CREDIT_MS, signal);
   }
 }
 

@@ -2,7 +2,7 @@
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { BlockJobs, JobSteps } from "../../base/jobs.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { DataBlock } from "../segment/data-block.ts";
 import { openBlock } from "../segment/open-block.ts";
 import type { StreamId } from "../types.ts";
@@ -29,10 +29,10 @@ export abstract class ScanJob implements JobSteps {
   /** False: `visit` has ended the scan. Rejects with the Trouble "segment-damaged". */
   scan(stored: RangeBlock): Promise<boolean> {
     return this.withBlock(stored, async (block, batchCount) => {
-      const turns = new Turns(this.#tools.clock, "log compaction");
+      const slices = new TimeSlices(this.#tools.clock, "log compaction");
       for (let batch = 0; batch < batchCount; batch += 1) {
         if (!this.visit(block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1)))) return false;
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
       }
       return true;
     });

@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { JobKind, JobSteps } from "../../base/jobs.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { moveBlock, type RepackedBlock } from "../segment/repack-block.ts";
 import { type FinishedBlock, SegmentWriter, type StreamSection } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
@@ -55,13 +55,13 @@ export class MergeJob implements JobSteps {
   /** Returns the object, at the start of `memory`. */
   async write({ sections, memory }: { readonly sections: readonly WrittenSection[]; readonly memory: Uint8Array }): Promise<Uint8Array> {
     const { crc32c, buffers, clock } = this.#options;
-    const turns = new Turns(clock, "merging");
+    const slices = new TimeSlices(clock, "merging");
     const writer = new SegmentWriter(memory, crc32c);
     for (const { stream, checkpoint, blocks } of sections) {
       writer.beginStream(stream, checkpoint);
       for (const block of blocks) {
         moveBlock(typeof block === "number" ? this.#take(block) : block, writer, buffers);
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
       }
     }
     return writer.finish();

@@ -13,11 +13,11 @@
 
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
-import { sortInTurns } from "../../base/collections/in-turns.ts";
+import { sortInSlices } from "../../base/collections/in-slices.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs, RunningJob } from "../../base/jobs.ts";
-import type { Pacer } from "../../base/rates/pacer.ts";
-import { Turns } from "../../base/turns.ts";
+import type { RateLimiter } from "../../base/rates/rate-limiter.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
@@ -70,7 +70,7 @@ export interface MergerOptions {
   /** Shared with log compaction. */
   readonly buffers: BufferPool;
   /** Paces the bytes that are read and written. Shared with log compaction. */
-  readonly pacer: Pacer;
+  readonly limiter: RateLimiter;
 }
 
 export interface MergeStream extends MergeLimits {
@@ -215,11 +215,11 @@ export class Merger {
    */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
-    const turns = new Turns(this.#options.clock, "merging");
+    const slices = new TimeSlices(this.#options.clock, "merging");
     this.#damaged.review();
     for (const { stream } of streams) {
       for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const checkpoint = this.#options.ranges.getCheckpoint(stream);
       if (checkpoint !== undefined && this.#canMove(stream, checkpoint) && !this.#isWithLarge(stream, checkpoint))
         keys.add(checkpoint.objectKey);
@@ -240,12 +240,12 @@ export class Merger {
   /** Keys of the objects in which these streams have blocks that wait for their compression. */
   async findYielded(streams: readonly MergeStream[]): Promise<readonly string[]> {
     const keys = new Set<string>();
-    const turns = new Turns(this.#options.clock, "merging");
+    const slices = new TimeSlices(this.#options.clock, "merging");
     for (const { stream, keepFrom = 0 } of streams) {
       for (const { objectKey, endOffset } of this.#options.ranges.getRanges(stream)) {
         if (isYieldedKey(objectKey) && endOffset > keepFrom && this.canCopy(stream, objectKey)) keys.add(objectKey);
       }
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     return [...keys];
   }
@@ -283,12 +283,12 @@ export class Merger {
     signal: AbortSignal,
     mustCompress = false,
   ): Promise<MergeResult> {
-    const { objectBytes, budget, pacer } = this.#options;
+    const { objectBytes, budget, limiter } = this.#options;
     const { keys, indexBytes } = this.#chooseInputs(inputs);
     const lease = await budget.acquire(OUTPUT_MEMORY_SHARE * objectBytes + indexBytes, signal);
     try {
       const indexes = await this.#readIndexes(keys, indexBytes + DEAD_INDEX_SHARE * objectBytes, signal);
-      const pieceShare = Math.min(Math.max(WHOLE_OBJECTS_BYTES_PER_SECOND / pacer.bytesPerSecond, MIN_PIECE_SHARE), 1);
+      const pieceShare = Math.min(Math.max(WHOLE_OBJECTS_BYTES_PER_SECOND / limiter.bytesPerSecond, MIN_PIECE_SHARE), 1);
       const sizes = { objectBytes, pieceBytes: pieceShare * objectBytes, largeBytes: this.largeBytes };
       const pass: Pass = {
         indexes,
@@ -362,7 +362,7 @@ export class Merger {
   async #readIndexes(keys: readonly string[], maxBytes: number, signal: AbortSignal): Promise<ReadonlyMap<string, SegmentIndex>> {
     const indexes = new Map<string, SegmentIndex>();
     let heldBytes = 0;
-    const atOnce = Math.min(countParallelReads(this.#options.pacer.bytesPerSecond), MAX_INDEXES_AT_ONCE);
+    const atOnce = Math.min(countParallelReads(this.#options.limiter.bytesPerSecond), MAX_INDEXES_AT_ONCE);
     for (let at = 0; at < keys.length && heldBytes <= maxBytes; at += atOnce) {
       const some = keys.slice(at, at + atOnce);
       for (const index of await Promise.all(some.map((key) => this.readIndex(key, signal, SEGMENT_TAIL_BYTES)))) {
@@ -375,9 +375,9 @@ export class Merger {
   }
 
   async *#plan(streams: readonly MergeStream[], pass: Pass): AsyncGenerator<PlannedRun> {
-    const turns = new Turns(this.#options.clock, "merging");
-    for (const stream of await sortInTurns(turns, streams, (left, right) => compareStreams(left.stream, right.stream))) {
-      if (turns.isOver) await turns.next();
+    const slices = new TimeSlices(this.#options.clock, "merging");
+    for (const stream of await sortInSlices(slices, streams, (left, right) => compareStreams(left.stream, right.stream))) {
+      if (slices.isOver) await slices.next();
       yield* this.#planStream(stream, pass);
     }
   }
@@ -412,12 +412,12 @@ export class Merger {
 
   /** A pack is read while the objects of the one before are written and committed. */
   async #mergePacks(packs: AsyncIterable<readonly PlannedRun[]>, pass: Pass): Promise<void> {
-    const { clock, pacer } = this.#options;
+    const { clock, limiter } = this.#options;
     try {
       for await (const packed of packs) {
         const startMs = clock.monotonicMs();
         const sizeBytes = await this.#startPack(packed, pass);
-        await pacer.spend(2 * sizeBytes, clock.monotonicMs() - startMs, pass.signal);
+        await limiter.spend(2 * sizeBytes, clock.monotonicMs() - startMs, pass.signal);
         pass.signal.throwIfAborted();
       }
     } finally {
@@ -428,10 +428,10 @@ export class Merger {
 
   /** Returns the bytes of the pack's objects when their writes have begun. */
   async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
-    const { buffers, pacer } = this.#options;
+    const { buffers, limiter } = this.#options;
     const runs = packed.filter((run) => this.#isCurrent(run));
     if (runs.length === 0) return 0;
-    const input = await InputBytes.read(this.#options, runs, pacer.bytesPerSecond, pass.signal);
+    const input = await InputBytes.read(this.#options, runs, limiter.bytesPerSecond, pass.signal);
     if (pass.commits.length >= UNCOMMITTED_PACKS) await pass.commits.shift();
     const writes: Promise<ObjectReplacement>[] = [];
     let sizeBytes = 0;

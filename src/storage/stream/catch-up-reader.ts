@@ -176,7 +176,7 @@ export class CatchUpReader implements TailSource {
     if (!this.needsObjects(log, fromOffset)) return;
     const cursor = readAhead.take(fromOffset);
     readAhead.put(fromOffset, cursor);
-    cursor.streamsInTurn = limits.streamsInTurn ?? 1;
+    cursor.streamsInRotation = limits.streamsInRotation ?? 1;
     cursor.noteAnnounced(Math.min(limits.maxBytes, LARGE_BATCH_BYTES));
     this.objects.topUp(log.id, cursor, Math.min(limits.endOffset, log.committedEndOffset));
   }
@@ -335,7 +335,7 @@ export class CatchUpReader implements TailSource {
     let selection: Selection | undefined;
     try {
       if (fromOffset < cursor.aheadOffset && objects.getReadiness(id, fromOffset) === "absent") cursor.noteLoss(fromOffset);
-      cursor.streamsInTurn = limits.streamsInTurn ?? 1;
+      cursor.streamsInRotation = limits.streamsInRotation ?? 1;
       const windowBytes = Math.max(cursor.allowedBytes, Math.min(cursor.windowBytes, maxBytes));
       if (limits.isScan === true && !isSequential) {
         cursor.noteAnnounced(FIRST_WINDOW_BYTES);

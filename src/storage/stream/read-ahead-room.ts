@@ -44,11 +44,11 @@ export class ReadAheadRoom {
    * Returns how many bytes `user` may have prefetched. If one consumer reads several streams, they get equal shares, and leave space for
    * announced reads.
    */
-  getShare(user: RoomUser, streamsInTurn: number): number {
+  getShare(user: RoomUser, streamsInRotation: number): number {
     const leftBytes = this.#getLeftBytes(user);
-    if (streamsInTurn === 1) return Math.floor(OWN_PART * leftBytes);
+    if (streamsInRotation === 1) return Math.floor(OWN_PART * leftBytes);
     const commonBytes = OWN_PART * this.#capacityBytes;
-    return Math.floor(Math.max(Math.min(commonBytes / streamsInTurn, leftBytes - (this.#capacityBytes - commonBytes)), 0));
+    return Math.floor(Math.max(Math.min(commonBytes / streamsInRotation, leftBytes - (this.#capacityBytes - commonBytes)), 0));
   }
 
   /** Returns `bytes` if there is space for an announced read of that size, and otherwise 0. */

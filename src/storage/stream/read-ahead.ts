@@ -37,8 +37,8 @@ export class Cursor {
   windowBytes = 0;
   /** True while the window is being refilled. */
   isFetching = false;
-  /** See `ReadLimits.streamsInTurn`. */
-  streamsInTurn = 1;
+  /** See `ReadLimits.streamsInRotation`. */
+  streamsInRotation = 1;
   readonly #limits: WindowLimits;
   readonly #user: RoomUser;
   /** The requested blocks that the consumer has not yet read to their end, in offset order. */
@@ -64,9 +64,9 @@ export class Cursor {
   /** The size of the window, limited to the space that the other consumers leave. */
   get allowedBytes(): number {
     const { room } = this.#limits;
-    const shareBytes = room.getShare(this.#user, this.streamsInTurn);
+    const shareBytes = room.getShare(this.#user, this.streamsInRotation);
     // A share that is smaller than one read of this stream is useless. It would only take space from the reads that come next.
-    const usefulBytes = this.streamsInTurn > 1 && shareBytes < this.#lastReadBytes ? 0 : shareBytes;
+    const usefulBytes = this.streamsInRotation > 1 && shareBytes < this.#lastReadBytes ? 0 : shareBytes;
     return Math.min(this.windowBytes, Math.max(usefulBytes, room.getAnnouncedShare(this.#user, this.#announcedBytes)));
   }
 

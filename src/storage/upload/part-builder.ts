@@ -46,7 +46,7 @@ export interface BuiltObject {
 }
 
 /** How much of an upload is done at once. */
-interface Pace {
+interface Effort {
   /** A group is closed when it reaches this size. Its jobs are then short enough not to delay a cold read. */
   readonly groupBytes: number;
   /** The same for the batches, which the event loop lists in one turn. */
@@ -56,9 +56,9 @@ interface Pace {
   readonly jobs: number;
 }
 
-const USUAL: Pace = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, reads: 2, jobs: 1 };
+const USUAL: Effort = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, reads: 2, jobs: 1 };
 /** While somebody waits for the upload. */
-const URGENT: Pace = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
+const URGENT: Effort = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
 const MAX_GROUP_BATCHES = 32 * 1024;
 /** Hardly any batch takes less room in the WAL. */
@@ -126,24 +126,24 @@ export class PartBuilder {
     let hasYielded = false;
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
-      const pace = isUrgent() ? URGENT : USUAL;
+      const effort = isUrgent() ? URGENT : USUAL;
       // A busy event loop has few turns. Uploads stay ahead if each group has more than producers have added during the last one.
       const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
       seenLsn = wal.headLsn;
-      const groupBytes = Math.min(Math.max(pace.groupBytes, wantedBytes), MAX_GROUP_BYTES);
-      const groupBatches = Math.min(Math.max(pace.groupBatches, wantedBytes / SMALL_BATCH_BYTES), MAX_GROUP_BATCHES);
+      const groupBytes = Math.min(Math.max(effort.groupBytes, wantedBytes), MAX_GROUP_BYTES);
+      const groupBatches = Math.min(Math.max(effort.groupBatches, wantedBytes / SMALL_BATCH_BYTES), MAX_GROUP_BATCHES);
       const group = takeGroup(blocks, next, groupBytes, groupBatches);
       next += group.length;
       await this.#copyFromRing(object, writer.position, group);
       noteWork("an upload");
       for (const block of group) block.writeDirectory(view, wal);
       const unread = group.filter((block) => !block.isWhole);
-      for (const some of divide(unread, pace.reads)) await Promise.all(some.map((block) => block.readRest(object, wal)));
+      for (const some of divide(unread, effort.reads)) await Promise.all(some.map((block) => block.readRest(object, wal)));
 
       const wanted = compression.level === 0 ? [] : group.filter((block) => this.#shouldTry(block, object));
       const level = wanted.length === 0 ? 0 : compression.chooseLevel();
       if (level > 0)
-        await Promise.all(divide(wanted, Math.ceil(wanted.length / pace.jobs)).map((some) => this.#compress(object, some, level)));
+        await Promise.all(divide(wanted, Math.ceil(wanted.length / effort.jobs)).map((some) => this.#compress(object, some, level)));
       else if (wanted.length > 0) {
         hasYielded = true;
         this.#lastYieldMs = this.#options.clock.monotonicMs();

@@ -90,7 +90,7 @@ export class HangWatch {
   async track<Value>(kind: OperationKind, start: () => Promise<Value>, bytes = 0): Promise<Value> {
     const operation = { kind, startedMs: this.#clock.monotonicMs() };
     this.#unfinished.add(operation);
-    this.#timer ??= this.#clock.schedule(HANG_MS, this.#look);
+    this.#timer ??= this.#clock.schedule(HANG_MS, this.#check);
     this.#inFlightBytes += bytes;
     const inFlightBytes = this.#inFlightBytes;
     try {
@@ -108,13 +108,13 @@ export class HangWatch {
    * Logs an error if the oldest unfinished I/O operation on the WAL's device has taken HANG_MS or longer. All operations share one timer,
    * so this check runs only about once every HANG_MS, however busy the device is.
    */
-  readonly #look = (): void => {
+  readonly #check = (): void => {
     this.#timer = undefined;
     const [oldest] = this.#unfinished;
     if (oldest === undefined || this.#reported !== undefined) return;
     const ageMs = this.#ageOf(oldest);
     if (ageMs < HANG_MS) {
-      this.#timer = this.#clock.schedule(HANG_MS - ageMs, this.#look);
+      this.#timer = this.#clock.schedule(HANG_MS - ageMs, this.#check);
       return;
     }
     this.#reported = oldest;
@@ -127,7 +127,7 @@ export class HangWatch {
     if (oldest !== undefined && this.#ageOf(oldest) >= HANG_MS) return;
     this.#reported = undefined;
     this.#logger.info("wal.device-responding", "the WAL device responds again", { hungMs: Math.round(this.#ageOf(reported)) });
-    if (oldest !== undefined) this.#timer ??= this.#clock.schedule(HANG_MS - this.#ageOf(oldest), this.#look);
+    if (oldest !== undefined) this.#timer ??= this.#clock.schedule(HANG_MS - this.#ageOf(oldest), this.#check);
   }
 
   #ageOfOldest(...kinds: readonly OperationKind[]): number {

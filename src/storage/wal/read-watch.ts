@@ -15,7 +15,7 @@ import type { WalDevice } from "./wal-device.ts";
 import type { WalHeader } from "./wal-format.ts";
 
 /** The WAL's header is checked when reads have failed for this long, and then again at this interval. */
-const LOOK_EVERY_MS = 5_000;
+const CHECK_INTERVAL_MS = 5_000;
 
 export interface ReadWatchOptions {
   readonly device: WalDevice;
@@ -80,12 +80,12 @@ export class ReadWatch {
     this.#hasFailedAgain = true;
     if (this.#failingSinceMs !== undefined) return;
     this.#failingSinceMs = this.#options.clock.monotonicMs();
-    this.#lookLater();
+    this.#checkLater();
   }
 
-  #lookLater(): void {
+  #checkLater(): void {
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.schedule(LOOK_EVERY_MS, () => {
+    this.#timer = this.#options.clock.schedule(CHECK_INTERVAL_MS, () => {
       this.#checkDevice().catch((error: unknown) => this.#noteUnreadable(error));
     });
   }
@@ -105,7 +105,7 @@ export class ReadWatch {
     // count as lost. The callers report and retry their failed reads. The header check repeats while reads keep failing and none succeeds.
     this.#noteReadable();
     this.#failingSinceMs = this.#hasFailedAgain ? clock.monotonicMs() : undefined;
-    if (this.#hasFailedAgain) this.#lookLater();
+    if (this.#hasFailedAgain) this.#checkLater();
   }
 
   #noteUnreadable(error: unknown): void {
@@ -121,7 +121,7 @@ export class ReadWatch {
       this.#isHeaderUnreadable = true;
       onUnreadable(reason);
     }
-    this.#lookLater();
+    this.#checkLater();
   }
 
   #noteReadable(): void {

@@ -10,7 +10,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
-import { WaitingLine } from "../../base/waiting-line.ts";
+import { WaiterQueue } from "../../base/waiter-queue.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { Reservation } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
@@ -93,7 +93,7 @@ class RoomReservation implements Reservation {
 
 export class Reservations {
   readonly #limits: RoomLimits;
-  readonly #line = new WaitingLine<Waiter>();
+  readonly #queue = new WaiterQueue<Waiter>();
   #reservedBlocks = 0;
   #reservedLarge = 0;
   #closed: Trouble | undefined;
@@ -103,7 +103,7 @@ export class Reservations {
   }
 
   get waiting(): number {
-    return this.#line.length;
+    return this.#queue.length;
   }
 
   get deviceShare(): number {
@@ -119,7 +119,7 @@ export class Reservations {
    * A lack of room in the WAL's memory buffer does not make it true.
    */
   get isWaitingForDevice(): boolean {
-    const next = this.#line.next(this.#mayGo);
+    const next = this.#queue.next(this.#mayGo);
     return next !== undefined && !this.#deviceFits(next.blocks);
   }
 
@@ -140,9 +140,9 @@ export class Reservations {
     if (this.#mayHave(blocks, isLarge)) return Promise.resolve(this.#grant(bytes, entries, blocks, isLarge));
     return abortableWait<Reservation>(signal, (resolve, reject) => {
       const waiter: Waiter = { bytes, entries, blocks, isLarge, resolve, reject };
-      this.#line.add(waiter);
+      this.#queue.add(waiter);
       return () => {
-        this.#line.remove(waiter);
+        this.#queue.remove(waiter);
         this.admitWaiting();
       };
     });
@@ -165,8 +165,8 @@ export class Reservations {
 
   /** Grants waiting requests to reserve WAL space, in order, until one does not fit. Call it whenever WAL space was freed. */
   admitWaiting(): void {
-    for (let next = this.#line.next(this.#mayGo); next !== undefined && this.#fits(next.blocks); next = this.#line.next(this.#mayGo)) {
-      this.#line.remove(next);
+    for (let next = this.#queue.next(this.#mayGo); next !== undefined && this.#fits(next.blocks); next = this.#queue.next(this.#mayGo)) {
+      this.#queue.remove(next);
       next.resolve(this.#grant(next.bytes, next.entries, next.blocks, next.isLarge));
     }
   }
@@ -174,7 +174,7 @@ export class Reservations {
   /** Rejects all waiting and all future requests to reserve WAL space, with the error `trouble`. */
   close(trouble: Trouble): void {
     this.#closed ??= trouble;
-    for (const waiter of this.#line.clear()) waiter.reject(this.#closed);
+    for (const waiter of this.#queue.clear()) waiter.reject(this.#closed);
   }
 
   #grant(bytes: number, entries: number, blocks: number, isLarge: boolean): Reservation {
@@ -195,7 +195,7 @@ export class Reservations {
 
   /** Whether a new request to reserve WAL space can be granted at once: there is room for it, and no waiting request has to go first. */
   #mayHave(blocks: number, isLarge: boolean): boolean {
-    return this.#line.letsPass(isLarge, this.#mayGo) && this.#fitsShare(isLarge) && this.#fits(blocks);
+    return this.#queue.letsPass(isLarge, this.#mayGo) && this.#fitsShare(isLarge) && this.#fits(blocks);
   }
 
   #couldEverFit(bytes: number, entries: number, blocks: number): boolean {

@@ -8,7 +8,12 @@
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
-import { type DeletionResult, deletePaced, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "../../controller/gc/paced-deletion.ts";
+import {
+  type DeletionResult,
+  deleteAtLimitedRate,
+  logDeletionTrouble,
+  MAX_KEYS_PER_REQUEST,
+} from "../../controller/gc/limited-deletion.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/maps/table-pointers.ts";
@@ -125,7 +130,7 @@ export class FolderSweep {
     const count = result.deletedCount;
     if (result.trouble === undefined && note.cause === "dropped")
       logger.info("table.folder-emptied", "the files of a dropped Iceberg table were deleted", { location, count });
-    // The rate limit of `deletePaced` also applies between folders.
+    // The rate limit of `deleteAtLimitedRate` also applies between folders.
     await clock.sleep(Math.min(1, count / MAX_KEYS_PER_REQUEST) * 1_000, signal);
     return result.trouble === undefined;
   }
@@ -143,6 +148,6 @@ export class FolderSweep {
       } while (after !== undefined);
     }
     const store = { delete: (keys: readonly string[]) => stores.useOwn((own) => own.delete(keys, { signal }), signal) };
-    return deletePaced(listKeys(), { store, clock, signal, mayGoOn: () => this.#isInCharge });
+    return deleteAtLimitedRate(listKeys(), { store, clock, signal, mayGoOn: () => this.#isInCharge });
   }
 }

@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { Random } from "../../base/random.ts";
-import { Turns } from "../../base/turns.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { TableFiles } from "../files/table-files.ts";
 import { checkAddedFile, checkChange } from "./check-change.ts";
@@ -99,14 +99,14 @@ export class SnapshotWriter {
   }
 
   async #add(files: readonly DataFile[]): Promise<void> {
-    const turns = new Turns(this.#work.clock, "a table");
+    const slices = new TimeSlices(this.#work.clock, "a table");
     for (const file of files.toSorted((a, b) => (a.partition ?? 0) - (b.partition ?? 0))) {
       checkAddedFile(this.#work.state, file);
       const entry = { status: Status.added, snapshot_id: this.#ids.id, sequence_number: this.#ids.sequenceNumber };
       const described = toManifestFile(file);
       this.added.add(described);
       this.#writer.add({ ...entry, data_file: described });
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
   }
 

@@ -1,6 +1,6 @@
 /** Selects batches for an Iceberg table as `read_committed` does: no markers, and no aborted or empty batches. It yields often. */
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Turns } from "../../base/turns.ts";
+import type { TimeSlices } from "../../base/time-slices.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import { isLossBatch } from "../../partition/batch/empty-batch.ts";
 import { type AbortedTransaction, makeAbortedSearch } from "../../partition/transaction-state.ts";
@@ -17,7 +17,7 @@ import {
 import type { RecordsSlice } from "../../storage/types.ts";
 
 const PIECE_BYTES = 512 * 1024;
-const BATCHES_PER_LOOK = 256;
+const BATCHES_PER_CHECK = 256;
 
 export interface CommittedBatches {
   readonly bytes: Uint8Array;
@@ -31,12 +31,12 @@ export interface CommittedBatches {
 }
 
 /** Rejects with a Trouble. */
-export async function copySlice(slice: RecordsSlice, target: Uint8Array, turns: Turns): Promise<void> {
+export async function copySlice(slice: RecordsSlice, target: Uint8Array, slices: TimeSlices): Promise<void> {
   for (let at = 0; at < slice.sizeBytes; ) {
     const length = Math.min(PIECE_BYTES, slice.sizeBytes - at);
     if (slice.tryCopy(at, length, target, at)) at += length;
     else await slice.load();
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
   }
 }
 
@@ -45,7 +45,7 @@ export async function keepCommitted(
   bytes: Uint8Array,
   { from, to, aborted }: { readonly from: number; readonly to: number; readonly aborted: readonly AbortedTransaction[] },
   crc32c: Crc32c,
-  turns: Turns,
+  slices: TimeSlices,
 ): Promise<CommittedBatches> {
   const view = viewOf(bytes);
   const isAborted = makeAbortedSearch(aborted);
@@ -68,7 +68,7 @@ export async function keepCommitted(
     let crc = 0;
     for (let start = at + BATCH_CRC_START; start < batch.end; start += PIECE_BYTES) {
       crc = crc32c(bytes, start, Math.min(batch.end, start + PIECE_BYTES), crc);
-      if (start + PIECE_BYTES < batch.end && turns.isOver) await turns.next();
+      if (start + PIECE_BYTES < batch.end && slices.isOver) await slices.next();
     }
     if (crc !== getUint32(bytes, at + CRC_AT)) return end("its CRC is wrong");
     // The CRC does not cover the base offset.
@@ -82,7 +82,7 @@ export async function keepCommitted(
     }
     nextOffset = lastOffset + 1;
     at = batch.end;
-    if (count % BATCHES_PER_LOOK === 0 && turns.isOver) await turns.next();
+    if (count % BATCHES_PER_CHECK === 0 && slices.isOver) await slices.next();
   }
   return end();
 }

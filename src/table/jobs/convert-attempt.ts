@@ -1,6 +1,7 @@
 /** One attempt to convert records for an Iceberg table. Partitions take turns, and the worker's counts are compared with the log's. */
+
+import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import { readSchemaChoice } from "../../config/tables/topic-table.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -97,14 +98,14 @@ export class ConvertAttempt {
     const { history, clock } = this.#context;
     const isNext = ({ partition }: PartitionReader): number => Number(partition > history.lastPartition);
     let active = this.#readers.toSorted((left, right) => isNext(right) - isNext(left) || left.partition - right.partition);
-    const turns = new Turns(clock, "a table");
+    const slices = new TimeSlices(clock, "a table");
     while (!signal.aborted) {
       active = active.filter(({ isEnded }) => !isEnded);
       if (active.length === 0) return;
       for (const reader of active) {
         for await (const chunk of reader.readTurn(active.length === 1, signal)) {
           yield chunk;
-          if (turns.isOver) await turns.next();
+          if (slices.isOver) await slices.next();
         }
       }
     }

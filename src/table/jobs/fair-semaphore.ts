@@ -58,8 +58,8 @@ export class FairSemaphore {
   }
 
   #remove(table: string, enter: () => void): void {
-    const line = this.#waiting.get(table);
-    if (line?.delete(enter) === true && line.size === 0) this.#waiting.delete(table);
+    const queue = this.#waiting.get(table);
+    if (queue?.delete(enter) === true && queue.size === 0) this.#waiting.delete(table);
   }
 
   #countHeld(table: string): number {
@@ -68,8 +68,8 @@ export class FairSemaphore {
 
   /** Changes the table's permit count, and moves the table to the end of the queue. */
   #count(table: string, change: number): void {
-    const line = this.#waiting.get(table);
-    if (this.#waiting.delete(table)) this.#waiting.set(table, line!);
+    const queue = this.#waiting.get(table);
+    if (this.#waiting.delete(table)) this.#waiting.set(table, queue!);
     this.#heldCount += change;
     this.#held.set(table, this.#countHeld(table) + change);
     if (this.#countHeld(table) === 0) this.#held.delete(table);

@@ -7,8 +7,8 @@
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import type { ClusterMetadata, PartitionView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
@@ -24,7 +24,7 @@ const TURN_BYTES = 16 * 1024 ** 2;
  * A job gets the read-ahead of one stream of a consumer that reads this number of streams. That leaves most of the block cache to
  * consumers.
  */
-const STREAMS_IN_TURN = 8;
+const STREAMS_IN_ROTATION = 8;
 /**
  * Blocks that are read ahead are decompressed in parallel, which takes CPU time away from client requests for milliseconds. So a reader
  * starts to read ahead only when its reads have waited longer than this, as they do for a remote store.
@@ -228,13 +228,13 @@ export class PartitionReader {
     if (from >= Math.min(this.#endOffset, this.limitOffset) || from < log.logStartOffset) return void this.#end();
     const { purgedEndOffset } = log;
     const endOffset = Math.min(this.#endOffset, turnEnd);
-    const sharing = { isScan: true, streamsInTurn: this.#waitLeftMs < 0 ? STREAMS_IN_TURN : Number.MAX_SAFE_INTEGER };
+    const sharing = { isScan: true, streamsInRotation: this.#waitLeftMs < 0 ? STREAMS_IN_ROTATION : Number.MAX_SAFE_INTEGER };
     const limits = { endOffset, maxBytes: READ_BYTES, atLeastOneBatch: true, ...sharing };
     const askedMs = clock.monotonicMs();
     const slice = await log.read(from, limits, signal);
     const { sizeBytes, nextOffset: to } = slice;
     if (this.#waitLeftMs >= 0) this.#waitLeftMs += sizeBytes * TOLERATED_WAIT.msPerByte - (clock.monotonicMs() - askedMs);
-    const turns = new Turns(clock, "a table");
+    const slices = new TimeSlices(clock, "a table");
     const memory = buffers.take(sizeBytes);
     const aborted = log.listAborted(from, to);
     try {
@@ -248,11 +248,11 @@ export class PartitionReader {
         this.#endOffset = from;
         return void this.#end();
       }
-      await copySlice(slice, memory, turns);
+      await copySlice(slice, memory, slices);
     } finally {
       slice.release();
     }
-    const batches = await keepCommitted(memory.subarray(0, sizeBytes), { from, to, aborted }, crc32c, turns);
+    const batches = await keepCommitted(memory.subarray(0, sizeBytes), { from, to, aborted }, crc32c, slices);
     for (const loss of batches.losses) this.#noteUncopied(loss);
     this.#readOffset = batches.to;
     if (batches.damage !== undefined) this.endAtDamage(batches.to, batches.damage);

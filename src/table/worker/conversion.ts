@@ -9,7 +9,7 @@ import { KeyForms } from "../rows/key-forms.ts";
 import type { FoundSchema, RecordView, RowBuilder, RowOutcome } from "../rows/row-builder.ts";
 import { BatchRecords } from "./batch-records.ts";
 import { type BatchesOrder, type ConvertTask, type Exclusions, MAX_PROBLEM_LENGTH, type Progress } from "./messages.ts";
-import type { ParentLine } from "./parent-line.ts";
+import type { ParentChannel } from "./parent-channel.ts";
 import { listIndexes, PartitionDeletes } from "./partition-deletes.ts";
 import { openFiles } from "./remote-files.ts";
 import type { TaskOutput, WorkerTools } from "./worker-tools.ts";
@@ -19,7 +19,7 @@ const STRETCH_PROBLEM = "The record was not decoded, because several records bef
 
 export class Conversion {
   readonly #task: ConvertTask;
-  readonly #line: ParentLine;
+  readonly #channel: ParentChannel;
   readonly #tools: WorkerTools;
   readonly #builder: RowBuilder;
   readonly #records: BatchRecords;
@@ -36,10 +36,10 @@ export class Conversion {
   /** See `#prepareSchemas`. */
   #isPreparing = false;
 
-  constructor(task: ConvertTask, line: ParentLine, tools: WorkerTools) {
+  constructor(task: ConvertTask, channel: ParentChannel, tools: WorkerTools) {
     const { mode, schema, chosenParts } = task;
     this.#task = task;
-    this.#line = line;
+    this.#channel = channel;
     this.#tools = tools;
     this.#records = new BatchRecords(tools.codecs);
     this.#keys = mode === "append" ? undefined : tools.parquet.createKeyChanges();
@@ -59,7 +59,7 @@ export class Conversion {
       at = batch.end;
       if (batch.lastOffset < from) continue;
       nextOffset = Math.max(nextOffset, batch.baseOffset);
-      if (this.#task.isProbe) this.#line.report({ at: "records" });
+      if (this.#task.isProbe) this.#channel.report({ at: "records" });
       try {
         records.open(partition, bytes, batch);
         while (records.next()) {
@@ -82,7 +82,7 @@ export class Conversion {
   finish(): TaskOutput {
     const { files, path, schema } = this.#task;
     const { clock, parquet } = this.#tools;
-    this.#line.report({ at: "files" });
+    this.#channel.report({ at: "files" });
     this.#writeRowGroup();
     const rows = this.#writer?.finish();
     const lastError = this.#errorRows === 0 ? undefined : this.#builder.lastError?.slice(0, MAX_PROBLEM_LENGTH);
@@ -91,12 +91,12 @@ export class Conversion {
     const output = { rows, ...counts, lastError, truncatedOffset, keyForms: this.#keyForms.added };
     if (this.#keys === undefined) return { ...output, deadCounts: [0], scanMs: 0 };
     const startMs = clock.monotonicMs();
-    const deletes = new PartitionDeletes(this.#line, parquet, files);
+    const deletes = new PartitionDeletes(this.#channel, parquet, files);
     deletes.addFile(path, this.#rowCount);
     deletes.add(path, this.#keys.listReplaced());
     const keyFieldId = schema.fields.find(({ name }) => name === "_kafka_key")!.id;
-    for (const [, file] of openFiles(this.#line, files, listIndexes(files, "rows"))) {
-      this.#line.report({ at: "files" });
+    for (const [, file] of openFiles(this.#channel, files, listIndexes(files, "rows"))) {
+      this.#channel.report({ at: "files" });
       deletes.add(file.path, this.#keys.findRows(file, keyFieldId));
     }
     const deadCounts = [...files.map((file) => deletes.count(file.path)), deletes.count(path)];
@@ -105,7 +105,7 @@ export class Conversion {
 
   #findSchema(part: RecordPart, id: SchemaId | undefined): FoundSchema {
     if (part === "key" && id !== undefined && id === this.#keySchema?.id) return this.#keySchema.found;
-    const found = this.#line.findSchema({ part, id, isAlone: this.#isPreparing });
+    const found = this.#channel.findSchema({ part, id, isAlone: this.#isPreparing });
     if (part === "key" && id !== undefined) this.#keySchema = { id, found };
     return found;
   }
@@ -128,9 +128,9 @@ export class Conversion {
     if (outcome !== "row") this.#errorRows += 1;
     if (this.#builder.sizeBytes < this.#task.rowGroupBytes) return undefined;
     // In a probe, the cost of writing a row group counts against the record that ends it. That may be its only record.
-    if (!this.#task.isProbe) this.#line.report({ at: "files" });
+    if (!this.#task.isProbe) this.#channel.report({ at: "files" });
     this.#writeRowGroup();
-    if (!this.#task.isProbe) this.#line.report({ at: "records" });
+    if (!this.#task.isProbe) this.#channel.report({ at: "records" });
     return undefined;
   }
 
@@ -142,10 +142,10 @@ export class Conversion {
 
   #announce(record: RecordView, isDecoded: boolean): void {
     const step = { at: "record", offset: record.offset, label: getLabel(record) } as const;
-    this.#line.report(step);
+    this.#channel.report(step);
     if (!isDecoded) return;
     this.#prepareSchemas(record);
-    this.#line.report(step);
+    this.#channel.report(step);
   }
 
   /** Adds the record without its data. So a schema that is too costly ends the worker here, and is distinguished from a record that is. */
@@ -173,7 +173,7 @@ export class Conversion {
     this.#isFull ||= this.#keyForms.hasChanged || this.#builder.truncatedOffset !== undefined;
     if (nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
     this.#reportedMs = nowMs;
-    this.#line.report({ at: "records" });
+    this.#channel.report({ at: "records" });
   }
 }
 

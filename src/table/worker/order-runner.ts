@@ -6,36 +6,36 @@ import type { FileStats } from "../files/data-file.ts";
 import type { WrittenFile } from "../parquet/parquet-files.ts";
 import { Conversion } from "./conversion.ts";
 import { encodeJson, type MergeTask, type Outcome, type ParentKind, type PieceOrder } from "./messages.ts";
-import type { ParentLine } from "./parent-line.ts";
+import type { ParentChannel } from "./parent-channel.ts";
 import { PartitionDeletes } from "./partition-deletes.ts";
 import { openFiles } from "./remote-files.ts";
 import type { TaskOutput, WorkerTools } from "./worker-tools.ts";
 
 export class OrderRunner {
-  readonly #line: ParentLine;
+  readonly #channel: ParentChannel;
   readonly #tools: WorkerTools;
   #conversion: Conversion | undefined;
   #output: TaskOutput | undefined;
 
-  constructor(line: ParentLine, tools: WorkerTools) {
-    this.#line = line;
+  constructor(channel: ParentChannel, tools: WorkerTools) {
+    this.#channel = channel;
     this.#tools = tools;
   }
 
   /** After it has thrown, the worker must call `reportFailure` and end. */
   run({ kind, body }: Message<ParentKind>): void {
     const order = JSON.parse(body.toString());
-    if (kind === "piece") this.#line.say("piece", this.#getPiece(order));
-    else this.#line.say("answer", encodeJson(this.#answer(kind, order as never)));
+    if (kind === "piece") this.#channel.say("piece", this.#getPiece(order));
+    else this.#channel.say("answer", encodeJson(this.#answer(kind, order as never)));
   }
 
   #answer(kind: ParentKind, order: never): unknown {
     switch (kind) {
       case "convert":
-        this.#conversion = new Conversion(order, this.#line, this.#tools);
+        this.#conversion = new Conversion(order, this.#channel, this.#tools);
         return null;
       case "batches":
-        return this.#conversion!.addBatches(order, this.#line.readBytes());
+        return this.#conversion!.addBatches(order, this.#channel.readBytes());
       case "finish":
         return this.#keep(this.#conversion!.finish());
       case "merge":
@@ -50,12 +50,12 @@ export class OrderRunner {
 
   #merge({ files, merged }: MergeTask): TaskOutput {
     const { parquet } = this.#tools;
-    this.#line.report({ at: "files" });
-    const deletes = new PartitionDeletes(this.#line, parquet, files);
+    this.#channel.report({ at: "files" });
+    const deletes = new PartitionDeletes(this.#channel, parquet, files);
     const deadCounts = [...files.map(({ path }) => deletes.count(path)), 0];
     const output = { deadCounts, deletionCount: 0, errorRows: 0, scanMs: 0 };
     if (merged.length === 0) return output;
-    const inputs = Array.from(openFiles(this.#line, files, merged), ([, file]) => file);
+    const inputs = Array.from(openFiles(this.#channel, files, merged), ([, file]) => file);
     return { ...output, rows: parquet.merge(inputs, deletes.dead), deletes: deletes.write(new Set(inputs.map(({ path }) => path))) };
   }
 
@@ -76,8 +76,8 @@ function toStats({ rowCount, sizeBytes, splitOffsets, columns }: WrittenFile): F
   return { rowCount, sizeBytes, splitOffsets, columns };
 }
 
-export function reportFailure(line: ParentLine, error: unknown): void {
+export function reportFailure(channel: ParentChannel, error: unknown): void {
   const isExhausted = error instanceof RangeError && /out of memory/i.test(error.message);
-  if (error instanceof Trouble || isExhausted) line.say(isExhausted ? "exhausted" : "damaged", Buffer.from(messageOf(error)));
-  else line.say("bug", Buffer.from(stackOf(error)));
+  if (error instanceof Trouble || isExhausted) channel.say(isExhausted ? "exhausted" : "damaged", Buffer.from(messageOf(error)));
+  else channel.say("bug", Buffer.from(stackOf(error)));
 }

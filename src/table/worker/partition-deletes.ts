@@ -5,7 +5,7 @@
 import type { JobFile } from "../jobs/table-job.ts";
 import type { DeadRows, ParquetFiles, WrittenFile } from "../parquet/parquet-files.ts";
 import { type Deletes, MAX_DELETE_FILES } from "./messages.ts";
-import type { ParentLine } from "./parent-line.ts";
+import type { ParentChannel } from "./parent-channel.ts";
 import { openFiles } from "./remote-files.ts";
 
 const NONE = new Uint32Array(0);
@@ -22,10 +22,10 @@ export class PartitionDeletes {
   readonly #dead = new Map<string, Uint32Array>();
 
   /** Reads the files of deletes. Entries for files that are gone are dropped. */
-  constructor(line: ParentLine, parquet: ParquetFiles, files: readonly JobFile[]) {
+  constructor(channel: ParentChannel, parquet: ParquetFiles, files: readonly JobFile[]) {
     this.#parquet = parquet;
     this.#rowCounts = new Map(files.flatMap(({ content, path, rowCount }) => (content === "rows" ? [[path, rowCount]] : [])));
-    for (const [index, file] of openFiles(line, files, listIndexes(files, "deletes"))) {
+    for (const [index, file] of openFiles(channel, files, listIndexes(files, "deletes"))) {
       for (const [path, positions] of parquet.readDeletes(file)) {
         this.add(path, positions);
         const isExact = positions.length === file.rowCount && positions.at(-1)! < (this.#rowCounts.get(path) ?? 0);

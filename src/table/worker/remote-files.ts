@@ -5,7 +5,7 @@
 import type { JobFile } from "../jobs/table-job.ts";
 import type { ReadableFile } from "../parquet/parquet-files.ts";
 import { type FileRange, MAX_RANGES, MAX_RANGES_BYTES } from "./messages.ts";
-import type { ParentLine } from "./parent-line.ts";
+import type { ParentChannel } from "./parent-channel.ts";
 
 /** The size of the first read from a file's end. It covers the footer of most files, and all of a small one. */
 const TAIL_BYTES = 256 * 1024;
@@ -13,28 +13,32 @@ const TAIL_BYTES = 256 * 1024;
 const PART_BYTES = MAX_RANGES_BYTES / 4;
 
 /** Opens the files with these indexes, one group after the other. */
-export function* openFiles(line: ParentLine, files: readonly JobFile[], indexes: readonly number[]): Generator<[number, ReadableFile]> {
+export function* openFiles(
+  channel: ParentChannel,
+  files: readonly JobFile[],
+  indexes: readonly number[],
+): Generator<[number, ReadableFile]> {
   for (let first = 0; first < indexes.length; first += MAX_RANGES) {
     const ranges = indexes.slice(first, first + MAX_RANGES).map((index): FileRange => {
       const { sizeBytes } = files[index]!;
       return [index, Math.max(0, sizeBytes - TAIL_BYTES), sizeBytes];
     });
-    const tails = line.readRanges(ranges);
+    const tails = channel.readRanges(ranges);
     for (const [at, [index, tailStart]] of ranges.entries()) {
       const read = (start: number, end: number): Uint8Array =>
-        start >= tailStart ? tails[at]!.subarray(start - tailStart, end - tailStart) : readRange(line, index, start, end);
+        start >= tailStart ? tails[at]!.subarray(start - tailStart, end - tailStart) : readRange(channel, index, start, end);
       yield [index, { ...files[index]!, read }];
     }
   }
 }
 
-function readRange(line: ParentLine, index: number, start: number, end: number): Uint8Array {
+function readRange(channel: ParentChannel, index: number, start: number, end: number): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(end - start);
   for (let at = start; at < end; ) {
     const parts: FileRange[] = [];
     const groupEnd = Math.min(end, at + MAX_RANGES_BYTES);
     for (let from = at; from < groupEnd; from += PART_BYTES) parts.push([index, from, Math.min(groupEnd, from + PART_BYTES)]);
-    for (const part of line.readRanges(parts)) at += part.copy(bytes, at - start);
+    for (const part of channel.readRanges(parts)) at += part.copy(bytes, at - start);
   }
   return bytes;
 }

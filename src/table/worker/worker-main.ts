@@ -5,7 +5,7 @@ import { becomeSubordinate, confine, endAfterProcessorTime } from "../../machine
 import { readFrame, writeToParent } from "../../machine/parent-pipes.ts";
 import { encodeJson, PARENT_KINDS, type ParentKind, type WorkerStart } from "./messages.ts";
 import { OrderRunner, reportFailure } from "./order-runner.ts";
-import { ParentLine } from "./parent-line.ts";
+import { ParentChannel } from "./parent-channel.ts";
 import type { WorkerTools } from "./worker-tools.ts";
 
 /** The CPU time limit of one request, far above the parent's limits. It ends a worker whose parent has stopped or replaced its program. */
@@ -22,13 +22,13 @@ const loadOwnLibraries = async (): Promise<Libraries> => (await import("./librar
 
 /** No file can be opened after `loadLibraries`. */
 export async function runWorker(loadLibraries = loadOwnLibraries): Promise<never> {
-  const line = new ParentLine({ read: readMessage, write: writeToParent });
+  const channel = new ParentChannel({ read: readMessage, write: writeToParent });
   try {
     becomeSubordinate("weir-worker");
     const clock = new SystemClock();
-    const runner = new OrderRunner(line, { ...(await loadLibraries()), clock });
+    const runner = new OrderRunner(channel, { ...(await loadLibraries()), clock });
     const { memoryBytes }: WorkerStart = JSON.parse(readMessage().body.toString());
-    line.say("answer", encodeJson(confine(RESERVED_FACTOR * memoryBytes).join(" ")));
+    channel.say("answer", encodeJson(confine(RESERVED_FACTOR * memoryBytes).join(" ")));
     for (;;) {
       const order = readMessage();
       endAfterProcessorTime(ORDER_PROCESSOR_MS);
@@ -38,7 +38,7 @@ export async function runWorker(loadLibraries = loadOwnLibraries): Promise<never
       await new Promise<void>((resolve) => clock.defer(resolve));
     }
   } catch (error) {
-    reportFailure(line, error);
+    reportFailure(channel, error);
     process.exit(1);
   }
 }

@@ -7,8 +7,8 @@
  */
 import type { z } from "zod";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { escapeControls, messageOf, Trouble } from "../../base/trouble.ts";
-import { Turns } from "../../base/turns.ts";
 import { BrokenProtocol, type Message, MessageReader } from "../../machine/child-frames.ts";
 import { CRASHES, type ProcessListener, type StreamingProcess } from "../../machine/confined-process.ts";
 import { Watchdog } from "../../machine/watchdog.ts";
@@ -179,11 +179,11 @@ export class WorkerProcess {
   }
 
   async #send(kind: ParentKind, body: Uint8Array): Promise<void> {
-    const turns = new Turns(this.#parts.clock, "a table");
+    const slices = new TimeSlices(this.#parts.clock, "a table");
     this.#aliveMs = this.#parts.clock.monotonicMs();
     await this.#wait(this.#process.send(encodeHeading(PARENT_KINDS, kind, body.length)));
     for (let at = 0; at < body.length; at += SEND_BYTES) {
-      if (at > 0 && turns.isOver) await turns.next();
+      if (at > 0 && slices.isOver) await slices.next();
       await this.#wait(this.#process.send(body.subarray(at, at + SEND_BYTES)));
     }
   }

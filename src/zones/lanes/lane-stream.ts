@@ -21,7 +21,7 @@ export class LaneStream extends FramedStream<LaneMessage> {
   /** When bytes last arrived, by the monotonic clock. */
   heardMs: number;
   readonly #clock: Clock;
-  #ofThisTurn: Uint8Array[] = [];
+  #ofThisIteration: Uint8Array[] = [];
 
   constructor(end: "relay" | "owner", clock: Clock, events: StreamEvents<LaneMessage>) {
     super(PROTOCOL, events, end === "relay" ? "opening" : "accepting");
@@ -31,7 +31,7 @@ export class LaneStream extends FramedStream<LaneMessage> {
 
   send(message: LaneMessage): void {
     if (this.isClosed) return;
-    if (this.#ofThisTurn.push(encodeLaneMessage(message)) === 1) this.#clock.defer(() => this.#write());
+    if (this.#ofThisIteration.push(encodeLaneMessage(message)) === 1) this.#clock.defer(() => this.#write());
   }
 
   override data(chunk: Uint8Array): void {
@@ -40,8 +40,8 @@ export class LaneStream extends FramedStream<LaneMessage> {
   }
 
   #write(): void {
-    const frames = this.#ofThisTurn;
-    this.#ofThisTurn = [];
+    const frames = this.#ofThisIteration;
+    this.#ofThisIteration = [];
     this.sendFrames(frames.length === 1 ? frames[0]! : Buffer.concat(frames));
   }
 }

@@ -41,7 +41,7 @@ export class OwnerLane {
   /** The requests that wait for a body that could not be read from its parcel, by request number. */
   readonly #wanted = new Map<number, PromiseWithResolvers<Uint8Array>>();
   /** Resolves when every request so far has been admitted. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
   #nextNumber = 0;
   #begunCount = 0;
 
@@ -63,9 +63,9 @@ export class OwnerLane {
       return;
     }
     const admission = Promise.withResolvers<void>();
-    const turn = this.#turn;
-    this.#turn = admission.promise;
-    this.#serve(message, turn, admission.resolve)
+    const queueTail = this.#queueTail;
+    this.#queueTail = admission.promise;
+    this.#serve(message, queueTail, admission.resolve)
       .catch((error: unknown) => this.#fail(error))
       .finally(admission.resolve);
   }
@@ -76,7 +76,7 @@ export class OwnerLane {
   }
 
   endWait(): void {
-    this.#turn = this.#turn.then(() => this.#handler.endWait());
+    this.#queueTail = this.#queueTail.then(() => this.#handler.endWait());
   }
 
   end(): void {
@@ -86,7 +86,7 @@ export class OwnerLane {
     this.#onEnded();
   }
 
-  async #serve(message: AskMessage, turn: Promise<unknown>, onAdmitted: () => void): Promise<void> {
+  async #serve(message: AskMessage, queueTail: Promise<unknown>, onAdmitted: () => void): Promise<void> {
     const { incoming, parcels, buffers, clock } = this.#options;
     const { signal } = this.#ending;
     const dueMs = clock.monotonicMs() + message.leftMs;
@@ -99,7 +99,7 @@ export class OwnerLane {
         memory = buffers.take(body.sizeBytes);
         body = (await parcels.read(body, memory.bytes)) ? memory.bytes : await this.#want(message.number);
       }
-      await turn;
+      await queueTail;
       signal.throwIfAborted();
       assert(message.number === this.#begunCount++, "a request of a lane begins out of turn", message.number);
       const leftMs = Math.floor(dueMs - clock.monotonicMs());

@@ -50,7 +50,7 @@ export class RelayLane {
   /** The requests without a response, whether they were sent or not. */
   readonly #open = new Set<Ask>();
   /** Resolves when every request so far has been sent or given up. */
-  #turn: Promise<unknown>;
+  #queueTail: Promise<unknown>;
   #sentGroups: readonly string[] | undefined;
   #nextNumber = 0;
   #isClientGone = false;
@@ -59,7 +59,7 @@ export class RelayLane {
   constructor(carrier: LaneCarrier, clock: Clock) {
     this.#carrier = carrier;
     this.#clock = clock;
-    this.#turn = carrier.whenSettled;
+    this.#queueTail = carrier.whenSettled;
   }
 
   /** Undefined while the lane is open. */
@@ -72,8 +72,8 @@ export class RelayLane {
     const { promise, resolve } = Promise.withResolvers<AskOutcome>();
     const { groups } = this;
     this.#open.add(ask);
-    const sending = Promise.all([ask.place, this.#turn]).then(([place]) => this.#send(ask, groups, place, dueMs, resolve));
-    this.#turn = sending;
+    const sending = Promise.all([ask.place, this.#queueTail]).then(([place]) => this.#send(ask, groups, place, dueMs, resolve));
+    this.#queueTail = sending;
     await sending;
     const outcome = await promise;
     this.#open.delete(ask);
@@ -83,7 +83,7 @@ export class RelayLane {
 
   /** Makes the Fetch that waits at the leader return now. */
   endWait(): void {
-    this.#turn = this.#turn.then(() => {
+    this.#queueTail = this.#queueTail.then(() => {
       if (this.#sent.size > 0) this.#carrier.send({ type: "hurry" });
     });
   }

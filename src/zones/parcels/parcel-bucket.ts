@@ -8,10 +8,10 @@ import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { LentBytes } from "../relay-buffers.ts";
 import { getTransferMs, HedgedCalls } from "./hedged-calls.ts";
 import { ParcelBin, type ParcelBinOptions } from "./parcel-bin.ts";
-import type { ParcelPace } from "./parcel-pace.ts";
+import type { ParcelTiming } from "./parcel-timing.ts";
 
 export interface ParcelBucketOptions extends ParcelBinOptions {
-  readonly pace: ParcelPace;
+  readonly timing: ParcelTiming;
   readonly bandwidth: Bandwidth;
   readonly onFailing: (reason: string) => void;
   readonly onWorking: () => void;
@@ -26,7 +26,7 @@ const SLOW_FOR_MS = 2_000;
 const SLOW_PUTS = 5;
 
 export class ParcelBucket {
-  readonly pace: ParcelPace;
+  readonly timing: ParcelTiming;
   readonly bin: ParcelBin;
   readonly #options: ParcelBucketOptions;
   readonly #calls: HedgedCalls;
@@ -37,9 +37,9 @@ export class ParcelBucket {
 
   constructor(options: ParcelBucketOptions) {
     this.#options = options;
-    this.pace = options.pace;
+    this.timing = options.timing;
     this.bin = new ParcelBin(options);
-    const { puts } = options.pace;
+    const { puts } = options.timing;
     this.#calls = new HedgedCalls(options, options.store.limitsKeyWrites === true ? { ...puts, hedgeAfterMs: undefined } : puts);
   }
 
@@ -65,7 +65,7 @@ export class ParcelBucket {
     const { answer, settled } = await this.#calls.call(bytes.length, (call) => this.#options.store.put(key, bytes, call));
     void settled.then(giveBack);
     if (answer instanceof Trouble) this.#fail(`a relay object could not be stored: ${answer.message}`);
-    else if (this.#options.clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
+    else if (this.#options.clock.monotonicMs() - sentMs > this.timing.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
     else this.#noteInTime(isProbe);
     return !(answer instanceof Trouble);
   }
@@ -84,7 +84,7 @@ export class ParcelBucket {
     this.#slow ??= { count: 0, sinceMs: nowMs };
     this.#slow.count += 1;
     if (this.#slow.count < SLOW_PUTS || nowMs - this.#slow.sinceMs < SLOW_FOR_MS) return;
-    this.#fail(`storing a relay object takes more than ${this.pace.slowMs} ms`);
+    this.#fail(`storing a relay object takes more than ${this.timing.slowMs} ms`);
   }
 
   #fail(reason: string): void {

@@ -9,8 +9,8 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import { type CallOptions, HedgedCalls } from "./hedged-calls.ts";
-import { CLUSTER_PACE, ZONE_PACE } from "./parcel-pace.ts";
 import type { ParcelPlace } from "./parcel-place.ts";
+import { CLUSTER_TIMING, ZONE_TIMING } from "./parcel-timing.ts";
 import type { ZoneStores } from "./zone-stores.ts";
 
 export interface ParcelReaderOptions {
@@ -48,7 +48,7 @@ export class ParcelReader {
 
   constructor(options: ParcelReaderOptions) {
     this.#options = options;
-    this.#calls = { cluster: new HedgedCalls(options, CLUSTER_PACE.gets), zone: new HedgedCalls(options, ZONE_PACE.gets) };
+    this.#calls = { cluster: new HedgedCalls(options, CLUSTER_TIMING.gets), zone: new HedgedCalls(options, ZONE_TIMING.gets) };
     const help = "Relay objects (parcels) that could not be stored or read in time.";
     this.#failures = options.metrics.counter("weir_parcel_failures_total", help, { step: "read" });
   }

@@ -16,13 +16,13 @@ import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import type { ParcelBinOptions } from "./parcel-bin.ts";
 import { ParcelBucket } from "./parcel-bucket.ts";
-import type { ParcelPace } from "./parcel-pace.ts";
 import { PARCEL_MAGIC, type ParcelPlace } from "./parcel-place.ts";
+import type { ParcelTiming } from "./parcel-timing.ts";
 
 export interface ParcelWriterOptions extends ParcelBinOptions {
   readonly buffers: RelayBuffers;
   readonly brokerEpoch: number;
-  readonly paces: Readonly<Record<"cluster" | "zone", ParcelPace>>;
+  readonly timings: Readonly<Record<"cluster" | "zone", ParcelTiming>>;
   readonly bandwidth: Bandwidth;
   readonly crc32c: Crc32c;
   readonly metrics: Metrics;
@@ -55,7 +55,7 @@ export class ParcelWriter {
     this.#options = options;
     this.#cluster = new ParcelBucket({
       ...options,
-      pace: options.paces.cluster,
+      timing: options.timings.cluster,
       onFailing: (reason) =>
         this.#warn(
           "parcels.failing",
@@ -99,11 +99,11 @@ export class ParcelWriter {
    */
   useZoneBucket(store: ObjectStore): void {
     if (this.#isStopped) return;
-    const { paces, logger } = this.#options;
+    const { timings, logger } = this.#options;
     this.#zone = new ParcelBucket({
       ...this.#options,
       store,
-      pace: paces.zone,
+      timing: timings.zone,
       onFailing: (reason) =>
         this.#warn(
           "parcels.zone-bucket-failing",
@@ -126,7 +126,7 @@ export class ParcelWriter {
     const { promise, resolve } = Promise.withResolvers<ParcelPlace | undefined>();
     this.#items.push({ section, bytes, resolve });
     this.#itemBytes += bytes.length;
-    if (this.#itemBytes >= bucket.pace.fullBytes) this.#close();
+    if (this.#itemBytes >= bucket.timing.fullBytes) this.#close();
     else void this.#planClosing();
     return promise;
   }
@@ -136,8 +136,8 @@ export class ParcelWriter {
    * this size would not wait, or is worth a parcel of its own.
    */
   whenClosing(sizeBytes: number): Promise<void> | undefined {
-    const { isFailing, pace } = this.#getBucket();
-    return isFailing || this.#isStopped || sizeBytes >= pace.fullBytes / 2 || this.#getWaitMs() === 0 ? undefined : this.#planClosing();
+    const { isFailing, timing } = this.#getBucket();
+    return isFailing || this.#isStopped || sizeBytes >= timing.fullBytes / 2 || this.#getWaitMs() === 0 ? undefined : this.#planClosing();
   }
 
   /** Nothing more is stored or deleted. */
@@ -158,7 +158,7 @@ export class ParcelWriter {
   }
 
   #getWaitMs(): number {
-    return Math.max(0, this.#closedMs + this.#getBucket().pace.intervalMs - this.#options.clock.monotonicMs());
+    return Math.max(0, this.#closedMs + this.#getBucket().timing.intervalMs - this.#options.clock.monotonicMs());
   }
 
   #planClosing(): Promise<void> {
@@ -166,7 +166,7 @@ export class ParcelWriter {
     const { clock } = this.#options;
     const closing = Promise.withResolvers<void>();
     this.#closing = closing;
-    const closeAfterTurn = (): void => {
+    const closeAfterIteration = (): void => {
       closing.resolve();
       clock.defer(() => {
         if (this.#closing === closing) this.#close();
@@ -174,8 +174,8 @@ export class ParcelWriter {
     };
     const waitMs = this.#getWaitMs();
     // Even a timer of 0 ms takes a millisecond.
-    if (waitMs === 0) closeAfterTurn();
-    else this.#timer = clock.schedule(waitMs, closeAfterTurn);
+    if (waitMs === 0) closeAfterIteration();
+    else this.#timer = clock.schedule(waitMs, closeAfterIteration);
     return closing.promise;
   }
 

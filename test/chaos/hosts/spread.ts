@@ -9,7 +9,7 @@ import type { Figures, Stage } from "./stage.ts";
 export const CAPACITY = 16e6;
 const BALANCED_PERCENT = 10;
 /** Each look costs every broker a page of metrics. */
-const LOOK_EVERY_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** Twice the longest goal, so that a missed goal still has a figure. */
 const LIMIT_MS = 360_000;
 
@@ -24,7 +24,7 @@ export const shaped = {
 export const secondsBetween = (from: number, to: number): number => (to - from) / 1000;
 
 /** Resolves with the time at which the condition was seen to hold. */
-export function watchUntil(what: string, condition: () => Promise<boolean>, everyMs = LOOK_EVERY_MS): Promise<number> {
+export function watchUntil(what: string, condition: () => Promise<boolean>, everyMs = CHECK_INTERVAL_MS): Promise<number> {
   return waitUntil(what, condition, { limitMs: LIMIT_MS, everyMs });
 }
 

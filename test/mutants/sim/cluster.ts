@@ -272,7 +272,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: "new-owner-reads-batches",
     scenario: "cluster-far-moves",
     harm: "checkpoints are rare, and the new owner of a partition reads a thousand batches from the bucket before it serves",
-    file: "src/partition/checkpoint-pace.ts",
+    file: "src/partition/checkpoint-schedule.ts",
     find: "      sizeBytes <= this.#bytes * CHECKPOINT_SHARE ||\n",
     replace: "",
     also: [{ find: "const isWanted = force ||", replace: "const isWanted = (force && sizeBytes < 0) ||" }],

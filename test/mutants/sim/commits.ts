@@ -6,9 +6,9 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     name: "commit-passes-earlier-commit",
     scenario: "commits",
     harm: "a commit begins before the one ahead of it is applied, and the older offset stays",
-    file: "src/server/request-line.ts",
-    find: "    if (isSerial) this.#unapplied = turn;",
-    replace: "    if (isSerial && !mayOverlap) this.#unapplied = turn;",
+    file: "src/server/request-queue.ts",
+    find: "    if (isSerial) this.#unapplied = entry;",
+    replace: "    if (isSerial && !mayOverlap) this.#unapplied = entry;",
   },
   {
     name: "commit-answered-with-earlier-write",

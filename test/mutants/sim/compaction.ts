@@ -146,7 +146,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
       {
         file: REWRITER,
         find: "        rules.onReplacing();\n",
-        replace: "        await this.#options.pacer.spend(0.7 * this.#options.pacer.bytesPerSecond);\n        rules.onReplacing();\n",
+        replace: "        await this.#options.limiter.spend(0.7 * this.#options.limiter.bytesPerSecond);\n        rules.onReplacing();\n",
       },
     ],
   },

@@ -100,7 +100,7 @@ export const BUCKET_SIDE_RULES: readonly Mutant[] = [
     name: "bucket-side-keeps-fast-pace-in-doubt",
     harm: "an owner that is cut off stays ahead of its takeover until its lease ends",
     file: `${SIDES}/bucket-side.ts`,
-    find: "isDoubted ? DOUBTED_PACE : this.#options",
+    find: "isDoubted ? DOUBTED_TIMING : this.#options",
     replace: "this.#options",
     tests: ["test/sim/machines/express.test.ts"],
   },

@@ -1,4 +1,4 @@
-// Watches: src/security/tenants/tenant-pacer.ts src/security/tenants/tenant-quotas.ts src/security/quotas.ts src/server/throttle.ts src/api/own/tenant-costs.ts
+// Watches: src/security/tenants/tenant-limiter.ts src/security/tenants/tenant-quotas.ts src/security/quotas.ts src/server/throttle.ts src/api/own/tenant-costs.ts
 /** A tenant's rates and bill on two real brokers. A limit of one byte a second lets one request pass, so no time is measured. */
 import { expect } from "bun:test";
 import { join } from "node:path";

@@ -24,7 +24,7 @@ import { describeLog, listLogs } from "./page-tree.ts";
 
 /** The longest retention, a hidden fork's time, `deleted.records.removal.ms`, and the collector's way through a deep page. Without slowness. */
 const REST_BOUND_MS = 240_000;
-const LOOK_EVERY_MS = 3_000;
+const CHECK_INTERVAL_MS = 3_000;
 
 export function getBucketRestBoundMs({ pages }: Scenario): number {
   return REST_BOUND_MS * (pages?.slowness ?? 0);
@@ -44,7 +44,7 @@ export async function checkBucketRest(
       for (const { anomaly, detail } of left) history.find(anomaly, `${detail}, ${boundMs} ms after the last client has ended`);
       return;
     }
-    await process.clock.sleep(LOOK_EVERY_MS);
+    await process.clock.sleep(CHECK_INTERVAL_MS);
   }
 }
 

@@ -63,7 +63,7 @@ const MISTAKE_AFTER_REBOOT_PERCENT = 70;
 /** Where a command runs that cannot reach any volume. */
 const OTHER_MACHINE = "the operator's machine";
 const MAX_COMMANDS = 40;
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 export interface AnnouncedLoss {
   readonly partitions: readonly LostPartition[];
@@ -104,7 +104,7 @@ export class Disasters {
     while (!this.#isStopping) {
       const dueMs = history.nowMs + process.random.nextFloat() * 2 * plan.everyMs;
       do {
-        await process.clock.sleep(LOOK_MS);
+        await process.clock.sleep(CHECK_INTERVAL_MS);
         // A partition can be assigned to a lost WAL until its broker has started again.
         await this.#abandonLostWals();
       } while (history.nowMs < dueMs && !this.#isStopping);
@@ -117,7 +117,7 @@ export class Disasters {
     const { process, cluster } = this.#options;
     await this.#strike();
     while (!cluster.isWhole || (await this.#listLostWals()).length > 0) {
-      await process.clock.sleep(LOOK_MS);
+      await process.clock.sleep(CHECK_INTERVAL_MS);
       await this.#abandonLostWals();
     }
   }

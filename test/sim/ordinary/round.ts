@@ -21,7 +21,7 @@ const CHECKED_MS = 10_000;
 const VERDICTS_END_MS = 30_000;
 /** The work of the last seconds may still be open, and the next hiccup would delay it. */
 const OPEN_MS = 2_000;
-const LOOK_EVERY_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 /** A drain and the latest name take half of it. */
 const LONGEST_HICCUP_MS = 300_000;
 const LONGEST_STALL_MS = 5_000;
@@ -156,13 +156,13 @@ export class Rounds {
   }
 
   #hasMoved(client: Client, { fromMs, toMs }: Span): boolean {
-    return this.#places.get(client)!.movesMs.some((atMs) => atMs > fromMs - MOVE_MS && atMs < toMs + MOVE_MS + LOOK_EVERY_MS);
+    return this.#places.get(client)!.movesMs.some((atMs) => atMs > fromMs - MOVE_MS && atMs < toMs + MOVE_MS + CHECK_INTERVAL_MS);
   }
 
   #runUntil(isOver: () => boolean): void {
     const cluster = this.#cluster;
     while (!isOver()) {
-      cluster.run(LOOK_EVERY_MS);
+      cluster.run(CHECK_INTERVAL_MS);
       this.#mostWanted = Math.max(this.#mostWanted, cluster.readHighest(WANTED));
       for (const client of cluster.clients) {
         const owners = client

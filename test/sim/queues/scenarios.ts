@@ -38,11 +38,11 @@ const EVERYTHING: SharesPlan = {
   hasTransactions: true,
   hasDelays: true,
   lifeMs: 20_000,
-  lookEveryMs: 2_000,
+  checkIntervalMs: 2_000,
   resetPercent: 5,
   soakShare: 0,
 };
-export const PLAIN: SharesPlan = { ...EVERYTHING, groups: 1, topics: ["kept"], lifeMs: 60_000, lookEveryMs: 10_000 };
+export const PLAIN: SharesPlan = { ...EVERYTHING, groups: 1, topics: ["kept"], lifeMs: 60_000, checkIntervalMs: 10_000 };
 export const NO_OTHERS = {
   producers: 0,
   consumers: 0,

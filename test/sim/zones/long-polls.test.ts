@@ -1,4 +1,4 @@
-/** A FindCoordinator does not wait for a long poll on its connection. `server/request-line.ts` says why librdkafka needs that. */
+/** A FindCoordinator does not wait for a long poll on its connection. `server/request-queue.ts` says why librdkafka needs that. */
 import { expect, test } from "bun:test";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
 import { listValues, ScriptedZones } from "./scripted-zones.ts";

@@ -1,6 +1,6 @@
 /** `zone.buckets` and `express:`, whose spellings are promises, and the buckets and paces that follow from them. */
 import { expect, test } from "bun:test";
-import { choosePace, explainNoBucket, listSweptBuckets, listWantedBuckets } from "../../../src/broker/wal/wanted-buckets.ts";
+import { chooseTiming, explainNoBucket, listSweptBuckets, listWantedBuckets } from "../../../src/broker/wal/wanted-buckets.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { shareAmongBrokers } from "../../../src/config/several-brokers.ts";
 
@@ -69,12 +69,12 @@ test.each([
 
 test("the pace belongs to the place: the cluster's bucket never stands in at the fast one", () => {
   const intervalsOf = (...settings: string[]) =>
-    ["s3://bucket-b/weir", ""].map((store) => choosePace(load(THREE, ...settings), store).intervalMs);
+    ["s3://bucket-b/weir", ""].map((store) => chooseTiming(load(THREE, ...settings), store).intervalMs);
   expect(intervalsOf("wal=express:")).toEqual([5, 50]);
   expect(intervalsOf("wal=express:", "wal.s3.interval.ms=1")).toEqual([1, 50]);
   expect(intervalsOf("wal=express:", "wal.s3.interval.ms=200")).toEqual([200, 200]);
   expect(intervalsOf("wal=s3:", "wal.s3.interval.ms=1")).toEqual([1, 1]);
-  expect(choosePace(load(THREE, "wal=express:"), "").sendBytes).toBeUndefined();
+  expect(chooseTiming(load(THREE, "wal=express:"), "").sendBytes).toBeUndefined();
 });
 
 test("auto: needs a device, and no zone buckets", () => {

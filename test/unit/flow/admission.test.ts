@@ -218,6 +218,6 @@ test("background appends wait before senders have to, and on a full network only
   expect(admission.mustBackgroundWait).toBe(true);
   bandwidth.noteFull();
   expect(admission.mustBackgroundWait).toBe(false);
-  bandwidth.backgroundPace.spend(LARGE);
+  bandwidth.backgroundLimiter.spend(LARGE);
   expect(admission.mustBackgroundWait).toBe(true);
 });

@@ -4,7 +4,7 @@ import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 
 const PARTITION = {};
-const LOOK_MS = 50;
+const CHECK_INTERVAL_MS = 50;
 
 interface Load {
   /** Both in bytes a millisecond. Producers always offer `offered`. */
@@ -24,15 +24,15 @@ function makeShare() {
   /** Returns the rate that producers got. */
   const run = async (forMs: number, { offered, read, isSending, isFull }: Load): Promise<number> => {
     let producedBytes = 0;
-    for (let ms = 0; ms < forMs; ms += LOOK_MS) {
-      await clock.advance(LOOK_MS);
+    for (let ms = 0; ms < forMs; ms += CHECK_INTERVAL_MS) {
+      await clock.advance(CHECK_INTERVAL_MS);
       if (share.mayProduce) {
-        share.noteProduced(offered * LOOK_MS);
-        producedBytes += offered * LOOK_MS;
+        share.noteProduced(offered * CHECK_INTERVAL_MS);
+        producedBytes += offered * CHECK_INTERVAL_MS;
       }
-      Object.assign(socket, { bytes: socket.bytes + read * LOOK_MS, isSending });
+      Object.assign(socket, { bytes: socket.bytes + read * CHECK_INTERVAL_MS, isSending });
       if (isFull) queuedMs = clock.monotonicMs();
-      share.look(clock.monotonicMs() - queuedMs);
+      share.check(clock.monotonicMs() - queuedMs);
     }
     return producedBytes / forMs;
   };

@@ -7,7 +7,7 @@ import { AgingBroker, MINUTE_MS } from "../../bench/storage-cost/aging-broker.ts
 
 const TOPICS = 20;
 const PARTITIONS = 25;
-const LOOK_MS = 0.1;
+const CHECK_INTERVAL_MS = 0.1;
 
 test("merging, paging and retention look at few partitions in one turn", () =>
   AgingBroker.run([`num.partitions=${PARTITIONS}`], async (broker) => {
@@ -20,7 +20,7 @@ test("merging, paging and retention look at few partitions in one turn", () =>
       if (inTurn.has(`${topicId}/${partition}`)) return;
       if (inTurn.size === 0) clock.defer(() => inTurn.clear());
       inTurn.add(`${topicId}/${partition}`);
-      spentMs += LOOK_MS;
+      spentMs += CHECK_INTERVAL_MS;
       mostByWork.set(work, Math.max(mostByWork.get(work) ?? 0, inTurn.size));
     };
     const [readMs, { list }, { getPartition }] = [clock.monotonicMs.bind(clock), Ownership.prototype, ClusterImage.prototype];

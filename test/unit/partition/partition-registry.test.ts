@@ -3,7 +3,7 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import { readStoredBatch } from "../../../src/partition/batch/batch-layout.ts";
 import { makeEmptyBatch } from "../../../src/partition/batch/empty-batch.ts";
 import { decodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
-import { CHECKPOINT_BATCHES, CHECKPOINT_NEW_PRODUCERS } from "../../../src/partition/checkpoint-pace.ts";
+import { CHECKPOINT_BATCHES, CHECKPOINT_NEW_PRODUCERS } from "../../../src/partition/checkpoint-schedule.ts";
 import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { viewOf } from "../../../src/protocol/big-endian.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";

@@ -11,12 +11,12 @@ import type { Mechanisms } from "../../../src/security/sasl/exchange.ts";
 import { ChunkPool } from "../../../src/server/chunk-pool.ts";
 import { Connection } from "../../../src/server/connection.ts";
 import { Dispatcher } from "../../../src/server/dispatcher.ts";
+import { IterationFlusher } from "../../../src/server/iteration-flusher.ts";
 import type { ListenerLogin, LoginRules } from "../../../src/server/login.ts";
 import { LoginFailures } from "../../../src/server/login-failures.ts";
 import { MemoryGate } from "../../../src/server/memory-gate.ts";
 import { ReachedListeners } from "../../../src/server/reached-listeners.ts";
 import type { CloseReason, ConnectionLimits, ServerShared } from "../../../src/server/server-shared.ts";
-import { TurnFlusher } from "../../../src/server/turn-flusher.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
@@ -221,7 +221,7 @@ export function makeServer(
     frameBuffers,
     chunkPool,
     staging: new Uint8Array(256 * 1024),
-    flusher: new TurnFlusher(clock),
+    flusher: new IterationFlusher(clock),
     metrics: {
       receivedBytes: metrics.counter("received_total", "test"),
       sentBytes: metrics.counter("sent_total", "test"),

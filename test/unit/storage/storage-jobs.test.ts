@@ -3,7 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Clock } from "../../../src/base/clock.ts";
 import type { Jobs } from "../../../src/base/jobs.ts";
-import { Pacer } from "../../../src/base/rates/pacer.ts";
+import { RateLimiter } from "../../../src/base/rates/rate-limiter.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { Stream } from "../../../src/storage/types.ts";
 import { startKeepingJob } from "./compaction/keeping-job.ts";
@@ -37,7 +37,7 @@ async function append(world: World, stream: Stream, count: number, model: ModelB
 }
 
 function merge(world: World) {
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, 1e9));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, 1e9));
   const streams = [{ stream: STREAM_A, ...LIMITS, border: 0 }];
   return merger.findInputs(streams).then((inputs) => merger.merge(streams, inputs, NEVER));
 }
@@ -172,7 +172,7 @@ test("uploads, cold reads, merging and rewriting copy and sum less than 1 % of t
   }
   counts.merging = await loop.count(world, async () => expect((await merge(world)).outputBytes).toBeGreaterThan(500_000));
 
-  const rewriter = world.storage.createRewriter(world.metadata, new Pacer(world.clock, 1e9));
+  const rewriter = world.storage.createRewriter(world.metadata, new RateLimiter(world.clock, 1e9));
   const rules = { limits: LIMITS, isWanted: () => true, onReplacing: () => {} };
   const compaction = { policy: undefined, endOffset: model.length, forkLimit: model.length };
   counts.rewriting = await loop.count(world, async () => {

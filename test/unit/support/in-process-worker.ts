@@ -18,13 +18,13 @@ export interface InProcessOptions {
 
 function loadCode() {
   const runner: typeof import("../../../src/table/worker/order-runner.ts") = require("../../../src/table/worker/order-runner.ts");
-  const line: typeof import("../../../src/table/worker/parent-line.ts") = require("../../../src/table/worker/parent-line.ts");
+  const line: typeof import("../../../src/table/worker/parent-channel.ts") = require("../../../src/table/worker/parent-channel.ts");
   const libraries: typeof import("../../../src/table/worker/libraries.ts") = require("../../../src/table/worker/libraries.ts");
   return { ...runner, ...line, ...libraries };
 }
 
 export function startInProcessWorker(listener: ProcessListener, options: InProcessOptions = {}): StreamingProcess {
-  const { OrderRunner, ParentLine, loadLibraries, reportFailure } = loadCode();
+  const { OrderRunner, ParentChannel, loadLibraries, reportFailure } = loadCode();
   const { post = (work) => void Promise.resolve().then(work) } = options;
   const tools: WorkerTools = { clock: { monotonicMs: () => 0 }, ...loadLibraries(), ...options.tools };
   const reader = new MessageReader(PARENT_KINDS, Number.POSITIVE_INFINITY);
@@ -44,7 +44,7 @@ export function startInProcessWorker(listener: ProcessListener, options: InProce
     if (WORKER_KINDS[bytes[4]!] === "ranges") dueCount = received.length + JSON.parse(body.toString()).length;
     listener.onOutput(bytes);
   };
-  const line = new ParentLine({ read, write });
+  const line = new ParentChannel({ read, write });
   let runner = new OrderRunner(line, tools);
   const work = (): void => {
     if (hasEnded || received.length < dueCount || received.at(-1)?.kind === "batches") return;

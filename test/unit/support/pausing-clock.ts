@@ -1,4 +1,4 @@
-/** A clock under which work in `Turns` pauses at every chance, because each reading takes 10 ms. Its timers never run. */
+/** A clock under which work in `TimeSlices` pauses at every chance, because each reading takes 10 ms. Its timers never run. */
 import { ManualClock } from "./manual-clock.ts";
 
 export class PausingClock extends ManualClock {

@@ -1,7 +1,7 @@
 /** One line an event in both formats, nothing of a client's splits it, repeats are counted. */
 import { expect, test } from "bun:test";
 import { EVENTS } from "../../../src/telemetry/events.ts";
-import { paceOf } from "../../../src/telemetry/line-pace.ts";
+import { rateLimitOf } from "../../../src/telemetry/log-rate-limits.ts";
 import { StructuredLogger } from "../../../src/telemetry/logger.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -92,9 +92,9 @@ test("ever new client ids: what is written and remembered is bounded, and nothin
     logger.warn(CLOSED, `refused ${index}`, { client: `${index}-${"x".repeat(5_000)}`, api: "Metadata" });
     logger.info("broker.woken", `message ${index}`);
   }
-  const kinds = paceOf(CLOSED).maxKinds;
+  const kinds = rateLimitOf(CLOSED).maxKinds;
   expect(lines.filter((line) => line.includes(CLOSED))).toHaveLength(kinds + 1);
-  expect(clock.timerCount).toBe(kinds + 1 + paceOf("broker.woken").maxKinds + 1);
+  expect(clock.timerCount).toBe(kinds + 1 + rateLimitOf("broker.woken").maxKinds + 1);
   await clock.advance(HOUR_MS);
   expect(lines.at(-1)).toContain(`event=${CLOSED} times=${attempts - kinds - 1}`);
   expect(clock.timerCount).toBe(0);

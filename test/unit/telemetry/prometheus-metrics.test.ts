@@ -1,6 +1,6 @@
 /** What is declared appears in the exposition text, once, with one set of labels. */
 import { expect, test } from "bun:test";
-import type { Turns } from "../../../src/base/turns.ts";
+import type { TimeSlices } from "../../../src/base/time-slices.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 
 test("counters, gauges and histograms in the exposition text", async () => {
@@ -58,7 +58,7 @@ test("many series are rendered in turns, to the same text", async () => {
   const series = Array.from({ length: 1_000 }, (_, value) => ({ labels: { topic: `a"\n${value}` }, value }));
   metrics.observedSeries("weir_lag", "Two\nlines.", ["topic"], () => series);
   let turnCount = 0;
-  const text = await metrics.render({ isOver: true, next: async () => void turnCount++ } as unknown as Turns);
+  const text = await metrics.render({ isOver: true, next: async () => void turnCount++ } as unknown as TimeSlices);
   const lines = series.map(({ value }) => `weir_lag{topic="a\\"\\n${value}"} ${value}\n`);
   expect(text).toBe(`# HELP weir_lag Two\\nlines.\n# TYPE weir_lag gauge\n${lines.join("")}`);
   expect(turnCount).toBeGreaterThan(20);

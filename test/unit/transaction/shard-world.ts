@@ -2,7 +2,7 @@
 
 import { TimerQueue } from "../../../src/coordinator/timer-queue.ts";
 import { ForcedAborts } from "../../../src/transaction/forced-aborts.ts";
-import { RetryPace } from "../../../src/transaction/retry-pace.ts";
+import { RetryDelay } from "../../../src/transaction/retry-delay.ts";
 import { declareTransactionMetrics } from "../../../src/transaction/transaction-metrics.ts";
 import { encodeTransaction } from "../../../src/transaction/transaction-records.ts";
 import { TransactionShard } from "../../../src/transaction/transaction-shard.ts";
@@ -43,7 +43,7 @@ export class World {
         settings: { loadBufferBytes: 1 << 20, idExpirationMs: HOUR_MS, answerTimeoutMs: 1_000_000 },
         clock,
         timers: new TimerQueue(clock),
-        markerRetries: new RetryPace(clock),
+        markerRetries: new RetryDelay(clock),
         logger: log.logger,
         metrics: declareTransactionMetrics(NO_METRICS, { countTransactions: () => 0, countLoading: () => 0 }),
         markers: {

@@ -14,7 +14,7 @@ import { openRegistry } from "./open-registry.ts";
 import type { RecordSchemas } from "./schema-options.ts";
 
 /** The timeout of the schema lookup. A slow registry must not delay records that do not need it. */
-const LOOK_WITHIN_MS = 2000;
+const LOOKUP_WITHIN_MS = 2000;
 
 export interface TopicSchemas {
   /** The parts that have a subject. */
@@ -57,5 +57,5 @@ export async function tryFindSchemas(
     const isDemanded = (part: RecordPart): boolean => findDescribedValue(settings, `confluent.${part}.schema.validation`) === true;
     return { registered, demanded: registered.filter(isDemanded) };
   };
-  return withDeadline(client.options.clock, LOOK_WITHIN_MS, find().catch(ignoreTrouble)).finally(() => ended.abort());
+  return withDeadline(client.options.clock, LOOKUP_WITHIN_MS, find().catch(ignoreTrouble)).finally(() => ended.abort());
 }

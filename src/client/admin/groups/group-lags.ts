@@ -3,7 +3,7 @@
  * needs a request of its own.
  */
 
-import { collectInTurns, forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
+import { collectInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { codeOf } from "../../../base/trouble.ts";
 import { describeShareGroupOffsetsApi } from "../../../protocol/messages/describe-share-group-offsets.ts";
@@ -41,15 +41,15 @@ export function sumLag(parts: readonly { readonly lag: bigint | null }[]): bigin
 
 /** Returns the lags in the order of `listings`. */
 export async function readLags(client: KafkaClient, listings: readonly Listing[], onMissing: OnMissing): Promise<readonly GroupLag[]> {
-  const turns = startListing(client.options);
-  const entries = await collectInTurns(
-    turns,
+  const slices = startListing(client.options);
+  const entries = await collectInSlices(
+    slices,
     listings,
     (listing): Entry => ({ listing, topics: [], committed: [], lag: null, lagMs: null, committedAtMs: null }),
   );
-  const work = [...(await groupInTurns(turns, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
+  const work = [...(await groupInSlices(slices, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
     const coordinator = await client.broker(nodeId);
-    const byKind = await groupInTurns(turns, own, isShare);
+    const byKind = await groupInSlices(slices, own, isShare);
     // The coordinator responds in order anyway. This way, no event-loop iteration builds more than one large request.
     await fillCommitted(coordinator, byKind.get(false) ?? [], onMissing);
     await fillTimes(coordinator, own);
@@ -62,7 +62,7 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
     onMissing,
   );
   await forEachAtOnce(entries, GROUPS_AT_ONCE, async (entry) => {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     const { listing, committed } = entry;
     const isKnown = committed.every((each) => bounds.ends.has(keyOf(each)) || !bounds.topics.has(each.topic));
     if (!isShare(entry) && isKnown)
@@ -82,7 +82,7 @@ function noteUnlessRefused(error: unknown, onMissing: OnMissing): void {
 
 async function fillTimes(coordinator: ClientConnection, entries: readonly Entry[]): Promise<void> {
   const lags = await readGroupLags(coordinator, idsOf(entries));
-  await forEachInTurns(startListing(coordinator), entries, (entry) => {
+  await forEachInSlices(startListing(coordinator), entries, (entry) => {
     const { lagMs = null, committedAtMs = null } = lags.get(entry.listing.groupId) ?? {};
     Object.assign(entry, { lagMs, committedAtMs });
   });
@@ -91,7 +91,7 @@ async function fillTimes(coordinator: ClientConnection, entries: readonly Entry[
 async function fillCommitted(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   if (entries.length === 0) return;
   const answers = await fetchOffsets(coordinator, idsOf(entries));
-  await forEachInTurns(startListing(coordinator), answers, ({ groupId, errorCode, topics }, index) => {
+  await forEachInSlices(startListing(coordinator), answers, ({ groupId, errorCode, topics }, index) => {
     const entry = entries[index]!;
     try {
       expectNone(errorCode, `committed offsets of group ${groupId}`);
@@ -107,7 +107,7 @@ async function fillShared(coordinator: ClientConnection, entries: readonly Entry
   if (entries.length === 0) return;
   const groups = idsOf(entries).map((groupId) => ({ groupId, topics: null }));
   const response = await coordinator.request(describeShareGroupOffsetsApi, { groups });
-  await forEachInTurns(startListing(coordinator), response.groups, (answer, index) => {
+  await forEachInSlices(startListing(coordinator), response.groups, (answer, index) => {
     const entry = entries[index]!;
     entry.topics = answer.topics.map(({ topicName }) => topicName);
     try {

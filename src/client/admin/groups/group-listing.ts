@@ -1,6 +1,6 @@
 /** Lists the groups of all brokers, and deletes one. */
 
-import { collectInTurns } from "../../../base/collections/in-turns.ts";
+import { collectInSlices } from "../../../base/collections/in-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { GROUPS_TOPIC } from "../../../config/topics/topic-names.ts";
 import { deleteGroupsApi, newDeleteGroupsRequest } from "../../../protocol/messages/delete-groups.ts";
@@ -30,7 +30,7 @@ export async function readListings(client: KafkaClient, onMissing: OnMissing, on
       const { errorCode, groups } = answer;
       offlineCount = Math.max(offlineCount, OFFLINE_GROUPS.answer.read(answer) ?? 0);
       expectNone(errorCode, "groups cannot be listed");
-      return await collectInTurns(startListing(client.options), groups, (group) => ({ ...group, coordinator: nodeId }));
+      return await collectInSlices(startListing(client.options), groups, (group) => ({ ...group, coordinator: nodeId }));
     } catch (error) {
       noteMissing(error, onMissing);
       return [];

@@ -1,6 +1,6 @@
 /** Reads the start and end offsets of many topics, with few ListOffsets requests. */
 
-import { forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
+import { forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { kafkaTrouble } from "../../client-troubles.ts";
@@ -30,7 +30,7 @@ export function noteMissing(error: unknown, onMissing: OnMissing): void {
 
 /** Reads all partitions of the topics that `wanted` names. A topic that was deleted is left out. */
 export async function readBounds(client: KafkaClient, wanted: Iterable<AssignedPartition>, onMissing: OnMissing): Promise<Bounds> {
-  const named = [...(await groupInTurns(startListing(client.options), wanted, ({ topic }) => topic)).keys()];
+  const named = [...(await groupInSlices(startListing(client.options), wanted, ({ topic }) => topic)).keys()];
   const found = named.length === 0 ? [] : (await client.metadata(named)).topics;
   // A member of a classic group can be assigned any text as a topic.
   const absent: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
@@ -51,20 +51,20 @@ export async function readPlaces(
   onMissing: OnMissing,
 ): Promise<ReadonlyMap<string, bigint>> {
   const offsets = new Map<string, bigint>();
-  const turns = startListing(client.options);
+  const slices = startListing(client.options);
   const all = topics
     .values()
     .flatMap(({ name, partitions }) => partitions.map(({ partition, leaderId }) => ({ topic: name, partition, leaderId })));
-  const work = [...(await groupInTurns(turns, all, ({ leaderId }) => leaderId))].map(async ([leaderId, led]) => {
+  const work = [...(await groupInSlices(slices, all, ({ leaderId }) => leaderId))].map(async ([leaderId, led]) => {
     if (leaderId < 0) {
-      await forEachInTurns(turns, led, (each) =>
+      await forEachInSlices(slices, led, (each) =>
         noteMissing(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${keyOf(each)}`), onMissing),
       );
       return;
     }
     for (let at = 0; at < led.length; at += PARTITIONS_PER_REQUEST) {
       const { rows } = await listOffsets(client, leaderId, led.slice(at, at + PARTITIONS_PER_REQUEST), timestamp);
-      await forEachInTurns(turns, rows, (row) => {
+      await forEachInSlices(slices, rows, (row) => {
         if (row.errorCode === ErrorCodes.NONE) offsets.set(keyOf(row), row.offset);
         else noteMissing(kafkaTrouble(row.errorCode, `offsets of ${row.topic}-${row.partition}`), onMissing);
       });

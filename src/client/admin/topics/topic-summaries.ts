@@ -1,7 +1,7 @@
 /** The number of records and the cleanup policy of topics, for their lists. It takes one request to each broker, and opens no partition. */
 
-import { groupInTurns } from "../../../base/collections/in-turns.ts";
-import type { Turns } from "../../../base/turns.ts";
+import { groupInSlices } from "../../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../../base/time-slices.ts";
 import type { StatsReport } from "../../../protocol/stats-report.ts";
 
 export interface TopicSummary {
@@ -12,9 +12,12 @@ export interface TopicSummary {
 }
 
 /** `reports` has one report for each broker, requested with `hasSummaries`. */
-export async function sumTopics(turns: Turns, reports: Iterable<StatsReport>): Promise<(name: string, partitions: number) => TopicSummary> {
+export async function sumTopics(
+  slices: TimeSlices,
+  reports: Iterable<StatsReport>,
+): Promise<(name: string, partitions: number) => TopicSummary> {
   const all = Iterator.from(reports).flatMap(({ summaries = [] }) => summaries);
-  const byName = await groupInTurns(turns, all, ({ name }) => name);
+  const byName = await groupInSlices(slices, all, ({ name }) => name);
   return (name, partitions) => {
     const shares = byName.get(name) ?? [];
     // A partition that moves can be reported twice, or not at all.

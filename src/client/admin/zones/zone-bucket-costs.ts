@@ -1,5 +1,5 @@
 /** The part of `weir cluster cost` about zone buckets: their cost, and whether a WAL replica is cheaper there or on another broker. */
-import { ZONE_BUCKET_PACE } from "../../../config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_TIMING } from "../../../config/zones/zone-buckets.ts";
 import {
   type CostReportFields,
   GIGABYTE,
@@ -83,6 +83,6 @@ export function compareWals(reports: readonly CostReportFields[]): WalChoice | u
 export function findExpressBreakEven(prices: ZoneBucketPriceFields, zonePrice: number, intervalMs: number): number {
   const savedPerByte = (zonePrice - prices.writtenGb - prices.crossedGb) / GIGABYTE;
   const putPrice = prices.writes / 1_000;
-  if (savedPerByte * ZONE_BUCKET_PACE.sendBytes <= putPrice) return Number.POSITIVE_INFINITY;
+  if (savedPerByte * ZONE_BUCKET_TIMING.sendBytes <= putPrice) return Number.POSITIVE_INFINITY;
   return ((1_000 / Math.max(1, intervalMs)) * putPrice) / savedPerByte;
 }

@@ -72,9 +72,9 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       const query = context.req.valid("query");
       const isFound = matches(query.search);
       const found = (await readConnectors(context.var)).filter(({ name }) => isFound(name));
-      const turns = startListing(context.var.services);
-      const byName = await sortBy(turns, found, ({ name }) => name, "asc");
-      const sorted = await sortBy(turns, byName, (each) => Number(hasFailure(each)), "desc");
+      const slices = startListing(context.var.services);
+      const byName = await sortBy(slices, found, ({ name }) => name, "asc");
+      const sorted = await sortBy(slices, byName, (each) => Number(hasFailure(each)), "desc");
       return context.json({ items: await readRows(context.var, takePage(sorted, query)), total: found.length }, 200);
     },
   );

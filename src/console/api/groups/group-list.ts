@@ -1,6 +1,6 @@
 /** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers and partitions, and not on the groups. */
 
-import { collectInTurns, filterInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
+import { collectInSlices, filterInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
@@ -32,10 +32,10 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
   };
   const { type, state, topic, sort, order } = query;
   const isFound = matches(query.search);
-  const turns = startListing(scope.services);
+  const slices = startListing(scope.services);
   // A group that moves can be listed by two brokers.
-  const listed = await groupInTurns(turns, await readListings(scope.kafka, onMissing), ({ groupId }) => groupId);
-  const entries = await collectInTurns(turns, listed.values(), (same): Entry | undefined => {
+  const listed = await groupInSlices(slices, await readListings(scope.kafka, onMissing), ({ groupId }) => groupId);
+  const entries = await collectInSlices(slices, listed.values(), (same): Entry | undefined => {
     const listing = same.at(-1)!;
     const hasState = state === undefined || listing.groupState.toLowerCase() === state.toLowerCase();
     const isWanted = isFound(listing.groupId) && hasState && (type === undefined || typeOf(listing) === type);
@@ -44,7 +44,7 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
   const needsAll = topic !== undefined || !["name", "type", "state"].includes(sort);
   if (needsAll) await fill(scope, entries, onMissing);
   const found = entries.filter(({ topics }) => topic === undefined || topics.has(topic));
-  const page = takePage(await sortBy(turns, await sortBy(turns, found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
+  const page = takePage(await sortBy(slices, await sortBy(slices, found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
   if (!needsAll) await fill(scope, page, onMissing);
   return { items: page.map(toRow), total: found.length, isComplete };
 }
@@ -84,9 +84,9 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
 }
 
 async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  const turns = startListing(scope.services);
-  const allowed = await filterInTurns(turns, entries, ({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
-  const work = [...(await groupInTurns(turns, allowed, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) =>
+  const slices = startListing(scope.services);
+  const allowed = await filterInSlices(slices, entries, ({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
+  const work = [...(await groupInSlices(slices, allowed, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) =>
     fillMembers(scope, await scope.kafka.broker(nodeId), own, onMissing),
   );
   const listings = allowed.map(({ listing }) => listing);
@@ -95,7 +95,7 @@ async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissin
     ...work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))),
   ]);
   for (const [index, entry] of allowed.entries()) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     entry.measured = lags[index];
     for (const topic of entry.measured?.topics ?? []) entry.topics.add(topic);
   }
@@ -104,11 +104,11 @@ async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissin
 const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
 
 async function fillMembers(scope: Scope, coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  const turns = startListing(scope.services);
-  for (const [type, ofType] of await groupInTurns(turns, entries, (entry) => entry.type)) {
+  const slices = startListing(scope.services);
+  for (const [type, ofType] of await groupInSlices(slices, entries, (entry) => entry.type)) {
     const answers = await DESCRIBERS[type](coordinator, idsOf(ofType));
     for (const [index, entry] of ofType.entries()) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const view = tryView(answers[index], onMissing);
       if (view === undefined) continue;
       entry.members = view.members.length;

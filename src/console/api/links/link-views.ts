@@ -1,6 +1,6 @@
 /** Turns a cluster link's status, which names all its topics and groups, into a summary and paged lists. It does no IO. */
 
-import type { Turns } from "../../../base/turns.ts";
+import type { TimeSlices } from "../../../base/time-slices.ts";
 import { isSwitched } from "../../../client/links/link-clusters.ts";
 import type * as Report from "../../../protocol/links/link-reports.ts";
 import { toInt64 } from "../api-router.ts";
@@ -91,14 +91,14 @@ export function describeLink(link: Report.LinkStatus, mayChange: boolean): LinkD
 }
 
 export async function pageTopics(
-  turns: Turns,
+  slices: TimeSlices,
   { topics }: Report.LinkStatus,
   query: LinkedTopicQuery,
 ): Promise<Omit<LinkedTopicList, "link">> {
   const { sort, order } = query;
   const isFound = matches(query.search);
   const found = topics.filter(({ topic, state }) => isFound(topic) && state === (query.state ?? state));
-  const sorted = await sortBy(turns, found, (each) => (sort === "name" ? each.topic : each[sort]), order);
+  const sorted = await sortBy(slices, found, (each) => (sort === "name" ? each.topic : each[sort]), order);
   const items = takePage(sorted, query).map((each) => {
     const { topic, partitions, state, problem, directWriteAgeSeconds } = each;
     return { topic, partitions, state, problem: problem && showProblem(problem), ...showProgress(each), directWriteAgeSeconds };
@@ -107,14 +107,14 @@ export async function pageTopics(
 }
 
 export async function pageGroups(
-  turns: Turns,
+  slices: TimeSlices,
   { groups }: Report.LinkStatus,
   query: LinkedGroupQuery,
 ): Promise<Omit<LinkedGroupList, "link">> {
   const { sort, order } = query;
   const isFound = matches(query.search);
   const found = groups.filter(({ group }) => isFound(group)).sort((left, right) => (left.group < right.group ? -1 : 1));
-  const sorted = await sortBy(turns, found, (each) => (sort === "name" ? each.group : each[sort]), order);
+  const sorted = await sortBy(slices, found, (each) => (sort === "name" ? each.group : each[sort]), order);
   const items = takePage(sorted, query).map(({ group, state, membersAtSource, topics }) => {
     return { group, state, membersAtSource, topics: toNames(topics) };
   });

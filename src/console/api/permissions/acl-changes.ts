@@ -1,6 +1,6 @@
 /** Adds or removes ACLs as the HTTP user, or reports in a dry run what would change. */
 
-import { filterInTurns } from "../../../base/collections/in-turns.ts";
+import { filterInSlices } from "../../../base/collections/in-slices.ts";
 import { createAcls, deleteAcls, everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
@@ -47,7 +47,7 @@ export async function changeAcls(
   const present = await findAcls(scope.kafka, [everythingOf(null)]);
   const tenants = mayOnCluster(scope, Operation.ALTER) ? [] : scope.services.authorizer.listAdministered(toWho(scope.user));
   const changed = tenants.length === 0 ? choose(present) : choose(present).map((acl) => keepInside(tenants, kind, acl));
-  const before = await filterInTurns(startListing(scope.services), present, (acl) => mayDecideLoss(acl, changed));
+  const before = await filterInSlices(startListing(scope.services), present, (acl) => mayDecideLoss(acl, changed));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);
   // No ACL can remove a permission from a tenant's administrator.

@@ -1,7 +1,7 @@
 /** The HTTP routes that list, grant and revoke roles. A role is a named set of ACLs. */
 
 import { createRoute } from "@hono/zod-openapi";
-import { groupInTurns } from "../../../base/collections/in-turns.ts";
+import { groupInSlices } from "../../../base/collections/in-slices.ts";
 import { everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
@@ -25,11 +25,11 @@ export function addRoleRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const acls = await findAcls(context.var.kafka, [everythingOf(null)]);
-      const turns = startListing(context.var.services);
-      const byPrincipal = await groupInTurns(turns, acls, ({ principal }) => principal);
-      const ordered = await sortBy(turns, byPrincipal, ([principal]) => principal, "asc");
+      const slices = startListing(context.var.services);
+      const byPrincipal = await groupInSlices(slices, acls, ({ principal }) => principal);
+      const ordered = await sortBy(slices, byPrincipal, ([principal]) => principal, "asc");
       const rows = ordered.values().flatMap(([, held]) => summarizeRoles(held));
-      const page = await searchPage(turns, rows, context.req.valid("query"), (row) => [
+      const page = await searchPage(slices, rows, context.req.valid("query"), (row) => [
         row.principal,
         row.role ?? "~",
         ...row.topics,

@@ -1,7 +1,7 @@
 /** The HTTP routes for users with SCRAM credentials. A password is hashed off the event loop, and only the hash reaches the handler. */
 
 import { createRoute } from "@hono/zod-openapi";
-import { collectInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
+import { collectInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { deleteUser, readUsers, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -101,10 +101,10 @@ async function readUser(kafka: KafkaClient, name: string): Promise<User> {
 async function addPermissions(scope: Scope, users: readonly User[]): Promise<UserRow[]> {
   const settings = readAuthorizerSettings(scope.services.config);
   const acls = settings === undefined ? [] : await findAcls(scope.kafka, [everythingOf(null)]);
-  const turns = startListing(scope.services);
-  const held = await groupInTurns(turns, acls, ({ principal }) => principal);
+  const slices = startListing(scope.services);
+  const held = await groupInSlices(slices, acls, ({ principal }) => principal);
   const superUsers = mayOnCluster(scope, Operation.DESCRIBE_CONFIGS) ? settings?.superUsers : undefined;
-  return collectInTurns(turns, users, (user) => ({
+  return collectInSlices(slices, users, (user) => ({
     ...user,
     roles: summarizeRoles(held.get(`User:${user.name}`) ?? []).flatMap(({ role }) => role ?? []),
     isSuperUser: superUsers?.has(`User:${user.name}`),

@@ -7,7 +7,7 @@
  */
 import { createRoute, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import { Turns } from "../../../base/turns.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
@@ -143,10 +143,10 @@ function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number
 
 async function render({ services, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
   const decoded = format === "csv" && decode === "true" ? await decoding.decode(records) : [];
-  const turns = new Turns(services.clock, "an export");
+  const slices = new TimeSlices(services.clock, "an export");
   const lines: Buffer[] = [];
   for (const [at, record] of records.entries()) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     const shown: ShownRecord = { ...record, shownKey: toShownPart(decoded[at]?.key), shownValue: toShownPart(decoded[at]?.value) };
     lines.push(Buffer.from(format === "csv" ? writeCsvRow(shown) : writeRecordLine(topic, record)));
   }

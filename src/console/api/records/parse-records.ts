@@ -1,7 +1,7 @@
 /** Turns a body of many records into bytes, within the bounds of a request. `client/records/record-lines.ts` has the format. */
 import type { Clock } from "../../../base/clock.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
-import { Turns } from "../../../base/turns.ts";
 import { looksLikeArray, measureStructure, splitInSteps } from "../../../client/records/json-pieces.ts";
 import { type GivenRecord, parseRecordLine, trimLine } from "../../../client/records/record-lines.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
@@ -43,11 +43,11 @@ export async function parseRecords(body: Buffer, { type, clock, maxJsonBytes, en
   const array = type === LINES_TYPE ? undefined : trimLine(body);
   if (array !== undefined && !looksLikeArray(array)) throw invalid("the body is not a JSON array");
   const pieces = array === undefined ? splitLines(body) : splitInSteps(array, false);
-  const turns = new Turns(clock, "an import");
+  const slices = new TimeSlices(clock, "an import");
   const records: NamedRecord[] = [];
   let line = (firstLine ?? 1) - 1;
   for (const json of pieces) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     if (json === undefined) continue;
     line++;
     if (json.length === 0 && type === LINES_TYPE) continue;

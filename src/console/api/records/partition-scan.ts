@@ -8,7 +8,7 @@
 
 import { countBigRecords, type Gaps } from "../../../base/collections/offset-gaps.ts";
 import type { RunningJob } from "../../../base/jobs.ts";
-import type { Turns } from "../../../base/turns.ts";
+import type { TimeSlices } from "../../../base/time-slices.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
 import type { RecordFilter, Verdict } from "../../../client/records/record-filter.ts";
@@ -44,7 +44,7 @@ export interface ScanRules {
   readonly decodesAll: boolean;
   /** If undefined, every record is examined on the event loop. */
   readonly job: RunningJob<SearchJob> | undefined;
-  readonly turns: Turns;
+  readonly slices: TimeSlices;
   readonly expand: Decompress;
   readonly scanned: RecordPage["scanned"];
   readonly skipped: RecordPage["skipped"];
@@ -145,14 +145,14 @@ export class PartitionScan {
 
   /** This method and those below return false if the scan has stopped before the end. */
   async #scanBatches(batches: readonly FetchedBatch[]): Promise<boolean> {
-    const { isBackwards, skipped, scanned, turns, isSpent, expand } = this.#rules;
+    const { isBackwards, skipped, scanned, slices, isSpent, expand } = this.#rules;
     const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
     let bytesBefore = scanned.bytes;
     // Where matches are close together, using the job would examine everything twice.
     let skimsFrom = 0;
     for (let at = 0; at < batches.length; at++) {
       const batch = batches[at]!;
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       if (scanned.bytes - bytesBefore > MAX_WAITING_BYTES) {
         if (!(await this.#scanWaiting())) return false;
         bytesBefore = scanned.bytes;
@@ -208,7 +208,7 @@ export class PartitionScan {
 
   /** The hot loop of a search. It awaits only when it yields to the event loop, and for a record that is long or has a schema. */
   async #scanRecords(batch: IndexedBatch): Promise<boolean> {
-    const { isBackwards, decodesAll, turns, filter, decode, scanned } = this.#rules;
+    const { isBackwards, decodesAll, slices, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
     const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
     const decodes = decode !== undefined;
@@ -223,15 +223,15 @@ export class PartitionScan {
       const body = batch.getBody(index);
       if (this.#waiting.length > 0 || (decode !== undefined && this.#needsDecoder(body))) {
         if (this.#waiting.push({ batch, index, body }) === RECORDS_AT_ONCE && !(await this.#scanWaiting())) return false;
-        if (turns.isOver) await turns.next();
+        if (slices.isOver) await slices.next();
         continue;
       }
       scanned.records++;
-      const look = filter?.look(body);
-      const verdict = look === undefined ? "match" : (this.#lookWithinTurn(look) ?? (await this.#lookOn(look)));
-      if (verdict === "none" && !turns.isOver) continue;
+      const check = filter?.check(body);
+      const verdict = check === undefined ? "match" : (this.#checkWithinSlice(check) ?? (await this.#continueCheck(check)));
+      if (verdict === "none" && !slices.isOver) continue;
       this.#note(verdict, batch, index, body);
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       if (index + step !== end && !this.#mayGoOn) return false;
     }
     return true;
@@ -243,7 +243,7 @@ export class PartitionScan {
   }
 
   async #scanWaiting(): Promise<boolean> {
-    const { turns, filter, decode, scanned } = this.#rules;
+    const { slices, filter, decode, scanned } = this.#rules;
     const waiting = this.#waiting.splice(0);
     if (waiting.length === 0 || filter === undefined || decode === undefined) return true;
     if (!this.#mayGoOn) return false;
@@ -255,11 +255,11 @@ export class PartitionScan {
       if (hasFailed(key) || hasFailed(value)) scanned.undecoded = (scanned.undecoded ?? 0) + 1;
       else if (filter.parts.some((part) => isUndecoded(decoded[at]![part], body[part])))
         scanned.undecodable = (scanned.undecodable ?? 0) + 1;
-      const look = filter.look(body, { key: tryGetJson(key), value: tryGetJson(value) });
-      const verdict = this.#lookWithinTurn(look) ?? (await this.#lookOn(look));
-      if (verdict === "none" && !turns.isOver && at + 1 < waiting.length) continue;
+      const check = filter.check(body, { key: tryGetJson(key), value: tryGetJson(value) });
+      const verdict = this.#checkWithinSlice(check) ?? (await this.#continueCheck(check));
+      if (verdict === "none" && !slices.isOver && at + 1 < waiting.length) continue;
       this.#note(verdict, batch, index, body);
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       if (!this.#mayGoOn) return false;
     }
     return true;
@@ -274,20 +274,20 @@ export class PartitionScan {
     this.#movePast(batch, index);
   }
 
-  #lookWithinTurn(look: Generator<void, Verdict>): Verdict | undefined {
+  #checkWithinSlice(check: Generator<void, Verdict>): Verdict | undefined {
     for (;;) {
-      const step = look.next();
+      const step = check.next();
       if (step.done) return step.value;
-      if (this.#rules.turns.isOver) return undefined;
+      if (this.#rules.slices.isOver) return undefined;
     }
   }
 
-  async #lookOn(look: Generator<void, Verdict>): Promise<Verdict> {
-    const { turns, isLate } = this.#rules;
+  async #continueCheck(check: Generator<void, Verdict>): Promise<Verdict> {
+    const { slices, isLate } = this.#rules;
     // A record with very many headers must not exceed the time budget.
     for (let pieces = 0; pieces < MAX_PIECES_WHEN_LATE || !isLate(); pieces++) {
-      if (turns.isOver) await turns.next();
-      const step = look.next();
+      if (slices.isOver) await slices.next();
+      const step = check.next();
       if (step.done) return step.value;
     }
     return "partly";

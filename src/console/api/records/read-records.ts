@@ -5,8 +5,8 @@
  */
 
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
-import { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { readGaps, type TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { freeAnswer } from "../../../client/client-connection.ts";
@@ -160,7 +160,7 @@ class RecordRead {
       decode: decodes && reading.filter !== undefined ? this.#decode : undefined,
       decodesAll,
       job: search === undefined || (decodes && decodesAll) ? undefined : jobs.start(SEARCH_JOB, { search, decodes }),
-      turns: new Turns(clock, search === undefined ? "a read of records over HTTP" : "a search"),
+      slices: new TimeSlices(clock, search === undefined ? "a read of records over HTTP" : "a search"),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],
       expand: (codec, payload) => {
@@ -240,9 +240,9 @@ class RecordRead {
 
   /** A record is taken when no partition can have an earlier one, or when nothing more is fetched. */
   async #collect(scans: readonly PartitionScan[]): Promise<void> {
-    const { isBackwards, limit, turns } = this.#rules;
+    const { isBackwards, limit, slices } = this.#rules;
     while (this.#records.length < limit && this.#answerRoomBytes > 0) {
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
       const empty = scans.filter((scan) => scan.needsFetch);
       if (empty.length > 0 && this.#mayFetch) {
         await this.#take(await Promise.all(this.#fetch(this.#reading.kafka, empty, FETCH_WAIT_MS)));

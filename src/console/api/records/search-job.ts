@@ -5,7 +5,7 @@
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type { JobKind, JobSteps } from "../../../base/jobs.ts";
-import { Turns } from "../../../base/turns.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { compileFilter, type RecordFilter, type RecordSearch } from "../../../client/records/record-filter.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { type BlockCodecs, decompress } from "../../../protocol/compression.ts";
@@ -51,7 +51,7 @@ export class SearchJob implements JobSteps {
   /** Each batch is `bytes[start, end)`, and `spans` holds those two numbers for each batch. */
   async skim({ bytes, spans }: { readonly bytes: Uint8Array; readonly spans: readonly number[] }): Promise<Skimmed> {
     const { clock, blockCodecs } = this.#tools;
-    const [turns, endMs] = [new Turns(clock, "a search"), clock.monotonicMs() + STEP.ms];
+    const [slices, endMs] = [new TimeSlices(clock, "a search"), clock.monotonicMs() + STEP.ms];
     const done = { batches: 0, records: 0, contentBytes: 0 };
     for (let at = 0; at < spans.length && done.contentBytes < STEP.contentBytes; at += 2) {
       let contentBytes = 0;
@@ -61,7 +61,7 @@ export class SearchJob implements JobSteps {
           contentBytes = content.length;
           return content;
         });
-        if (!(await this.#hasNothing(batch, turns, endMs))) break;
+        if (!(await this.#hasNothing(batch, slices, endMs))) break;
         done.records += batch.count;
       } catch (error) {
         if (error instanceof DecodeError) break;
@@ -77,17 +77,17 @@ export class SearchJob implements JobSteps {
   close(): void {}
 
   /** Also returns false if the result is not known by `endMs`. */
-  async #hasNothing(batch: IndexedBatch, turns: Turns, endMs: number): Promise<boolean> {
+  async #hasNothing(batch: IndexedBatch, slices: TimeSlices, endMs: number): Promise<boolean> {
     const filter = this.#filter;
     const mayBeKey = tryMakeKeyTest(filter, batch, this.#decodes);
     if (mayBeKey !== undefined) return batch.findKey(0, batch.count, mayBeKey) === batch.count;
     for (let index = 0; index < batch.count; index++) {
       const body = batch.getBody(index);
       if (this.#decodes && needsDecoder(filter, body)) return false;
-      const look = filter.look(body);
-      for (let step = look.next(); ; step = look.next()) {
-        if (turns.isOver) {
-          await turns.next();
+      const check = filter.check(body);
+      for (let step = check.next(); ; step = check.next()) {
+        if (slices.isOver) {
+          await slices.next();
           if (this.#tools.clock.monotonicMs() >= endMs) return false;
         }
         if (step.done && step.value !== "none") return false;

@@ -6,8 +6,8 @@
  */
 
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
-import { Turns } from "../../../base/turns.ts";
 import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { task } from "../../../client/plain-errors.ts";
@@ -67,11 +67,11 @@ export class RecordWriter {
   /** The timestamps by record index, if the topic uses LogAppendTime. */
   readonly logAppendTimes = new Map<number, bigint>();
   readonly #order: WriteOrder;
-  readonly #turns: Turns;
+  readonly #slices: TimeSlices;
 
   constructor(order: WriteOrder) {
     this.#order = order;
-    this.#turns = new Turns(order.services.clock, "an import");
+    this.#slices = new TimeSlices(order.services.clock, "an import");
   }
 
   async write(records: readonly PlacedRecord[]): Promise<void> {
@@ -92,11 +92,11 @@ export class RecordWriter {
     const throttleMs = limits.getThrottleMs(principal);
     if (throttleMs > MAX_THROTTLE_WAIT_MS) return this.#fail(records, "not-stored", throttled(throttleMs));
     if (throttleMs > 0) await services.clock.sleep(throttleMs);
-    if (this.#turns.isOver) await this.#turns.next();
+    if (this.#slices.isOver) await this.#slices.next();
     const { partition } = records[0]!;
     const batch = buildBatch({ records, ...sequence }, services.crc32c);
     // Building a large batch and encoding its request each copy it.
-    if (this.#turns.isOver) await this.#turns.next();
+    if (this.#slices.isOver) await this.#slices.next();
     const attempts: Attempts = { count: 0, mayBeStored: false, invalid: new Map() };
     try {
       const { baseOffset, logAppendTimeMs } = await kafka.retrying(() => this.#send(partition, batch, attempts));

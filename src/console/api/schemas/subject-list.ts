@@ -1,7 +1,7 @@
 /** Lists one page of schema registry subjects. The registry lists only names, so this searches them, and reads the page's details. */
 
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
-import { Turns } from "../../../base/turns.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { RegistryRefusal, unlessRefused } from "../../../client/registry/answers.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { hasPartSuffix } from "../../../config/topics/record-parts.ts";
@@ -37,12 +37,12 @@ async function listOfTenantTopic(scope: UserScope, query: SubjectQuery, topic: s
 export async function listSubjects(scope: UserScope, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
   const { topic, skip, limit } = query;
   const wanted = query.search?.toLowerCase() ?? "";
-  const turns = new Turns(scope.services.clock, "the schema registry");
+  const slices = new TimeSlices(scope.services.clock, "the schema registry");
   const items: SubjectRow[] = [];
   let total = 0;
   const isOfTenant = topic !== undefined && findTenantOfName(scope.services.metadata.image, topic) !== undefined;
   for (const subject of await (isOfTenant ? listOfTenantTopic(scope, query, topic) : listNames(scope, query))) {
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
     if (topic !== undefined && subject !== `${topic}-key` && subject !== `${topic}-value`) continue;
     if (wanted !== "" && !subject.toLowerCase().includes(wanted)) continue;
     if (total++ >= skip && items.length < limit) items.push({ subject, latest: null, level: null });

@@ -1,7 +1,7 @@
 /** Sums the throughput, size and latency stats that the brokers report. It does no IO. */
 
-import { forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
-import type { Turns } from "../../../base/turns.ts";
+import { forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
+import type { TimeSlices } from "../../../base/time-slices.ts";
 import { addTo, type RateFields, type StatsReport } from "../../../protocol/stats-report.ts";
 import type { Latency, Rates, TopicStats } from "./stats-schemas.ts";
 
@@ -13,10 +13,10 @@ export function nameRates(rates: RateFields): Rates {
 }
 
 /** Returns the stats by topic name. Every broker knows all uploaded data, but only its own records that are not uploaded yet. */
-export async function addTopics(turns: Turns, reports: Iterable<StatsReport>): Promise<Map<string, TopicStats>> {
+export async function addTopics(slices: TimeSlices, reports: Iterable<StatsReport>): Promise<Map<string, TopicStats>> {
   const rows = Iterator.from(reports).flatMap(({ topics }) => topics);
   const topics = new Map<string, TopicStats>();
-  await forEachInTurns(turns, await groupInTurns(turns, rows, (row) => row.name), ([name, shares]) => {
+  await forEachInSlices(slices, await groupInSlices(slices, rows, (row) => row.name), ([name, shares]) => {
     const rates = shares.reduce<number[]>((sum, share) => addTo(sum, share.rates), []);
     const storedBytes = shares.reduce((sum, { tailBytes }) => sum + tailBytes, shares[0]!.uploadedBytes);
     topics.set(name, { ...nameRates(rates), storedBytes });

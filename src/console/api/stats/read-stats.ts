@@ -1,7 +1,7 @@
 /** Collects stats and time series from all brokers for the HTTP API. They contain only what the user may describe. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
-import { groupInTurns } from "../../../base/collections/in-turns.ts";
+import { groupInSlices } from "../../../base/collections/in-slices.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -33,9 +33,9 @@ export async function readTopicStats(kafka: KafkaClient, names?: readonly string
     { topics: names ?? "all", isSurveyed: names === undefined, hasSummaries: true },
     readAddressedNode,
   );
-  const turns = startListing(kafka.options);
-  const topics = await addTopics(turns, reports.values());
-  const sum = await sumTopics(turns, reports.values());
+  const slices = startListing(kafka.options);
+  const topics = await addTopics(slices, reports.values());
+  const sum = await sumTopics(slices, reports.values());
   const summarize = (name: string, partitions: number) => {
     const { records, cleanupPolicy } = sum(name, partitions);
     return { records: records?.toString() ?? null, cleanupPolicy };
@@ -46,8 +46,8 @@ export async function readTopicStats(kafka: KafkaClient, names?: readonly string
 /** `get` takes the name of a tenant, and returns the sum of its topics. */
 export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics> {
   const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readAddressedNode);
-  const turns = startListing(kafka.options);
-  const byTenant = await groupInTurns(turns, await addTopics(turns, reports.values()), ([name]) => tryReadTenantName(name));
+  const slices = startListing(kafka.options);
+  const byTenant = await groupInSlices(slices, await addTopics(slices, reports.values()), ([name]) => tryReadTenantName(name));
   const get = (tenant: string): TopicStats => {
     const sum = { ...IDLE };
     for (const [, topic] of byTenant.get(tenant) ?? []) {

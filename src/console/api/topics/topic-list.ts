@@ -3,7 +3,7 @@
  * partition.
  */
 
-import { filterInTurns } from "../../../base/collections/in-turns.ts";
+import { filterInSlices } from "../../../base/collections/in-slices.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import type { TopicView } from "../../../metadata/cluster-metadata.ts";
 import { Operation } from "../../../security/authorizer.ts";
@@ -16,9 +16,9 @@ export async function listTopics(scope: Scope, query: TopicQuery): Promise<Topic
   const { search, sort, order, internal } = query;
 
   const isFound = matches(search);
-  const turns = startListing(scope.services);
-  const found = await filterInTurns(
-    turns,
+  const slices = startListing(scope.services);
+  const found = await filterInSlices(
+    slices,
     scope.services.metadata.image.topics(),
     ({ name, isInternal }) => (internal === "true" || !isInternal) && isFound(name) && mayOnTopic(scope, Operation.DESCRIBE, name),
   );
@@ -28,8 +28,8 @@ export async function listTopics(scope: Scope, query: TopicQuery): Promise<Topic
     return sort === "name" ? name : sort === "partitions" ? partitionCount : ofAll!.get(name)[sort];
   };
   // Topics with the same key are in the order of their names.
-  const byName = sort === "name" ? found : await sortBy(turns, found, ({ name }) => name, "asc");
-  const page = takePage(await sortBy(turns, byName, keyOf, order), query);
+  const byName = sort === "name" ? found : await sortBy(slices, found, ({ name }) => name, "asc");
+  const page = takePage(await sortBy(slices, byName, keyOf, order), query);
   if (page.length === 0) return { items: [], total: found.length, missing: [] };
   const names = page.map(({ name }) => name);
   const stats = ofAll ?? (await readTopicStats(scope.kafka, names));

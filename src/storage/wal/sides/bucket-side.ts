@@ -23,7 +23,7 @@ import { HeaderWatch } from "./header-watch.ts";
 import { checkUnsealed } from "./seal-check.ts";
 import { describeSide, isInOtherBucket, SIDE_SEALED, type SideCommit, type SideListing, type WalSide } from "./wal-side.ts";
 
-export interface SidePace {
+export interface SideTiming {
   /** The usual time between the PUTs of two WAL objects. */
   readonly intervalMs: number;
   /**
@@ -38,7 +38,7 @@ export interface SidePace {
   readonly keepsRate?: boolean;
 }
 
-export interface BucketSideOptions extends BucketWriterOptions, SidePace {
+export interface BucketSideOptions extends BucketWriterOptions, SideTiming {
   readonly walId: string;
   readonly listing: SideListing;
   /**
@@ -56,14 +56,14 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   /**
    * Returns true if another broker may be trying to take over this broker's WAL in the bucket. That broker stops further WAL writes by
    * creating the WAL's next object before this broker does. While this is true, WAL objects are sent only every 50 ms or when they reach
-   * 4 MiB (`DOUBTED_PACE`), so that the other broker can win that race.
+   * 4 MiB (`DOUBTED_TIMING`), so that the other broker can win that race.
    */
   readonly mayBeTakenOver?: () => boolean;
   readonly crc32c: Crc32c;
 }
 
 const OBJECT_BYTES = 4 * 1024 * 1024;
-const DOUBTED_PACE = { intervalMs: 50, sendBytes: OBJECT_BYTES };
+const DOUBTED_TIMING = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
 /**
  * A PUT of WAL data to the bucket is sent this long after it is due. The WAL collects appends into one write until the due time, and the
@@ -219,8 +219,8 @@ export class BucketSide implements WalSide {
   #beginInterval(): void {
     const { clock, keepsRate, mayBeTakenOver } = this.#options;
     const isDoubted = mayBeTakenOver?.() === true;
-    this.#noteSlowed(isDoubted && this.#options.intervalMs < DOUBTED_PACE.intervalMs);
-    const { intervalMs, sendBytes = OBJECT_BYTES } = isDoubted ? DOUBTED_PACE : this.#options;
+    this.#noteSlowed(isDoubted && this.#options.intervalMs < DOUBTED_TIMING.intervalMs);
+    const { intervalMs, sendBytes = OBJECT_BYTES } = isDoubted ? DOUBTED_TIMING : this.#options;
     this.#sendBytes = sendBytes;
     const nowMs = clock.monotonicMs();
     const lateMs = nowMs - this.#intervalEndMs;
@@ -232,7 +232,7 @@ export class BucketSide implements WalSide {
     if (isSlowed === this.#isSlowed) return;
     this.#isSlowed = isSlowed;
     const { logger } = this.#options;
-    const slowed = `${this.description} is written only every ${DOUBTED_PACE.intervalMs} ms, because this broker may have been taken over`;
+    const slowed = `${this.description} is written only every ${DOUBTED_TIMING.intervalMs} ms, because this broker may have been taken over`;
     if (isSlowed) logger.info("wal.side-slowed", slowed);
     else logger.info("wal.side-resumed", `${this.description} is written at its usual pace again`);
   }

@@ -13,7 +13,7 @@ import { crc32, deflateRawSync, inflateRawSync, zstdDecompressSync } from "node:
 import type { Clock } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
 import { tryParseJson } from "../../../base/text/json.ts";
-import { Turns } from "../../../base/turns.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { BadValue, BinaryReader, BinaryWriter } from "../../../schema/avro/binary.ts";
 import { type RecordShape, ShapeReader, toAvroSchema, writeValue } from "./avro-shapes.ts";
 
@@ -120,7 +120,7 @@ export async function readAvroFile<Item>(bytes: Uint8Array, shape: RecordShape, 
   const records = new ShapeReader(tryParseJson(schema.toString()), shape);
   const codec = header.get("avro.codec")?.toString() ?? "null";
 
-  const turns = new Turns(clock, "a table");
+  const slices = new TimeSlices(clock, "a table");
   let [recordCount, contentBytes] = [0, 0];
   while (file.bytesLeft > 0) {
     const count = file.readInt();
@@ -134,9 +134,9 @@ export async function readAvroFile<Item>(bytes: Uint8Array, shape: RecordShape, 
       const item = records.read(block) as Item;
       if (before - block.bytesLeft > MAX_RECORD_BYTES) throw new BadValue("A record is too large.");
       visit(item);
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     if (block.bytesLeft > 0) throw new BadValue("A block has bytes after its records.");
-    if (turns.isOver) await turns.next();
+    if (slices.isOver) await slices.next();
   }
 }

@@ -1,7 +1,7 @@
 /** Builds the manifests and the manifest list of one new Iceberg snapshot, in memory. Entries are compressed as they arrive. */
 import type { Clock } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
-import { Turns } from "../../../base/turns.ts";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import { makeTaggedName } from "../../files/file-names.ts";
 import { KAFKA_PARTITION } from "../../rows/kafka-columns.ts";
 import { AvroFileWriter } from "./avro-file.ts";
@@ -175,10 +175,10 @@ export class ManifestWriter {
   async buildList(manifests: readonly Manifest[], clock: Clock): Promise<BuiltFile> {
     const { id, parentId, sequenceNumber } = this.#snapshot;
     const writer = new AvroFileWriter<Manifest>(MANIFEST_SHAPE, this.#random);
-    const turns = new Turns(clock, "a table");
+    const slices = new TimeSlices(clock, "a table");
     for (const manifest of manifests) {
       writer.add(manifest);
-      if (turns.isOver) await turns.next();
+      if (slices.isOver) await slices.next();
     }
     const bytes = writer.finish({
       "snapshot-id": String(id),

@@ -8,7 +8,7 @@ const NOTICE_SECONDS = 120;
 /** Above this use of the others, a noticed broker waits for a new one. */
 const FULL_USE = 0.9;
 const REPLACED_AFTER_MS = 15_000;
-const LOOK_EVERY_MS = 200;
+const CHECK_INTERVAL_MS = 200;
 
 /** Gives the notices, and waits until both brokers have left. Their hosts stay, as they do until the deadline. */
 async function interrupt(stage: Stage, spread: Spread, meanwhile?: (began: number) => Promise<unknown>): Promise<Figures> {
@@ -17,13 +17,13 @@ async function interrupt(stage: Stage, spread: Spread, meanwhile?: (began: numbe
   const began = await stage.inject(() => Promise.all(picked.map(({ host }) => giveSpotNotice(host, NOTICE_SECONDS))));
   const areEmpty = async (): Promise<boolean> =>
     Object.values(await spread.readOwners()).every(({ host }) => spread.serving.some(({ address }) => address === host));
-  const [emptied] = await Promise.all([watchUntil("both brokers are empty", areEmpty, LOOK_EVERY_MS), meanwhile?.(began)]);
+  const [emptied] = await Promise.all([watchUntil("both brokers are empty", areEmpty, CHECK_INTERVAL_MS), meanwhile?.(began)]);
   // Metadata stops naming a broker earlier, when it is empty.
   const haveLeft = async (): Promise<boolean> => {
     const log = spread.serving.map((host) => host.log()).join("");
     return picked.every(({ nodeId }) => log.includes(`broker.ended broker ${nodeId} has left the cluster`));
   };
-  const left = secondsBetween(began, await watchUntil("both brokers have left the cluster", haveLeft, LOOK_EVERY_MS));
+  const left = secondsBetween(began, await watchUntil("both brokers have left the cluster", haveLeft, CHECK_INTERVAL_MS));
   if (left > NOTICE_SECONDS) stage.findings.push(`the brokers left ${left.toFixed(0)} s after a notice of ${NOTICE_SECONDS} s`);
   const { pauseMs } = await stage.waitAccepting();
   return {

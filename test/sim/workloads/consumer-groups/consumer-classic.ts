@@ -34,7 +34,7 @@ const SESSION_TIMEOUT_MS = 6_000;
 const REBALANCE_TIMEOUT_MS = 3_000;
 /** After a broker's start. */
 const LOADING_MS = 5_000;
-const LOOK_EVERY_MS = 3_000;
+const CHECK_INTERVAL_MS = 3_000;
 
 export class ClassicMember {
   trace: MemberTrace;
@@ -193,7 +193,7 @@ export class ClassicMember {
 
   /** A leader joins again when topics have grown: the coordinator of a classic group does not look. */
   private async lookAtTopics(shared: ReadonlyMap<string, KnownTopic>): Promise<void> {
-    this.lookDueMs = this.options.place.process.scheduler.nowMs + LOOK_EVERY_MS;
+    this.lookDueMs = this.options.place.process.scheduler.nowMs + CHECK_INTERVAL_MS;
     const known = await this.options.topics.find(this.link, [...shared.keys()]);
     if ([...known].some(([name, { partitions }]) => shared.get(name)?.partitions !== partitions)) this.isJoined = false;
   }

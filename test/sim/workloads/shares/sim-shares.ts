@@ -22,7 +22,7 @@ export interface SharesPlan {
   /** A member's life, on average. */
   readonly lifeMs: number;
   /** Between two looks of the operator, on average. */
-  readonly lookEveryMs: number;
+  readonly checkIntervalMs: number;
   /** Of 100 looks, so many are followed by a reset. */
   readonly resetPercent: number;
   /** Of a round of `soak.ts --queues`, so many seeds run this. */
@@ -180,7 +180,7 @@ export class SimShares implements Workload {
     const { random, clock } = place.process;
     const admin = new ShareAdmin(place);
     while (!this.#isDraining) {
-      await clock.sleep(random.nextFloat() * 2 * this.#plan.lookEveryMs);
+      await clock.sleep(random.nextFloat() * 2 * this.#plan.checkIntervalMs);
       const group = random.pick(this.#groups);
       const queue = random.pick(group.queues);
       await this.#look(admin, group);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { declareExporterMetrics, type ExporterSources } from "../../../../src/api/exporter/exporter-metrics.ts";
 import { SERIES_MAX } from "../../../../src/api/exporter/exporter-series.ts";
-import type { Turns } from "../../../../src/base/turns.ts";
+import type { TimeSlices } from "../../../../src/base/time-slices.ts";
 import { OffsetStore } from "../../../../src/group/offsets/offset-store.ts";
 import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
 import { readSamples } from "../../../support/metric-samples.ts";
@@ -13,7 +13,7 @@ interface Scene {
   readonly committedTopicId?: string;
   readonly shard?: object;
   readonly sources?: object;
-  readonly turns?: Turns;
+  readonly slices?: TimeSlices;
 }
 
 const NO_CONFIGS = new Map();
@@ -49,7 +49,7 @@ async function scrape({ partitionCount = 2, ownerOf = () => 1, committedTopicId 
     sampler: { getPartition: () => undefined, readBounds: async (_: number, places: unknown[]) => places.map(() => [0, 30, 30]) },
     ...scene.sources,
   } as unknown as ExporterSources);
-  const text = await metrics.render(scene.turns);
+  const text = await metrics.render(scene.slices);
   return { text, valuesOf: (name: string) => readSamples(text, name).map(({ value }) => value) };
 }
 
@@ -103,6 +103,6 @@ test("a scrape can yield after each partition", async () => {
   const next = async (): Promise<void> => {
     unbroken = 0;
   };
-  await scrape({ partitionCount: 100, ownerOf, turns: { isOver: true, next } as unknown as Turns });
+  await scrape({ partitionCount: 100, ownerOf, slices: { isOver: true, next } as unknown as TimeSlices });
   expect(longest).toBeLessThan(5);
 });

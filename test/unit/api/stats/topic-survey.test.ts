@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { surveyTopics } from "../../../../src/api/stats/topic-survey.ts";
-import { Turns } from "../../../../src/base/turns.ts";
+import { TimeSlices } from "../../../../src/base/time-slices.ts";
 import { toRestoringConfigs } from "../../../../src/metadata/topics/restoring-topics.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
@@ -9,6 +9,6 @@ test("the survey names the topics whose restore is not finished, unless they are
   const configs = Object.fromEntries(toRestoringConfigs({ leaderEpoch: 1, source: "vault" }));
   metadata.addTopic("whole", 1);
   for (const name of ["orders", "secret"]) metadata.addTopic(name, 1, configs);
-  const survey = await surveyTopics(services, {}, (name) => name !== "secret", new Turns(clock, "a test"));
+  const survey = await surveyTopics(services, {}, (name) => name !== "secret", new TimeSlices(clock, "a test"));
   expect(survey.restoring).toEqual(["orders"]);
 });

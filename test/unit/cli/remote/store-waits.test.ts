@@ -35,7 +35,7 @@ async function stallLog(code: StoreTroubleCode, attempts = 1): Promise<Condition
   for (let count = 0; count < attempts; count++) await store.createOnce("cluster/meta/log/1", new Uint8Array()).catch(() => {});
   for (let second = 0; second < 5; second++) {
     await clock.advance(1_000);
-    stalls.look();
+    stalls.check();
   }
   return stalls.describe("log")!;
 }

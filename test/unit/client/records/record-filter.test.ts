@@ -85,7 +85,7 @@ test("a field is found wherever the pieces of a long value end", () => {
 test("a field search pauses within a long record, and survives what is not JSON", () => {
   const filter = compileFilter({ type: "field", name: "a", text: "1" }) as RecordFilter;
   const long = { key: null, value: Buffer.from(`{"b":"${"x".repeat(1_000_000)}","a":1}`), headers: [] };
-  expect([...filter.look(long)].length).toBeGreaterThan(10);
+  expect([...filter.check(long)].length).toBeGreaterThan(10);
   expect(judgeRecord(filter, long)).toBe("match");
   for (const value of ["", "a", '"a":1', '{"a', '{"a":"\\', "]]", "[".repeat(100_000)])
     expect(judgeRecord(filter, { ...long, value: Buffer.from(value) })).toBe("none");

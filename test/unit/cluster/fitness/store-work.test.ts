@@ -59,6 +59,6 @@ test("time in which the process stood still is no stall", async () => {
   void put("meta/log/hangs");
   await clock.advance(60_000);
   expect(stalls.find("log")).toBeUndefined();
-  stalls.look();
+  stalls.check();
   expect(stalls.describe("log", 3_000)).toBeUndefined();
 });

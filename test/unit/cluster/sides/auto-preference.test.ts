@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { AutoPreference } from "../../../../src/cluster/sides/auto-preference.ts";
 import { ReplicaChoice } from "../../../../src/cluster/sides/replica-choice.ts";
 import type { SidePreference } from "../../../../src/cluster/sides/side-preference.ts";
-import { ZONE_BUCKET_PACE } from "../../../../src/config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_TIMING } from "../../../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import type { SidePlace } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -36,7 +36,13 @@ class Broker {
 
   constructor(zonePrice = 0.02) {
     const common = { windowMs: WINDOW_MS, hasZoneBuckets: true, clock: { monotonicMs: () => this.nowMs } };
-    this.#choice = new ReplicaChoice({ ...common, pace: ZONE_BUCKET_PACE, prices: EXPRESS_PRICES, zonePrice, volumeBytesPerSecond: 125e6 });
+    this.#choice = new ReplicaChoice({
+      ...common,
+      timing: ZONE_BUCKET_TIMING,
+      prices: EXPRESS_PRICES,
+      zonePrice,
+      volumeBytesPerSecond: 125e6,
+    });
     this.auto = new AutoPreference({
       ...common,
       preferences: this.preferences,

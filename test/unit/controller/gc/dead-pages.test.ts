@@ -1,7 +1,7 @@
 /** How the collector deletes what pages list, and how replaced objects wait in pages. */
 import { afterEach, describe, expect, test } from "bun:test";
-import { DeletionPace } from "../../../../src/controller/gc/deletion-pace.ts";
-import { deletePaced } from "../../../../src/controller/gc/paced-deletion.ts";
+import { DeletionRate } from "../../../../src/controller/gc/deletion-rate.ts";
+import { deleteAtLimitedRate } from "../../../../src/controller/gc/limited-deletion.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { HOUR_MS, MINUTE_MS, NEVER, PagedWorld, unavailable } from "../pages/paged-world.ts";
 
@@ -124,9 +124,9 @@ describe("the pace", () => {
 
   test("follows the need up to a limit, which rises slowly and halves when the store throttles", async () => {
     world = await new PagedWorld().start();
-    const pace = new DeletionPace();
+    const pace = new DeletionRate();
     expect([1, 50_000, 100_000, 1e9].map((count) => pace.choose(count))).toEqual([1, 1, 2, 3]);
-    const run = (result: Parameters<DeletionPace["notePass"]>[1]): number => {
+    const run = (result: Parameters<DeletionRate["notePass"]>[1]): number => {
       pace.notePass(pace.choose(1e9), result);
       return pace.choose(1e9);
     };
@@ -148,7 +148,7 @@ describe("the pace", () => {
       running--;
     };
     const requests = Array.from({ length: 40 }, (_, index) => [`cluster/data/${index}`]);
-    const deleting = deletePaced(requests, { store, clock, mayGoOn: () => true, signal: NEVER, requestsPerSecond: 5 });
+    const deleting = deleteAtLimitedRate(requests, { store, clock, mayGoOn: () => true, signal: NEVER, requestsPerSecond: 5 });
     const beganMs = clock.monotonicMs();
     const tookMs = deleting.then(() => clock.monotonicMs() - beganMs);
     await world.pass(maxMs + 5_000);

@@ -1,8 +1,8 @@
 /** A job thread with one kind, whose steps behave and misbehave as they are named. */
 import { assert } from "../../../../src/base/assert.ts";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
+import { TimeSlices } from "../../../../src/base/time-slices.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
-import { Turns } from "../../../../src/base/turns.ts";
 import { serveJobs } from "../../../../src/machine/job-thread/serve-jobs.ts";
 
 let closedCount = 0;
@@ -30,8 +30,8 @@ export class TrialJob {
   }
 
   async computeUntilReleased(): Promise<void> {
-    const turns = new Turns(new SystemClock(), "a trial");
-    while (!isReleased) if (turns.isOver) await turns.next();
+    const slices = new TimeSlices(new SystemClock(), "a trial");
+    while (!isReleased) if (slices.isOver) await slices.next();
   }
 
   release(): void {

@@ -14,16 +14,16 @@ const DEFAULTS = {
 
 test("a new owner scans for tombstones once, and removes them when no ordinary run has", () => {
   const notes = new CompactionNotes();
-  notes.look(10, false, 0);
+  notes.check(10, false, 0);
   expect([HOUR_MS - 1, HOUR_MS].map((nowMs) => notes.findTombstoneWork(DEFAULTS, nowMs))).toEqual([undefined, "scan"]);
   notes.noteHorizon(10, DAY_MS);
-  notes.look(10, false, DAY_MS);
+  notes.check(10, false, DAY_MS);
   expect([6, 7].map((hours) => notes.findTombstoneWork(DEFAULTS, DAY_MS + hours * HOUR_MS))).toEqual([undefined, "expire"]);
   expect(notes.findTombstoneWork({ ...DEFAULTS, maxLagMs: 1_000 }, DAY_MS + 1_001)).toBe("expire");
   notes.noteHorizon(10, Number.POSITIVE_INFINITY);
   expect(notes.findTombstoneWork(DEFAULTS, 365 * DAY_MS)).toBeUndefined();
   // Another owner has compacted it meanwhile.
-  notes.look(20, false, 365 * DAY_MS);
+  notes.check(20, false, 365 * DAY_MS);
   expect(notes.findTombstoneWork(DEFAULTS, 366 * DAY_MS)).toBe("scan");
 });
 

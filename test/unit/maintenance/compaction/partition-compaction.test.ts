@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { Pacer } from "../../../../src/base/rates/pacer.ts";
+import { RateLimiter } from "../../../../src/base/rates/rate-limiter.ts";
 import { findCompactable } from "../../../../src/maintenance/compaction/compaction.ts";
 import { compactPartition } from "../../../../src/maintenance/compaction/partition-compaction.ts";
 import { readStoredBatch, type StoredBatch } from "../../../../src/partition/batch/batch-layout.ts";
@@ -151,7 +151,7 @@ class Log {
     };
     const rewriter = world.storage.createRewriter(
       { ...world.metadata, replaceRanges } as typeof world.metadata,
-      new Pacer(world.clock, 1e9),
+      new RateLimiter(world.clock, 1e9),
     );
     const purgedEnd = this.random.chance(50) ? this.compactedEnd : this.purgedEnd;
     const decidedEnd = this.stream.nextOffset;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { GcsStore, type GcsStoreOptions } from "../../../../src/objectstore/gcs/gcs-store.ts";
-import { DeletePace } from "../../../../src/objectstore/http/delete-pace.ts";
+import { DeleteLimiter } from "../../../../src/objectstore/http/delete-limiter.ts";
 import { GCS_KIND } from "../../../../src/objectstore/kinds/gcs-kind.ts";
 import { locateFolder } from "../../../../src/objectstore/kinds/uri-kinds.ts";
 import { DEFAULT_RETRY_POLICY, RetryingStore } from "../../../../src/objectstore/retrying-store.ts";
@@ -146,7 +146,7 @@ test("after the bucket has throttled a request, deletions wait and creates do no
 
 test("throttled deletions slow down in steps, never stop, and recover", async () => {
   const manual = new ManualClock();
-  const pace = new DeletePace(manual);
+  const pace = new DeleteLimiter(manual);
   const gaps: number[] = [];
   const noteGap = () => gaps.push(Math.round(-pace.takeTurn() + pace.takeTurn()));
   noteGap();

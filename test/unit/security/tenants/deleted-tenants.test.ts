@@ -11,9 +11,9 @@ const DELETED = { isClosed: true, isDeleted: true };
 test("a request that still waits for the rate of a deleted tenant has no limit", async () => {
   const { api, setTenant } = await startTenants();
   await setTenant("shop", { limits: { produceBytesPerSecond: 10 } });
-  const pacer = new TenantQuotas(api.services).findPacer({ principal: "User:shop.bob" })!;
+  const limiter = new TenantQuotas(api.services).findLimiter({ principal: "User:shop.bob" })!;
   let hasBegun = false;
-  expect([1, 2].map(() => pacer.tryAdmit("produce", 1_000, () => (hasBegun = true)))).toEqual([true, false]);
+  expect([1, 2].map(() => limiter.tryAdmit("produce", 1_000, () => (hasBegun = true)))).toEqual([true, false]);
   await setTenant("shop", DELETED);
   await api.clock.advance(100);
   expect(hasBegun).toBe(true);

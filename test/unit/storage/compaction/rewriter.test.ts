@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
-import { Pacer } from "../../../../src/base/rates/pacer.ts";
+import { RateLimiter } from "../../../../src/base/rates/rate-limiter.ts";
 import type { GetOptions } from "../../../../src/objectstore/object-store.ts";
 import type { RewriteRules } from "../../../../src/storage/compaction/rewriter.ts";
 import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
@@ -49,7 +49,7 @@ async function openFilled() {
     for (const stream of streams) expect(tryAppendBatch(world, stream, makeBatch(stream.nextOffset, 2, 99, 40), 3)).toBe(true);
     await drive(world.clock, world.storage.flushToObjects());
   }
-  return { world, store: store!, rewriter: world.storage.createRewriter(world.metadata, new Pacer(world.clock, RATE)) };
+  return { world, store: store!, rewriter: world.storage.createRewriter(world.metadata, new RateLimiter(world.clock, RATE)) };
 }
 
 const keepAll: RewriteRules = {
@@ -131,7 +131,7 @@ test("each object tells the metadata log how far the run has come", async () => 
   };
   const rewriter = world.storage.createRewriter(
     { ...world.metadata, replaceRanges } as typeof world.metadata,
-    new Pacer(world.clock, RATE),
+    new RateLimiter(world.clock, RATE),
   );
   const rules = { ...keepAll, limits: { ...UNLIMITED, maxBytes: 80 } };
   const compaction = { policy: "compact", endOffset: 11, forkLimit: 12 };

@@ -1,7 +1,7 @@
 /** Merging: whatever lies in many small objects lies in few afterwards, byte for byte, and what is damaged stays where it is. */
 
 import { expect, test } from "bun:test";
-import { Pacer } from "../../../../src/base/rates/pacer.ts";
+import { RateLimiter } from "../../../../src/base/rates/rate-limiter.ts";
 import type { MergeLimits } from "../../../../src/storage/merge/merge-plan.ts";
 import type { Stream, StreamId } from "../../../../src/storage/types.ts";
 import { isMergedKey } from "../../../../src/storage/upload/object-keys.ts";
@@ -54,7 +54,7 @@ async function writeObjects(uploads: number, streamCount = 7, sizeOf = (random: 
     }
     await drive(world.clock, world.storage.flushToObjects());
   }
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
   const merge = (limits = UNLIMITED) => {
     const streams = written.map(({ id: stream }) => ({ stream, ...limits }));
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
@@ -188,7 +188,7 @@ test("little is read for nothing, and a merge's memory is charged with its input
     return bytes;
   };
   const streams = written.filter(({ id }) => id.partition % 2 === 0).map(({ id: stream }) => ({ stream, ...UNLIMITED }));
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   const { outputBytes } = await drive(world.clock, merge());
   expect(readBytes).toBeGreaterThan(0);
@@ -214,7 +214,7 @@ test.each([
     return get(key, range, options);
   };
   const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, mebibytes * 1024 * 1024));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, mebibytes * 1024 * 1024));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   await drive(world.clock, merge());
   expect(most).toBe(atOnce);
@@ -235,14 +235,14 @@ test("a fork reads its source's blocks up to any batch, also when they were merg
     await drive(world.clock, world.storage.flushToObjects());
     const fork = { id, stream, batches: [...batches.slice(0, partition), own] };
     await expectReadable(world, [fork], false);
-    const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
+    const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
     const streams = [{ stream: id, ...UNLIMITED }];
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
     await drive(world.clock, work());
     expect(world.metadata.getRanges(id).length).toBeLessThanOrEqual(2);
     await expectReadable(world, [fork], false);
     // What log compaction sees of it.
-    const rewriter = world.storage.createRewriter(world.metadata, new Pacer(world.clock, RATE));
+    const rewriter = world.storage.createRewriter(world.metadata, new RateLimiter(world.clock, RATE));
     const seen: Uint8Array[] = [];
     const note = (batch: Uint8Array): boolean => seen.push(batch.slice()) > 0;
     await drive(
@@ -259,7 +259,7 @@ test("a page is never an input, and is a large neighbour; small ranges between l
   const { ranges } = world.metadata.get(id);
   const page = { depth: 1, hash: "", hasYielded: false };
   for (const at of [3, 9]) ranges[at] = { ...ranges[at]!, objectKey: `data/page-${at}`, page };
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
   const listFinal = () => world.metadata.getRanges(id).map((range) => merger.isFinal(id, range));
   expect(listFinal().flatMap((isFinal, at) => (isFinal ? [at] : []))).toEqual([3, 9]);
   await merge();
@@ -287,7 +287,7 @@ test("the next pack is read while the objects of one are written side by side, w
     writingBytes -= bytes.length;
     return createOnce(key, bytes, options);
   };
-  const merger = world.storage.createMerger(world.metadata, new Pacer(clock, 2e9));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(clock, 2e9));
   const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   const { outputCount } = await drive(clock, merge());
@@ -310,7 +310,7 @@ test("if one object of a pack is not written, the others are committed before th
     stop.abort(new Error("stopped"));
     throw stop.signal.reason;
   };
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
+  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
   const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), stop.signal);
   await expect(drive(world.clock, merge())).rejects.toThrow("stopped");

@@ -98,7 +98,7 @@ test("the streams of one consumer get equal parts, or none if a part is less tha
     const room = new ReadAheadRoom(new ManualClock(), 8 * MIB);
     const consumers = Array.from({ length: count }, () => new Consumer(room));
     for (const consumer of consumers) {
-      consumer.cursor.streamsInTurn = count;
+      consumer.cursor.streamsInRotation = count;
       consumer.read(10);
     }
     return [...new Set(consumers.map(({ cursor }) => cursor.allowedBytes))];
@@ -110,7 +110,7 @@ test("announced reads leave a part of the room to the consumer of one stream", (
   const room = new ReadAheadRoom(new ManualClock(), 8 * MIB);
   const announced = Array.from({ length: 10 }, () => {
     const { cursor } = new Consumer(room);
-    cursor.streamsInTurn = 200;
+    cursor.streamsInRotation = 200;
     cursor.noteAnnounced(MIB);
     const isAllowed = cursor.missingBytes === MIB;
     if (isAllowed) cursor.noteAsked(1, MIB);

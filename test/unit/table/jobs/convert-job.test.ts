@@ -317,7 +317,7 @@ test("a job asks storage to read ahead only after it has waited for the store", 
   const { stream } = await rig.open();
   const [read, hasShares] = [stream.read, [] as boolean[]];
   stream.read = (from, limits) => {
-    hasShares.push(limits.streamsInTurn! < 100);
+    hasShares.push(limits.streamsInRotation! < 100);
     return read(from, limits);
   };
   await rig.run();

@@ -4,9 +4,9 @@ import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { ByteWriter } from "../../../../src/metadata/byte-codec.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
-import { CLUSTER_PACE, choosePaces, ZONE_PACE } from "../../../../src/zones/parcels/parcel-pace.ts";
 import { type ParcelPlace, writePlace } from "../../../../src/zones/parcels/parcel-place.ts";
 import { ParcelReader } from "../../../../src/zones/parcels/parcel-reader.ts";
+import { CLUSTER_TIMING, chooseTimings, ZONE_TIMING } from "../../../../src/zones/parcels/parcel-timing.ts";
 import { ParcelWriter } from "../../../../src/zones/parcels/parcel-writer.ts";
 import { RelayBuffers } from "../../../../src/zones/relay-buffers.ts";
 import { onBug } from "../../support/on-bug.ts";
@@ -61,7 +61,7 @@ function setUp(limitsKeyWrites = false) {
     metrics: NO_METRICS,
     onBug,
   };
-  const writer = new ParcelWriter({ ...parts, brokerEpoch: 7, paces: { cluster: CLUSTER_PACE, zone: ZONE_PACE } });
+  const writer = new ParcelWriter({ ...parts, brokerEpoch: 7, timings: { cluster: CLUSTER_TIMING, zone: ZONE_TIMING } });
   const zone = makeZoneBucket(clock);
   const add = async (section: number, text: string, afterMs: number) => {
     const place = writer.add(section, bytesOf(text));
@@ -218,7 +218,7 @@ describe("parcels in a zone's bucket", () => {
     [500, true, 500, 500],
     [1, false, 1, 1],
   ])("zone.parcel.ms=%p, with a zone's bucket %p: %d ms there, and %d ms in the cluster's", (set, hasZoneBucket, zoneMs, clusterMs) => {
-    const { zone, cluster } = choosePaces({ getNumber: () => set ?? 100, isSet: () => set !== undefined }, hasZoneBucket);
+    const { zone, cluster } = chooseTimings({ getNumber: () => set ?? 100, isSet: () => set !== undefined }, hasZoneBucket);
     expect([zone.intervalMs, cluster.intervalMs]).toEqual([zoneMs, clusterMs]);
   });
 

@@ -17,7 +17,7 @@ import { HeaderOnlyDevice } from "../../../../../src/storage/wal/header-only-dev
 import { BLANK_POSITION, formatWal } from "../../../../../src/storage/wal/open-wal.ts";
 import { commitsKey, parseSideKey } from "../../../../../src/storage/wal/sides/bucket-keys.ts";
 import { BucketSeal, readSideHeader } from "../../../../../src/storage/wal/sides/bucket-seal.ts";
-import { BucketSide, type SidePace } from "../../../../../src/storage/wal/sides/bucket-side.ts";
+import { BucketSide, type SideTiming } from "../../../../../src/storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../../../../src/storage/wal/sides/wal-side.ts";
 import type { OpenedWal, Wal, WalLocation } from "../../../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../../../../../src/storage/wal/wal-device.ts";
@@ -127,7 +127,7 @@ export class BucketWorld {
   static async open({
     ringBlocks = 1_024,
     capacityBlocks = 2_048,
-    pace = { intervalMs: INTERVAL_MS } as SidePace,
+    pace = { intervalMs: INTERVAL_MS } as SideTiming,
     store = CLUSTER_STORE,
   } = {}): Promise<BucketWorld> {
     const world = new BucketWorld();
@@ -137,7 +137,7 @@ export class BucketWorld {
     return world;
   }
 
-  async openOwner(ringBlocks: number, capacityBlocks: number, pace: SidePace = { intervalMs: INTERVAL_MS }): Promise<void> {
+  async openOwner(ringBlocks: number, capacityBlocks: number, pace: SideTiming = { intervalMs: INTERVAL_MS }): Promise<void> {
     const { clock, logger, random } = this;
     const device = new HeaderOnlyDevice("s3:", deviceBytes(capacityBlocks));
     await formatWal(device, crc32c, random, { walId: WAL_ID, regionBlocks: 0 });

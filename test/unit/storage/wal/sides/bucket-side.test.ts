@@ -1,6 +1,6 @@
 /** The owner of a side in a bucket: when it sends, how it meets failures, and what it deletes. */
 import { expect, test } from "bun:test";
-import { ZONE_BUCKET_PACE } from "../../../../../src/config/zones/zone-buckets.ts";
+import { ZONE_BUCKET_TIMING } from "../../../../../src/config/zones/zone-buckets.ts";
 import type { Lsn } from "../../../../../src/storage/types.ts";
 import { SIDE_SEALED } from "../../../../../src/storage/wal/sides/wal-side.ts";
 import { entryOf, makePayload, tryAppend } from "../wal-harness.ts";
@@ -37,13 +37,13 @@ test.each([5, 1])("at a fast pace of %d ms, timers of whole milliseconds do not 
 });
 
 test("at a fast pace, 512 KiB leave before the interval ends, and PUTs overlap", async () => {
-  const world = await BucketWorld.open({ pace: { ...ZONE_BUCKET_PACE, keepsRate: true } });
+  const world = await BucketWorld.open({ pace: { ...ZONE_BUCKET_TIMING, keepsRate: true } });
   world.append(100);
   await world.pass(1);
   for (let count = 0; count < 10; count++) world.append(60_000);
   await world.pass(1, 0.25);
   expect([listPutTimes(world).length, world.acknowledged]).toEqual([2, []]);
-  expect(world.bucket.requests[1]!.sizeBytes).toBeGreaterThanOrEqual(ZONE_BUCKET_PACE.sendBytes);
+  expect(world.bucket.requests[1]!.sizeBytes).toBeGreaterThanOrEqual(ZONE_BUCKET_TIMING.sendBytes);
 });
 
 test("a cut begins an object, which does not wait for another interval", async () => {
@@ -205,7 +205,7 @@ test("a slow PUT is hedged after the usual p95, and usual ones are not", async (
 
 test("a fast side logs once that it slows down in doubt, and once that it resumes", async () => {
   let isDoubted = true;
-  const pace = { ...ZONE_BUCKET_PACE, mayBeTakenOver: () => isDoubted };
+  const pace = { ...ZONE_BUCKET_TIMING, mayBeTakenOver: () => isDoubted };
   const world = await BucketWorld.open({ pace });
   for (let step = 0; step < 40; step++) {
     isDoubted = step < 20;

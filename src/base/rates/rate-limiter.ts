@@ -1,0 +1,37 @@
+/** A rate limiter in bytes a second for background work. All users of one limiter share its rate. */
+import type { Clock } from "../clock.ts";
+import { payUntilMs } from "./paid-until.ts";
+
+/** The size of the parts in which a large amount is charged, so that the limiter's users alternate. */
+const PART_BYTES = 1024 * 1024;
+
+export class RateLimiter {
+  readonly #clock: Clock;
+  readonly #getBytesPerSecond: () => number;
+  /** The monotonic time at which all bytes so far are within the rate. */
+  #paidMs: number;
+
+  /** If the rate is a function, it is called for each part. So a new rate also applies to an amount that is still being charged. */
+  constructor(clock: Clock, bytesPerSecond: number | (() => number)) {
+    this.#clock = clock;
+    this.#getBytesPerSecond = typeof bytesPerSecond === "number" ? () => bytesPerSecond : bytesPerSecond;
+    this.#paidMs = clock.monotonicMs();
+  }
+
+  get bytesPerSecond(): number {
+    return this.#getBytesPerSecond();
+  }
+
+  /**
+   * Waits until bytes that were just moved are within the rate. Unused time of the last `creditMs` counts for them, such as the time that
+   * moving them took. Rejects with `signal.reason`.
+   */
+  async spend(bytes: number, creditMs = 0, signal?: AbortSignal): Promise<void> {
+    const sinceMs = this.#clock.monotonicMs() - creditMs;
+    for (let left = bytes; left > 0; left -= PART_BYTES) {
+      this.#paidMs = payUntilMs(this.#paidMs, (1000 * Math.min(left, PART_BYTES)) / this.bytesPerSecond, sinceMs);
+      const waitMs = this.#paidMs - this.#clock.monotonicMs();
+      if (waitMs > 0) await this.#clock.sleep(waitMs, signal);
+    }
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Writes and parses JSON that has long lists, in time slices, so that the event loop is not blocked. The outermost arrays are split, so
+ * each of their elements should be small.
+ */
+import type { TimeSlices } from "../time-slices.ts";
+import { isObject } from "./json.ts";
+
+const PIECE_ELEMENTS = 64;
+const PIECE_BYTES = 16 * 1024;
+const [QUOTE, BACKSLASH, COMMA, ARRAY_START, ARRAY_END, OBJECT_START, OBJECT_END] = Buffer.from('"\\,[]{}');
+
+/** The bytes of `JSON.stringify(value)`. `value` is plain data, and must not change meanwhile. */
+export async function encodeJsonInSlices(slices: TimeSlices, value: unknown): Promise<Uint8Array<ArrayBuffer>> {
+  const pieces: Uint8Array[] = [];
+  let text = "";
+  for (const part of listParts(value)) {
+    text += part;
+    if (text.length < PIECE_BYTES) continue;
+    pieces.push(Buffer.from(text));
+    text = "";
+    if (slices.isOver) await slices.next();
+  }
+  return Buffer.concat([...pieces, Buffer.from(text)]);
+}
+
+function* listParts(value: unknown): Generator<string> {
+  if (Array.isArray(value)) {
+    yield "[";
+    for (let at = 0; at < value.length; at += PIECE_ELEMENTS) {
+      yield (at === 0 ? "" : ",") + JSON.stringify(value.slice(at, at + PIECE_ELEMENTS)).slice(1, -1);
+    }
+    yield "]";
+  } else if (isObject(value) && Object.getPrototypeOf(value) === Object.prototype) {
+    const fields = Object.entries(value).filter(([, field]) => field !== undefined && typeof field !== "function");
+    yield "{";
+    for (const [at, [name, field]] of fields.entries()) {
+      yield `${at === 0 ? "" : ","}${JSON.stringify(name)}:`;
+      yield* listParts(field);
+    }
+    yield "}";
+  } else yield JSON.stringify(value);
+}
+
+/** As `JSON.parse`. The text around the arrays is parsed last. In it each array is replaced by its number, as in `{"a":[0],"b":[1]}`. */
+export async function parseJsonInSlices(slices: TimeSlices, data: Uint8Array): Promise<unknown> {
+  // The memory of a response may be reused during a pause, so this is a copy.
+  const bytes = Buffer.from(data);
+  const arrays: unknown[][] = [];
+  let [outline, outlineStart] = ["", 0];
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] === QUOTE) at = findStringEnd(bytes, at);
+    if (bytes[at] !== ARRAY_START) continue;
+    const elements: unknown[] = [];
+    outline += `${bytes.toString("utf8", outlineStart, at)}[${arrays.push(elements) - 1}`;
+    do {
+      const start = at + 1;
+      at = findPieceEnd(bytes, start);
+      for (const element of JSON.parse(`[${bytes.toString("utf8", start, at)}]`)) elements.push(element);
+      if (slices.isOver) await slices.next();
+    } while (bytes[at] === COMMA);
+    outlineStart = at;
+  }
+  return JSON.parse(outline + bytes.toString("utf8", outlineStart), (_, value) => (Array.isArray(value) ? arrays[value[0]] : value));
+}
+
+/** The index of the array's end, or of a comma between two of its elements. An element begins at `start`. */
+function findPieceEnd(bytes: Uint8Array, start: number): number {
+  for (let at = start, depth = 0; at < bytes.length; at++) {
+    const byte = bytes[at];
+    if (byte === QUOTE) at = findStringEnd(bytes, at);
+    else if (byte === ARRAY_START || byte === OBJECT_START) depth++;
+    else if (byte === ARRAY_END || byte === OBJECT_END) depth--;
+    if (depth < 0 || (byte === COMMA && depth === 0 && at - start >= PIECE_BYTES)) return at;
+  }
+  return bytes.length;
+}
+
+function findStringEnd(bytes: Uint8Array, start: number): number {
+  let at = start + 1;
+  while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
+  return at;
+}

@@ -1,0 +1,46 @@
+/** A FIFO queue of waiters for memory. Small ones overtake only while the first large one waits for the share that large ones may use. */
+export interface Waiting {
+  readonly isLarge: boolean;
+}
+
+export class WaiterQueue<Waiter extends Waiting> {
+  readonly #waiters: Waiter[] = [];
+  #largeCount = 0;
+
+  get length(): number {
+    return this.#waiters.length;
+  }
+
+  add(waiter: Waiter): void {
+    this.#waiters.push(waiter);
+    if (waiter.isLarge) this.#largeCount += 1;
+  }
+
+  /** Returns false if the waiter is no longer in the queue. */
+  remove(waiter: Waiter): boolean {
+    const index = this.#waiters.indexOf(waiter);
+    if (index < 0) return false;
+    this.#waiters.splice(index, 1);
+    if (waiter.isLarge) this.#largeCount -= 1;
+    return true;
+  }
+
+  /** Returns the waiter to serve next. `fitsShare` says whether a large waiter fits into the share for large ones. */
+  next(fitsShare: (waiter: Waiter) => boolean): Waiter | undefined {
+    const first = this.#waiters[0];
+    if (first === undefined || this.#largeCount === 0) return first;
+    const firstLarge = first.isLarge ? first : this.#waiters.find(({ isLarge }) => isLarge);
+    return firstLarge === undefined || fitsShare(firstLarge) ? first : this.#waiters.find(({ isLarge }) => !isLarge);
+  }
+
+  /** Returns whether a new request may be served at once, without overtaking a waiter that is due. */
+  letsPass(isLarge: boolean, fitsShare: (waiter: Waiter) => boolean): boolean {
+    return this.#waiters.length === 0 || (!isLarge && this.next(fitsShare) === undefined);
+  }
+
+  /** Empties the queue, and returns all waiters. */
+  clear(): readonly Waiter[] {
+    this.#largeCount = 0;
+    return this.#waiters.splice(0);
+  }
+}

@@ -1,0 +1,30 @@
+/**
+ * Chooses how many requests of 1,000 object deletions the garbage collector sends to the bucket in a second.
+ * The rate follows the need up to a limit. S3 raises the request rate of a prefix only gradually, and uploads share that rate.
+ * So the limit rises slowly while it is being reached, and halves when the store throttles.
+ */
+import { type DeletionResult, MAX_KEYS_PER_REQUEST } from "./limited-deletion.ts";
+
+const MIN_PER_SECOND = 1;
+const FIRST_LIMIT = 3;
+const MAX_LIMIT = 5;
+const LIMIT_STEP = 0.5;
+/**
+ * The garbage collector aims to finish one round of object deletions in this time. That is less than the minute in which those objects have
+ * accumulated, so that it keeps up.
+ */
+const FINISH_WITHIN_SECONDS = 50;
+
+export class DeletionRate {
+  #limit = FIRST_LIMIT;
+
+  /** Returns how many bulk delete requests a second the garbage collector should send to the bucket to delete `objectCount` objects. */
+  choose(objectCount: number): number {
+    return Math.max(MIN_PER_SECOND, Math.min(this.#limit, objectCount / MAX_KEYS_PER_REQUEST / FINISH_WITHIN_SECONDS));
+  }
+
+  notePass(perSecond: number, { trouble }: DeletionResult): void {
+    if (trouble?.retryable === true) this.#limit = Math.max(MIN_PER_SECOND, perSecond / 2);
+    else if (perSecond >= this.#limit) this.#limit = Math.min(MAX_LIMIT, this.#limit + LIMIT_STEP);
+  }
+}

@@ -1,0 +1,42 @@
+/** A rate limiter for bytes that applies only at times. Unlike with `base/rates/rate-limiter.ts`, the caller asks how long it should pause. */
+import type { Clock } from "../../base/clock.ts";
+import { payUntilMs } from "../../base/rates/paid-until.ts";
+
+/** The largest burst, in milliseconds' worth of the rate. Unused rate is saved up to this amount. */
+const SAVED_MS = 500;
+
+export class OptionalRateLimiter {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #getBytesPerMs: () => number;
+  readonly #longestPauseMs: number;
+  /** The time at which all bytes spent until now are within the rate. */
+  #paidMs = Number.NEGATIVE_INFINITY;
+
+  /**
+   * `getBytesPerMs` returns Infinity while there is no limit. Earlier excess is then forgotten. No pause is longer than `longestPauseMs`.
+   */
+  constructor(clock: Pick<Clock, "monotonicMs">, longestPauseMs: number, getBytesPerMs: () => number) {
+    this.#clock = clock;
+    this.#longestPauseMs = longestPauseMs;
+    this.#getBytesPerMs = getBytesPerMs;
+  }
+
+  /** How long the caller must pause until the spent bytes are within the rate. */
+  get pauseMs(): number {
+    if (Number.isFinite(this.#getBytesPerMs())) return Math.max(0, this.#paidMs - this.#clock.monotonicMs());
+    this.#paidMs = Number.NEGATIVE_INFINITY;
+    return 0;
+  }
+
+  /** The size of the largest burst. */
+  get portionBytes(): number {
+    return Math.ceil(this.#getBytesPerMs() * SAVED_MS);
+  }
+
+  spend(bytes: number): void {
+    const bytesPerMs = this.#getBytesPerMs();
+    if (!Number.isFinite(bytesPerMs)) return;
+    const nowMs = this.#clock.monotonicMs();
+    this.#paidMs = payUntilMs(this.#paidMs, bytes / bytesPerMs, nowMs - SAVED_MS, nowMs + this.#longestPauseMs);
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Chooses how many small WAL writes are made each second. The usual rate is low enough for small volumes. If clients send without waiting
+ * for acknowledgements, that rate adds only half a millisecond of latency, because each write then carries more requests.
+ *
+ * Clients that wait for an acknowledgement before they send more would lose throughput at that rate. So the broker briefly tries a faster
+ * or slower rate, and keeps it depending on the throughput. In the state "free", writes are not paced:
+ *
+ *   usual --commits waited in vain--> faster --more bytes, twice--> free --every 10 s-----> slower --as many bytes--> usual
+ *     ^--------------no more bytes------'                            ^------fewer bytes------'
+ *
+ * A failed trial costs 16 extra writes, which keeps the average below 1,000 writes a second. A known limit of the volume applies in every
+ * state.
+ */
+import { GP3_BASELINE } from "./allowance.ts";
+
+const WINDOW_MS = 40;
+/**
+ * After this long without writes, the allowed number of writes a second returns to its default. The rate was adapted to the previous
+ * clients, and the next load may come from others.
+ */
+const PAUSE_MS = 250;
+const COMPARED_WINDOWS = 3;
+/**
+ * Writes are paced to protect volumes with few IOPS. A volume that delivers more than this throughput, the baseline of gp3, is taken to be
+ * faster. Its writes are then paced only by a configured or measured limit.
+ */
+const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
+const TRIAL_FACTOR = 1.5;
+/**
+ * The broker briefly tries a higher or lower limit on WAL writes a second. It concludes that the limit matters only if the bytes written a
+ * second rise or fall by at least this factor.
+ */
+const SIGNIFICANT = 1.15;
+/**
+ * WAL writes are held back so that more records can join them. Time after a write's last record has arrived is wasted. If at least this
+ * share of the elapsed time is wasted, the broker tries allowing more writes a second.
+ */
+const IDLE_SHARE = 0.2;
+/**
+ * The shortest wait that a timer achieves in practice. A commit that is delayed by a timer may wait this long even if less was requested.
+ */
+const TIMER_MS = 1.25;
+const FIRST_RETRY_MS = 80;
+const LAST_RETRY_MS = 10_000;
+const FREE_MS = 10_000;
+
+type Phase = "usual" | "faster" | "faster-again" | "free" | "slower";
+
+export class WriteRate {
+  /** The most writes a second that the volume's known limit allows. It is Infinity if no limit is known. */
+  ceiling = Number.POSITIVE_INFINITY;
+  readonly #usualPerSecond: number;
+  #perSecond: number;
+  #phase: Phase = "usual";
+  #nextTrialMs = 0;
+  #retryMs = FIRST_RETRY_MS;
+  #windowStartMs = 0;
+  #writes = 0;
+  #bytes = 0;
+  #idleMs = 0;
+  /** The WAL's write throughput is measured in windows of about 40 ms. These are the results of the last few windows, oldest first. */
+  #bytesPerMs: readonly number[] = [];
+  /**
+   * True if, in a majority of the last few 40 ms windows, the WAL wrote faster than the baseline throughput of an EBS gp3 volume. It is
+   * stored instead of computed, because it is read for every delayed write.
+   */
+  #isFastVolume = false;
+  /**
+   * Measures how much time the WAL has recently wasted by delaying writes. A write is delayed so that more records can join it, so the
+   * delay after its last record is wasted. The value adds up the wasted fractions of consecutive 40 ms windows: 30 % and then 40 % give
+   * 0.7. A window that wastes less than IDLE_SHARE resets the value to 0.
+   */
+  #idleShares = 0;
+
+  constructor(usualPerSecond: number) {
+    this.#usualPerSecond = usualPerSecond;
+    this.#perSecond = usualPerSecond;
+  }
+
+  /**
+   * The number of small writes a second that is allowed now. It is Infinity if writes are not paced and no limit of the volume is known.
+   */
+  get perSecond(): number {
+    return this.#isFastVolume ? this.ceiling : Math.min(this.#perSecond, this.ceiling);
+  }
+
+  /**
+   * Records the write of a commit, to adapt the number of writes a second. `bytes` is the commit's size without padding, and `idleMs` how
+   * long it was delayed after its last append. Returns whether the allowed write rate has changed.
+   */
+  noteWrite(nowMs: number, bytes: number, idleMs: number): boolean {
+    this.#writes += 1;
+    this.#bytes += bytes;
+    // `idleMs` is how long a WAL write was held back after its last record arrived. It counts only up to the longest delay that the limit
+    // on writes a second can cause, such as 2 ms at 500 writes a second. Anything longer was a pause of the event loop.
+    this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
+    const elapsedMs = nowMs - this.#windowStartMs;
+    if (elapsedMs < WINDOW_MS) return false;
+    const before = this.perSecond;
+    const isPause = elapsedMs >= PAUSE_MS;
+    if (isPause) this.#returnToUsual(nowMs, 0);
+    else if (this.#bytesPerMs.length > 0) this.#review(nowMs, elapsedMs);
+    // The first measuring window after an idle time begins with a burst of writes, which inflates its throughput. It is recorded as 0, so
+    // that later windows are not compared with it.
+    const bytesPerMs = this.#bytesPerMs.length === 0 ? 0 : this.#bytes / elapsedMs;
+    this.#bytesPerMs = isPause ? [] : [...this.#bytesPerMs, bytesPerMs].slice(-COMPARED_WINDOWS);
+    this.#isFastVolume = this.#bytesPerMs.filter((rate) => rate > FAST_BYTES_PER_MS).length > COMPARED_WINDOWS / 2;
+    this.#windowStartMs = nowMs;
+    this.#writes = 0;
+    this.#bytes = 0;
+    this.#idleMs = 0;
+    return this.perSecond !== before;
+  }
+
+  #review(nowMs: number, elapsedMs: number): void {
+    // `gain` is the WAL's throughput in the latest measuring window, divided by the best throughput of the few windows before. Dividing by
+    // the previous window alone could show a false gain, because clients catch up after a slow window.
+    const gain = this.#bytes / elapsedMs / Math.max(...this.#bytesPerMs);
+    const idleShare = this.#idleMs / elapsedMs;
+    this.#idleShares = idleShare >= IDLE_SHARE ? this.#idleShares + idleShare : 0;
+    const waitsInVain = this.#idleShares >= COMPARED_WINDOWS * IDLE_SHARE;
+    // The WAL limits its writes a second by delaying them. Raising that limit cannot improve throughput if no write is being delayed, or if
+    // the volume's IOPS limit allows no more writes.
+    const cannotGain = this.#idleMs === 0 || this.#perSecond >= this.ceiling;
+    switch (this.#phase) {
+      case "usual":
+        if (waitsInVain && nowMs >= this.#nextTrialMs) this.#enter("faster", this.#perSecond * TRIAL_FACTOR);
+        return;
+      case "faster":
+        if (gain >= SIGNIFICANT) this.#enter("faster-again", this.#perSecond * TRIAL_FACTOR);
+        else this.#returnToUsual(nowMs, this.#retryMs);
+        return;
+      case "faster-again":
+        if (gain >= SIGNIFICANT || (gain > 1 / SIGNIFICANT && cannotGain)) this.#setFree(nowMs);
+        else this.#returnToUsual(nowMs, this.#retryMs);
+        return;
+      case "free":
+        if (nowMs >= this.#nextTrialMs) this.#enter("slower", Math.max(this.#usualPerSecond, (this.#writes * 1000) / elapsedMs / 2));
+        return;
+      case "slower":
+        if (gain <= 1 / SIGNIFICANT) this.#setFree(nowMs);
+        else this.#returnToUsual(nowMs, FIRST_RETRY_MS);
+        return;
+    }
+  }
+
+  #setFree(nowMs: number): void {
+    this.#enter("free", Number.POSITIVE_INFINITY);
+    this.#nextTrialMs = nowMs + FREE_MS;
+  }
+
+  #returnToUsual(nowMs: number, retryMs: number): void {
+    this.#enter("usual", this.#usualPerSecond);
+    this.#nextTrialMs = nowMs + retryMs;
+    this.#retryMs = Math.min(Math.max(FIRST_RETRY_MS, 2 * retryMs), LAST_RETRY_MS);
+  }
+
+  #enter(phase: Phase, perSecond: number): void {
+    this.#phase = phase;
+    this.#perSecond = perSecond;
+  }
+}

@@ -1,0 +1,46 @@
+/** Limits how many blocking Kerberos calls run at a time. A call that hangs keeps its slot, but its caller times out. */
+import type { Clock } from "../base/clock.ts";
+
+export interface CallQueueOptions {
+  readonly clock: Pick<Clock, "schedule">;
+  readonly maxRunning: number;
+  readonly maxWaiting: number;
+  /** The timeout for the wait in the queue and the call together. */
+  readonly deadlineMs: number;
+  readonly makeError: (cause: "full" | "late") => Error;
+}
+
+export class CallQueue {
+  readonly #options: CallQueueOptions;
+  readonly #waiting = new Set<() => void>();
+  #running = 0;
+
+  constructor(options: CallQueueOptions) {
+    this.#options = options;
+  }
+
+  get isIdle(): boolean {
+    return this.#running === 0;
+  }
+
+  run<Value>(call: () => Promise<Value>): Promise<Value> {
+    const { clock, maxRunning, maxWaiting, deadlineMs, makeError } = this.#options;
+    if (this.#running >= maxRunning && this.#waiting.size >= maxWaiting) return Promise.reject(makeError("full"));
+    return new Promise((resolve, reject) => {
+      const start = async (): Promise<void> => {
+        this.#waiting.delete(start);
+        this.#running++;
+        await Promise.try(call).then(resolve, reject);
+        timer.cancel();
+        this.#running--;
+        this.#waiting.values().next().value?.();
+      };
+      const timer = clock.schedule(deadlineMs, () => {
+        this.#waiting.delete(start);
+        reject(makeError("late"));
+      });
+      if (this.#running < maxRunning) void start();
+      else this.#waiting.add(start);
+    });
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Slows a process's deletions while a bucket rejects requests for their rate. Deletions count against the bucket's limit of writes, and no
+ * producer waits for them.
+ *
+ * A rejection stops them for a second, which is also how long a key that was just written to GCS cannot be deleted. They then go on at 100
+ * a second. Further rejections halve that, down to 25, and each calm 10 s undo one step.
+ */
+import type { Clock } from "../../base/clock.ts";
+
+const STOP_MS = 1_000;
+/** Rejections within this interval count as one, so that deletions never stop altogether. */
+const STEP_MS = 2_000;
+const CALM_MS = 10_000;
+/** The minimum interval between two deletions, for each throttling step. */
+const GAPS_MS = [0, 10, 20, 40];
+
+export class DeleteLimiter {
+  readonly #clock: Clock;
+  #step = 0;
+  #steppedMs = Number.NEGATIVE_INFINITY;
+  #nextTurnMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  noteThrottled(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#steppedMs < STEP_MS) return;
+    this.#step = Math.min(this.#getStep(nowMs) + 1, GAPS_MS.length - 1);
+    this.#steppedMs = nowMs;
+    this.#nextTurnMs = Math.max(this.#nextTurnMs, nowMs + STOP_MS);
+  }
+
+  /** Returns how long the next deletion must wait. */
+  takeTurn(): number {
+    const nowMs = this.#clock.monotonicMs();
+    const turnMs = Math.max(nowMs, this.#nextTurnMs);
+    this.#nextTurnMs = turnMs + GAPS_MS[this.#getStep(nowMs)]!;
+    return turnMs - nowMs;
+  }
+
+  #getStep(nowMs: number): number {
+    return Math.max(0, this.#step - Math.floor((nowMs - this.#steppedMs) / CALM_MS));
+  }
+}

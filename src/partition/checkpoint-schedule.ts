@@ -1,0 +1,60 @@
+/** Decides which uploads of a partition include a checkpoint: a snapshot of its producer state and leader epochs. */
+
+/**
+ * The thresholds at which a checkpoint is due. It is due if its size is at most this share of the bytes appended since the last one, so
+ * that a new leader reads a checkpoint and almost nothing else. A large checkpoint (many producers) is due after the following numbers of
+ * batches, bytes or new producers. They bound what opening the log has to read.
+ */
+export const CHECKPOINT_SHARE = 1 / 32;
+export const CHECKPOINT_BATCHES = 1_000;
+export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
+export const CHECKPOINT_NEW_PRODUCERS = 100;
+/**
+ * The size up to which a compacted partition's checkpoint is taken with every upload. Above the newest checkpoint, log compaction has to
+ * keep markers and the headers of removed batches.
+ */
+const SMALL_CHECKPOINT_BYTES = 4_096;
+
+export class CheckpointSchedule {
+  readonly #dueBatches: number;
+  readonly #isCompacted: () => boolean;
+  #isRequired = false;
+  // These count from the last checkpoint.
+  #batches = 0;
+  #bytes = 0;
+  #newProducers = 0;
+
+  constructor(dueBatches: number, isCompacted: () => boolean) {
+    this.#dueBatches = dueBatches;
+    this.#isCompacted = isCompacted;
+  }
+
+  countBatch(sizeBytes: number): void {
+    this.#batches += 1;
+    this.#bytes += sizeBytes;
+  }
+
+  countNewProducer(): void {
+    this.#newProducers += 1;
+  }
+
+  require(): void {
+    this.#isRequired = true;
+  }
+
+  /** Returns true if the caller must take a checkpoint now. `sizeBytes` is an upper bound for its size. */
+  tryTake(sizeBytes: number, force: boolean): boolean {
+    const isDue =
+      sizeBytes <= this.#bytes * CHECKPOINT_SHARE ||
+      this.#batches >= this.#dueBatches ||
+      this.#bytes >= CHECKPOINT_BYTES ||
+      this.#newProducers >= CHECKPOINT_NEW_PRODUCERS;
+    const isWanted = force || isDue || this.#isRequired || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
+    if (!isDue && !(isWanted && this.#batches > 0)) return false;
+    this.#batches = 0;
+    this.#bytes = 0;
+    this.#newProducers = 0;
+    this.#isRequired = false;
+    return true;
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Enforces one tenant's rate limits on this broker. Its members' requests wait here, in order of arrival, before they take memory or are
+ * decoded.
+ *
+ * A client quota pauses a connection after its request, and allows ten seconds' worth at once. That would give each further connection a
+ * request for free, and neighbours would feel the burst. Here the largest burst is `BURST_S` of the rate and one request.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { RateMeter } from "../../base/rates/rate-meter.ts";
+import type { TenantLimits } from "../../metadata/maps/tenants.ts";
+
+export const TENANT_QUOTAS = ["produce", "fetch", "request"] as const;
+/** The quota that a request needs besides "request", which all need. */
+export type TenantQuota = (typeof TENANT_QUOTAS)[number];
+
+export const BURST_S = 0.1;
+/** A fetch that would wait longer is served at once, and gets no records but its throttle time. */
+export const LONGEST_FETCH_WAIT_MS = 1_000;
+/** The longest interval between checks of the queues, so that waiting requests notice a changed limit. */
+const RECHECK_MS = 100;
+/** The time limit for releasing requests in one event-loop iteration. After a pause of the broker, many requests are due at once. */
+const SLICE_MS = 0.25;
+
+interface Waiting {
+  readonly bytes: number;
+  readonly order: number;
+}
+
+export class TenantLimiter {
+  readonly #clock: Clock;
+  readonly #getLimits: () => TenantLimits;
+  readonly #meters: Readonly<Record<TenantQuota, RateMeter>>;
+  /** The queue of each quota, keyed by the function that starts the request. */
+  readonly #queues: Readonly<Record<TenantQuota, Map<() => void, Waiting>>> = { produce: new Map(), fetch: new Map(), request: new Map() };
+  #waitingProduceBytes = 0;
+  #arrivals = 0;
+  #timer: TimerHandle | undefined;
+  #dueMs = Number.POSITIVE_INFINITY;
+  #isReleasing = false;
+
+  constructor(clock: Clock, getLimits: () => TenantLimits) {
+    this.#clock = clock;
+    this.#getLimits = getLimits;
+    const nowMs = clock.monotonicMs();
+    this.#meters = { produce: new RateMeter(nowMs), fetch: new RateMeter(nowMs), request: new RateMeter(nowMs) };
+  }
+
+  /** Returns the limit in bytes a second, or in percent for "request". */
+  getRate(quota: TenantQuota): number | undefined {
+    const limits = this.#getLimits();
+    return quota === "produce" ? limits.produceBytesPerSecond : quota === "fetch" ? limits.fetchBytesPerSecond : limits.requestPercentage;
+  }
+
+  /**
+   * Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. The bytes of a Produce request count
+   * from when it begins.
+   */
+  tryAdmit(quota: TenantQuota, bytes: number, begin: () => void): boolean {
+    if (this.#queues[quota].size === 0 && this.#getWaitMs(quota) === 0 && this.#findNext() === undefined) {
+      if (quota === "produce") this.count(quota, bytes);
+      return true;
+    }
+    this.#queues[quota].set(begin, { bytes, order: this.#arrivals++ });
+    if (quota === "produce") this.#waitingProduceBytes += bytes;
+    this.#schedule();
+    return false;
+  }
+
+  /** Takes a request out of its queue, if it waits. */
+  remove(begin: () => void): void {
+    this.#waitingProduceBytes -= this.#queues.produce.get(begin)?.bytes ?? 0;
+    for (const quota of TENANT_QUOTAS) this.#queues[quota].delete(begin);
+  }
+
+  count(quota: TenantQuota, amount: number): void {
+    const rate = this.getRate(quota);
+    if (rate === undefined) return;
+    const nowMs = this.#clock.monotonicMs();
+    // A meter forgets its level when it learns of a new rate, so it must learn before it counts.
+    this.#meters[quota].getRoom(nowMs, rate, BURST_S);
+    this.#meters[quota].count(nowMs, amount);
+  }
+
+  /** Returns the time until a further request would be admitted. */
+  getThrottleMs(quota: TenantQuota): number {
+    return this.#getExcessMs(quota, quota === "produce" ? this.#waitingProduceBytes : 0);
+  }
+
+  #getExcessMs(quota: TenantQuota, ahead = 0): number {
+    const rate = this.getRate(quota);
+    return rate === undefined ? 0 : Math.ceil(this.#meters[quota].waitMs(this.#clock.monotonicMs(), rate, BURST_S, ahead));
+  }
+
+  /** The wait of the first request of a queue. */
+  #getWaitMs(quota: TenantQuota): number {
+    const ownMs = quota === "request" ? 0 : this.#getExcessMs(quota);
+    return Math.max(quota === "fetch" && ownMs > LONGEST_FETCH_WAIT_MS ? 0 : ownMs, this.#getExcessMs("request"));
+  }
+
+  /** Returns the oldest request that may begin now, so that an exhausted byte quota does not delay heartbeats. */
+  #findNext(): (Waiting & { readonly quota: TenantQuota; readonly begin: () => void }) | undefined {
+    let next: (Waiting & { quota: TenantQuota; begin: () => void }) | undefined;
+    for (const quota of TENANT_QUOTAS) {
+      if (this.#queues[quota].size === 0 || this.#getWaitMs(quota) > 0) continue;
+      const [begin, waiting] = this.#queues[quota].entries().next().value!;
+      if (next === undefined || waiting.order < next.order) next = { ...waiting, quota, begin };
+    }
+    return next;
+  }
+
+  #schedule(): void {
+    if (this.#isReleasing) return;
+    const waits = TENANT_QUOTAS.flatMap((quota) => (this.#queues[quota].size === 0 ? [] : this.#getWaitMs(quota)));
+    const delayMs = Math.min(RECHECK_MS, ...waits);
+    const dueMs = this.#clock.monotonicMs() + delayMs;
+    if (waits.length === 0 || dueMs >= this.#dueMs) return;
+    this.#timer?.cancel();
+    this.#dueMs = dueMs;
+    this.#timer = this.#clock.schedule(delayMs, this.#release);
+  }
+
+  readonly #release = (): void => {
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    this.#isReleasing = true;
+    const endMs = this.#clock.monotonicMs() + SLICE_MS;
+    for (let next = this.#findNext(); next !== undefined; next = this.#findNext()) {
+      this.remove(next.begin);
+      if (next.quota === "produce") this.count("produce", next.bytes);
+      next.begin();
+      // The bytes of a fetch are known only after this event-loop iteration.
+      if (next.quota === "fetch" || this.#clock.monotonicMs() >= endMs) {
+        this.#clock.defer(this.#release);
+        return;
+      }
+    }
+    this.#isReleasing = false;
+    this.#schedule();
+  };
+}

@@ -1,0 +1,164 @@
+/**
+ * Limits how many connections a listener accepts in one event-loop iteration. The others wait in the kernel's backlog, where they cost
+ * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
+ *
+ * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to a listening socket that
+ * never has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the listener for about 10 ms. A
+ * duplicate keeps the real socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS
+ * session tickets.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
+import { tryReadFile } from "../../base/system/try-read-file.ts";
+import { closeDescriptor, duplicateDescriptor, openEmptyListener, replaceDescriptor } from "../libc.ts";
+import { HANDSHAKE_MS } from "../tls-sockets.ts";
+
+/**
+ * The maximum length of an idle event-loop iteration, and the waits for one. A TLS connection costs about 1 ms, so the next one is accepted
+ * after an idle iteration. The first wait outlasts a garbage collection. If it times out, the loop is busy, and the following waits are
+ * short.
+ */
+const IDLE = { iterationMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
+/**
+ * The iteration time for which a plaintext listener's limit grows by one step. A TLS listener's limit grows only after a long iteration.
+ */
+const ITERATION_MS_FOR_ONE_MORE = 4;
+const MAX_GROWTH = 5;
+/**
+ * The maximum number of new TLS connections in an event-loop iteration. The runtime reads five handshake messages in an iteration, the
+ * newest first, and a handshake has two. With more new connections, some handshakes would wait until they time out. Those of other brokers
+ * share that queue.
+ */
+const MAX_HANDSHAKES = 2;
+/** The number of plaintext connections that cost as much as one TLS connection. */
+const PLAIN_PER_HANDSHAKE = 8;
+/**
+ * A listener counts as backlogged after `afterIterations` long event-loop iterations in a row in which it has reached its limit. It stays
+ * backlogged for `forMs` after it last reached the limit.
+ */
+const BACKLOGGED = { afterIterations: 3, forMs: 1_000 } as const;
+/**
+ * The smallest listen backlog with which accepting is limited. A shorter one would overflow while connections wait, and a client retries a
+ * dropped attempt only after a second or more.
+ */
+const MIN_BACKLOG = 1024;
+
+/** Whether connections can wait in a backlog of this size. The kernel shortens it to net.core.somaxconn. */
+export function canLimitAccepting(backlog: number): boolean {
+  return Math.min(backlog, Number(tryReadFile("/proc/sys/net/core/somaxconn") ?? backlog)) >= MIN_BACKLOG;
+}
+
+export class AcceptLimiter {
+  readonly #clock: Clock;
+  readonly #isTls: boolean;
+  /**
+   * The descriptor of the listening socket without connections. It is -1 if that could not be opened, and then accepting is not limited.
+   */
+  readonly #empty = openEmptyListener();
+  /** The number of connections accepted in this event-loop iteration. */
+  #count = 0;
+  #limit = 0;
+  /** The time of the first accept in the last event-loop iteration that had one. */
+  #beganMs = 0;
+  /** True if the last wait for an idle event-loop iteration found one. */
+  #wasIdle = true;
+  #longFullIterations = 0;
+  /** The time until which the listener counts as backlogged, or 0 if it does not. */
+  #backloggedUntilMs = 0;
+  #acceptedAllMs = Number.NEGATIVE_INFINITY;
+  #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
+
+  constructor(clock: Clock, isTls: boolean) {
+    this.#clock = clock;
+    this.#isTls = isTls;
+  }
+
+  /** True if the whole backlog was accepted recently, so a handshake may time out through no fault of its client. */
+  get hasAcceptedAll(): boolean {
+    return this.#clock.monotonicMs() < this.#acceptedAllMs + HANDSHAKE_MS;
+  }
+
+  /** True if TLS connections wait because event-loop iterations are long (`read-limiter.ts`). */
+  get isBacklogged(): boolean {
+    if (this.#backloggedUntilMs !== 0 && this.#clock.monotonicMs() >= this.#backloggedUntilMs) this.#backloggedUntilMs = 0;
+    return this.#backloggedUntilMs !== 0;
+  }
+
+  /**
+   * Counts a connection that the listener with this descriptor has accepted. `isSaturated` is true if event-loop iterations are short only
+   * because requests are delayed (`read-limiter.ts`).
+   */
+  noteAccepted(descriptor: number, isSaturated = false): void {
+    if (this.#count++ === 0) this.#beginIteration(isSaturated);
+    if (this.#count < this.#limit || this.#hidden !== undefined) return;
+    const duplicate = duplicateDescriptor(descriptor);
+    if (duplicate < 0) return;
+    if (replaceDescriptor(descriptor, this.#empty)) this.#hidden = { descriptor, duplicate };
+    else closeDescriptor(duplicate);
+  }
+
+  /**
+   * Accepts the whole backlog in this event-loop iteration, because clients are timing out in it. If they were accepted one by one, each
+   * client would get its handshake just before its own timeout. The runtime begins with the newest connection instead.
+   */
+  acceptAll(): void {
+    if (this.#count++ === 0) this.#beginIteration();
+    this.#limit = Number.POSITIVE_INFINITY;
+    this.#acceptedAllMs = this.#beganMs;
+    this.#backloggedUntilMs = this.#beganMs + HANDSHAKE_MS;
+  }
+
+  /** Points the descriptor back at the real listening socket. Call it before the descriptor is used or the listener is stopped. */
+  restore(): void {
+    if (this.#hidden === undefined) return;
+    const { descriptor, duplicate } = this.#hidden;
+    this.#hidden = undefined;
+    assert(replaceDescriptor(descriptor, duplicate), "an open descriptor can always be replaced by another open one");
+    closeDescriptor(duplicate);
+  }
+
+  close(): void {
+    this.restore();
+    if (this.#empty >= 0) closeDescriptor(this.#empty);
+  }
+
+  #beginIteration(isSaturated = false): void {
+    const nowMs = this.#clock.monotonicMs();
+    const growth = Math.min(1 + Math.floor((nowMs - this.#beganMs) / ITERATION_MS_FOR_ONE_MORE), MAX_GROWTH);
+    const isLong = growth === MAX_GROWTH;
+    if (!this.#isTls) this.#limit = growth * PLAIN_PER_HANDSHAKE;
+    else this.#limit = !this.#wasIdle && (isLong || isSaturated) ? MAX_HANDSHAKES : 1;
+    this.#beganMs = nowMs;
+    this.#clock.defer(() => {
+      const isFull = this.#isTls && this.#count >= MAX_HANDSHAKES;
+      this.#longFullIterations = isFull && isLong ? this.#longFullIterations + 1 : 0;
+      if (this.#longFullIterations >= BACKLOGGED.afterIterations || (isFull && this.isBacklogged))
+        this.#backloggedUntilMs = Math.max(this.#backloggedUntilMs, nowMs + BACKLOGGED.forMs);
+      if (this.#isTls && !isFull) this.#endWhenIdle(nowMs + (this.#wasIdle ? IDLE.awaitedMs : IDLE.awaitedAgainMs));
+      else this.#endIteration();
+    });
+  }
+
+  /**
+   * Resumes accepting after an idle event-loop iteration, or at `latestMs`. The handshake runs in the next iteration. Requests that arrive
+   * during it need a few more iterations, and no further handshake is added to those.
+   */
+  #endWhenIdle(latestMs: number): void {
+    const beganMs = this.#clock.monotonicMs();
+    this.#wasIdle = false;
+    if (beganMs >= latestMs) {
+      this.#endIteration();
+      return;
+    }
+    this.#clock.defer(() => {
+      this.#wasIdle = this.#clock.monotonicMs() - beganMs < IDLE.iterationMs;
+      if (this.#wasIdle) this.#endIteration();
+      else this.#endWhenIdle(latestMs);
+    });
+  }
+
+  #endIteration(): void {
+    this.#count = 0;
+    this.restore();
+  }
+}

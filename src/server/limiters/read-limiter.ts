@@ -1,0 +1,75 @@
+/**
+ * Keeps event-loop iterations short while new TLS connections wait for a saturated broker (decision 0059). The runtime completes
+ * about two handshakes in an iteration, however long it is. With iterations of 100 ms, the 2,000 clients of a stopped broker would need 100
+ * s to connect here, and their groups would expire them.
+ *
+ * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each iteration. A connection has at most one
+ * chunk here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are
+ * lost.
+ *
+ * The first chunks of a TLS connection always wait here. They are its login, and a busy client sends those of hundreds of connections at
+ * once.
+ */
+import type { Clock } from "../../base/clock.ts";
+
+/** The time for queued chunks in each event-loop iteration. It is about twice the time of an iteration's handshakes. */
+const SLICE_MS = 4;
+/** The same time limit while only authentications wait. An iteration's new connection needs about half of it. */
+const LOGINS_SLICE_MS = 1;
+/** The size of the largest chunk that is queued. Larger chunks have records, and are not delayed. */
+const MAX_CHUNK_BYTES = 1024;
+
+export class ReadLimiter<Connection> {
+  readonly #clock: Clock;
+  readonly #deliver: (connection: Connection, chunk: Uint8Array) => void;
+  /** The queued chunk of each connection, the oldest first. */
+  readonly #waiting = new Map<Connection, Uint8Array>();
+  #isScheduled = false;
+  /** True if the listener is backlogged, and the last event-loop iteration has left chunks in the queue. */
+  isSaturated = false;
+  /** Whether the listener was backlogged when the newest waiting chunk came. */
+  #isBacklogged = false;
+
+  constructor(clock: Clock, deliver: (connection: Connection, chunk: Uint8Array) => void) {
+    this.#clock = clock;
+    this.#deliver = deliver;
+  }
+
+  take(connection: Connection, chunk: Uint8Array, isBacklogged: boolean, isLogin = false): void {
+    if (this.flush(connection) || !(isBacklogged || isLogin) || chunk.length > MAX_CHUNK_BYTES) {
+      this.#deliver(connection, chunk);
+      return;
+    }
+    this.#isBacklogged = isBacklogged;
+    this.#waiting.set(connection, chunk);
+    this.#schedule();
+  }
+
+  /** Delivers the connection's queued chunk now. Returns false if it has none. */
+  flush(connection: Connection): boolean {
+    const chunk = this.#waiting.size === 0 ? undefined : this.#waiting.get(connection);
+    if (chunk === undefined) return false;
+    this.#waiting.delete(connection);
+    this.#deliver(connection, chunk);
+    return true;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    this.#clock.defer(() => void this.#runSlice());
+  }
+
+  async #runSlice(): Promise<void> {
+    const endMs = this.#clock.monotonicMs() + (this.#isBacklogged ? SLICE_MS : LOGINS_SLICE_MS);
+    for (const connection of this.#waiting.keys()) {
+      this.flush(connection);
+      // The handler continues here, so that its time counts for this event-loop iteration.
+      await undefined;
+      if (this.#clock.monotonicMs() >= endMs) break;
+    }
+    this.#isScheduled = false;
+    this.isSaturated = this.#isBacklogged && this.#waiting.size > 0;
+    this.#schedule();
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * Keeps the requests of one connection in order. They take effect one after the other, and their responses are sent in that order. Only
+ * their waits for durable writes overlap (decision 0066).
+ *
+ * | Handler                  | It begins when                              | The next request may begin when |
+ * | ------------------------ | ------------------------------------------- | ------------------------------- |
+ * | serial                   | all earlier requests are answered           | it is answered                  |
+ * | serial with `mayOverlap` | the previous request is applied or admitted | it is applied, or else answered |
+ * | pipelined (Produce)      | the previous request is applied or admitted | it is admitted                  |
+ *
+ * For example, a client sends commits of the offsets 10, 20 and 30, and then an OffsetFetch. The commits are appended in this order and
+ * share a write. The OffsetFetch begins when all three are answered, and returns 30.
+ *
+ * Invariant: of the requests that have begun, only the last one can still be unapplied.
+ *
+ * A Fetch does not wait for records while a FindCoordinator is queued behind it. librdkafka sends both on one connection. After a failed commit it
+ * looks for the coordinator, and queues the commit again after 100 ms. If the coordinator's address arrives later, for example after a long poll of
+ * 500 ms, the client fails that commit itself and starts over. It sends no heartbeat in this loop, which can outlast its session.
+ */
+
+import type { ConnectionView, RequestContext } from "../api/handler.ts";
+import { PlainSignal, type Signal } from "../base/waits/plain-signal.ts";
+import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
+import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
+import type { Output } from "../protocol/writer.ts";
+import type { Dispatcher, Rejection, RoutedRequest } from "./dispatcher.ts";
+import type { MemoryLease } from "./memory-gate.ts";
+import { releasePiece } from "./output-queue.ts";
+
+interface Entry {
+  request: RoutedRequest | Rejection;
+  readonly lease: MemoryLease;
+  state: "waiting" | "running" | "answered";
+  /** The encoded response, or undefined if none is sent. */
+  output: Output | undefined;
+}
+
+export interface RequestQueueEvents {
+  /** Returns why the request is not allowed now, for example because the client must authenticate first. */
+  findRefusal(request: RoutedRequest): Rejection | undefined;
+  /** Sends a response. The calls are in request order. */
+  send(output: Output): void;
+  /** Ends the connection because of a rejected request. All earlier responses have been sent. */
+  rejected(rejection: Rejection): void;
+  /** Ends the connection because a handler has failed. */
+  failed(request: RoutedRequest, error: unknown): void;
+  /** Called when the request queue has become shorter, or is no longer blocked. */
+  shortened(): void;
+}
+
+export class RequestQueue {
+  readonly #dispatcher: Dispatcher;
+  readonly #view: ConnectionView;
+  readonly #events: RequestQueueEvents;
+  readonly #entries: Entry[] = [];
+  /** The index of the first queued request that has not begun. */
+  #nextToBegin = 0;
+  /** The serial request that has begun, and is neither applied nor answered. Nothing begins behind it. */
+  #unapplied: Entry | undefined;
+  #isAdmissionPending = false;
+  #isClosed = false;
+  #isAdvancing = false;
+  /** Ends the wait of a Fetch. The connection's fetches share it until it is aborted. */
+  #stopWaiting: PlainSignal | undefined;
+
+  constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestQueueEvents) {
+    this.#dispatcher = dispatcher;
+    this.#view = view;
+    this.#events = events;
+  }
+
+  get length(): number {
+    return this.#entries.length;
+  }
+
+  /** True if a request waits for its admission, and the next one has already arrived. */
+  get isHeldUp(): boolean {
+    return this.#isAdmissionPending && this.#entries.length > this.#nextToBegin;
+  }
+
+  /** True while a request runs that may delete the user of this connection. No other request runs then. */
+  get mayEndOwnLogin(): boolean {
+    const request = this.#unapplied?.request;
+    return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
+  }
+
+  /** Queues a request. The lease is released when the request is done. */
+  add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
+    this.#entries.push({ request, lease, state: "waiting", output: undefined });
+    if (isFindCoordinator(request)) this.#endLongPoll();
+    this.#advance();
+  }
+
+  /** Closes the queue, so that no request begins and no response is sent any more. Running requests release their memory when they end. */
+  close(): void {
+    this.#isClosed = true;
+    this.#endLongPoll();
+    for (const entry of this.#entries) {
+      if (entry.state === "waiting") entry.lease.release();
+      else if (entry.state === "answered") for (const piece of entry.output?.pieces ?? []) releasePiece(piece);
+    }
+    this.#entries.length = 0;
+    this.#nextToBegin = 0;
+  }
+
+  #endLongPoll(): void {
+    this.#stopWaiting?.abort();
+    this.#stopWaiting = undefined;
+  }
+
+  /** Returns the signal that ends the long poll of a Fetch that begins now. */
+  #getStopWaiting(): Signal {
+    if (this.#entries.length > 1 && this.#entries.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
+    this.#stopWaiting ??= new PlainSignal();
+    return this.#stopWaiting;
+  }
+
+  #advance(): void {
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    try {
+      let isChanged = true;
+      while (isChanged && !this.#isClosed) isChanged = this.#emitAnswered() || this.#beginNext();
+    } finally {
+      this.#isAdvancing = false;
+    }
+  }
+
+  #emitAnswered(): boolean {
+    const head = this.#entries[0];
+    if (head?.state !== "answered") return false;
+    this.#entries.shift();
+    this.#nextToBegin--;
+    if (head.output !== undefined) this.#events.send(head.output);
+    if (!this.#isClosed) this.#events.shortened();
+    return true;
+  }
+
+  #beginNext(): boolean {
+    const entry = this.#entries[this.#nextToBegin];
+    if (entry === undefined || this.#unapplied !== undefined || this.#isAdmissionPending) return false;
+    const { request } = entry;
+    const isAlone = this.#nextToBegin === 0;
+    if (request.kind === "rejected") {
+      if (isAlone) this.#events.rejected(request);
+      return false;
+    }
+    const { handler } = request;
+    const isSerial = handler.kind === "serial";
+    const mayOverlap = isSerial && handler.mayOverlap === true;
+    if (isSerial && !mayOverlap && !isAlone) return false;
+    const isLarge = this.#dispatcher.isLarge(request);
+    const rejection = this.#events.findRefusal(request) ?? (isLarge ? undefined : this.#dispatcher.decode(request, this.#view));
+    if (rejection !== undefined) {
+      entry.request = rejection;
+      if (isAlone) this.#events.rejected(rejection);
+      return false;
+    }
+    entry.state = "running";
+    this.#nextToBegin++;
+    if (isSerial) this.#unapplied = entry;
+    const isFetch = handler.api.key === fetchApi.key;
+    if (isFetch) this.#view.rack = (request.message as FetchRequest).rackId;
+    const onApplied = mayOverlap ? () => this.#applied(entry) : undefined;
+    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getStopWaiting() : undefined, onApplied);
+    if (isLarge) this.#beginLarge(entry, request, context).catch((error: unknown) => this.#failed(entry, request, error));
+    else this.#begin(entry, request, context);
+    return true;
+  }
+
+  /** A large request is serial, so no later one begins while it is decoded. */
+  async #beginLarge(entry: Entry, request: RoutedRequest, context: RequestContext): Promise<void> {
+    const rejection = await this.#dispatcher.decodeInSlices(request, context);
+    if (this.#isClosed) entry.lease.release();
+    else if (rejection === undefined) this.#begin(entry, request, context);
+    else {
+      entry.request = rejection;
+      entry.state = "waiting";
+      this.#nextToBegin--;
+      this.#unapplied = undefined;
+      this.#advance();
+    }
+  }
+
+  #begin(entry: Entry, request: RoutedRequest, context: RequestContext): void {
+    const { handler, message } = request;
+    try {
+      if (handler.kind === "serial") {
+        const answer = handler.handle(message, context);
+        if (answer instanceof Promise) this.#await(entry, request, context, answer);
+        else this.#answered(entry, request, context, answer);
+        return;
+      }
+      const { admitted, answer } = handler.begin(message, context);
+      if (admitted !== undefined) {
+        this.#isAdmissionPending = true;
+        admitted.then(this.#admitted, this.#admitted);
+      }
+      this.#await(entry, request, context, answer);
+    } catch (error) {
+      this.#failed(entry, request, error);
+    }
+  }
+
+  /** Notes that a request is applied. Its handler is still in a synchronous step, so the next request begins after that step. */
+  #applied(entry: Entry): void {
+    if (this.#unapplied !== entry) return;
+    this.#unapplied = undefined;
+    if (!this.#isAdvancing && this.#entries.length > this.#nextToBegin) void Promise.resolve().then(() => this.#advance());
+  }
+
+  readonly #admitted = (): void => {
+    const wasHeldUp = this.isHeldUp;
+    this.#isAdmissionPending = false;
+    this.#advance();
+    if (wasHeldUp && !this.#isClosed) this.#events.shortened();
+  };
+
+  #await(entry: Entry, request: RoutedRequest, context: RequestContext, answer: Promise<unknown>): void {
+    const fail = (error: unknown): void => this.#failed(entry, request, error);
+    answer.then((response) => {
+      try {
+        this.#answered(entry, request, context, response);
+      } catch (error) {
+        fail(error);
+      }
+    }, fail);
+  }
+
+  #answered(entry: Entry, request: RoutedRequest, context: RequestContext, response: unknown): void {
+    const output = response === undefined ? undefined : this.#dispatcher.encode(request, response, context);
+    if (output instanceof Promise) {
+      this.#await(entry, request, context, output);
+      return;
+    }
+    this.#dispatcher.recordAnswered(request, response, this.#view, this.#entries.length);
+    entry.state = "answered";
+    entry.lease.release();
+    if (this.#isClosed) {
+      for (const piece of output?.pieces ?? []) releasePiece(piece);
+      return;
+    }
+    entry.output = output;
+    if (this.#unapplied === entry) this.#unapplied = undefined;
+    this.#advance();
+  }
+
+  #failed(entry: Entry, request: RoutedRequest, error: unknown): void {
+    if (entry.state === "running") entry.lease.release();
+    entry.state = "answered";
+    if (!this.#isClosed) this.#events.failed(request, error);
+  }
+}
+
+function isFindCoordinator(request: RoutedRequest | Rejection): boolean {
+  return request.kind === "routed" && request.handler.api.key === findCoordinatorApi.key;
+}

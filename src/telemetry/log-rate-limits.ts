@@ -1,0 +1,156 @@
+/**
+ * Rate limits of log lines. Lines above the limit are only counted. Most events share one limit. Those listed here happen as often as
+ * clients like, so they are counted by subject: the client, topic or group that a line is about. A line without subject, or of an event
+ * that is not listed, is counted by its message.
+ */
+import { hostOf } from "../base/ip-address.ts";
+import type { EventName } from "./events.ts";
+import type { LogFields } from "./telemetry.ts";
+
+export interface LogRateLimit {
+  /** The number of lines that are written in one window. Further ones are counted, and the count is written when the window ends. */
+  readonly lines: number;
+  readonly windowMs: number;
+  readonly isBySubject: boolean;
+  /** The most kinds of log lines that are counted separately in one window. All others share one count. */
+  readonly maxKinds: number;
+}
+
+const HOUR_MS = 3_600_000;
+const USUAL: LogRateLimit = { lines: 5, windowMs: 10_000, isBySubject: false, maxKinds: 1_000 };
+/** The limit for events that keep recurring. A failed request is retried, and a busy topic loses old records in each pass of retention. */
+const ONCE_AN_HOUR: LogRateLimit = { lines: 1, windowMs: HOUR_MS, isBySubject: true, maxKinds: 100 };
+/** Clients cannot invent partitions, and operators need the name of each. */
+const EACH_PARTITION: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
+/** The limit for events where each line has new information, but a client can cause them at will. */
+const OFTEN_AN_HOUR: LogRateLimit = { ...ONCE_AN_HOUR, lines: 20 };
+
+/** The limit for events where each line has new information, and many partitions log at the same time. */
+const OFTEN_EACH_PARTITION: LogRateLimit = { ...OFTEN_AN_HOUR, maxKinds: 1_000 };
+
+/**
+ * The limit for events that unauthenticated clients can cause at will. An operator who looks for the cause wants to see the next attempt.
+ */
+const ONCE_A_MINUTE: LogRateLimit = { ...ONCE_AN_HOUR, windowMs: 60_000 };
+
+const REPEATED_EVENTS: readonly EventName[] = [
+  "connection.refused",
+  "connection.closed-by-broker",
+  "request.failed",
+  "records.delete-failed",
+  "topic.auto-create-failed",
+  "topic.create-failed",
+  "topic.fork-failed",
+  "topic.delete-failed",
+  "topic.last-upload-failed",
+  "topic.grow-failed",
+  "config.alter-failed",
+  "quota.alter-failed",
+  "feature.update-failed",
+  "producer.id-unavailable",
+  "group.not-stored",
+  "group.topic-not-created",
+  "transaction.not-stored",
+  "transaction.topic-not-created",
+  "registry.topic-not-created",
+  "transaction.marker-refused",
+  "retention.applied",
+  "retention.shortened",
+  "retention.odd-timestamps",
+];
+
+const PARTITION_TROUBLES: readonly EventName[] = [
+  "fetch.read-failed",
+  "list-offsets.read-failed",
+  "partition.open-failed",
+  "transaction.in-doubt",
+  "wal.copy-damaged",
+  "compaction.failed",
+];
+
+const CLIENTS_CHANGES: readonly EventName[] = [
+  "server.accept-paused",
+  "server.accept-resumed",
+  "config.altered",
+  "quota.altered",
+  "feature.updated",
+  "group.rebalanced",
+  "group.member-expired",
+  "group.member-joined",
+  "group.member-left",
+  "group.poll-timeout",
+  "group.offsets-expired",
+  "group.deleted",
+  "group.converted",
+  "group.zone-rebalance",
+  "transaction.timed-out",
+];
+
+/** The limit for denials. An audit needs each principal, and a denied client keeps retrying. */
+const REFUSED: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
+/** The limit for administrative actions, each of which should be logged. It only guards against a runaway program. */
+const ADMINISTRATION: LogRateLimit = { lines: 1_000, windowMs: 60_000, isBySubject: true, maxKinds: 1_000 };
+
+const RATE_LIMITS: ReadonlyMap<string, LogRateLimit> = new Map([
+  ...REPEATED_EVENTS.map((event) => [event, ONCE_AN_HOUR] as const),
+  ...PARTITION_TROUBLES.map((event) => [event, EACH_PARTITION] as const),
+  ...CLIENTS_CHANGES.map((event) => [event, OFTEN_AN_HOUR] as const),
+  ["compaction.done", OFTEN_EACH_PARTITION],
+  ["transaction.reconciled", OFTEN_EACH_PARTITION],
+  ["connection.tls-refused", ONCE_A_MINUTE],
+  ["connection.throttled", ONCE_A_MINUTE],
+  ["schema.value-invalid", ONCE_A_MINUTE],
+  ["request.error", ONCE_A_MINUTE],
+  ["login.failed", ONCE_A_MINUTE],
+  ["console.sso-failed", ONCE_A_MINUTE],
+  ["console.login", ADMINISTRATION],
+  ["console.logout", ADMINISTRATION],
+  ["acl.refused", REFUSED],
+  ["acl.groups-ignored", ONCE_A_MINUTE],
+  ["login.groups-unknown", REFUSED],
+  ["admin.action", ADMINISTRATION],
+  ["log.level-changed", ADMINISTRATION],
+  ["registry.changed", ADMINISTRATION],
+]);
+
+/**
+ * A client that was disconnected before it sent a client id counts like one that could not log in. It may be using TLS on a listener
+ * without TLS.
+ */
+const isStranger = (event: string, { client }: LogFields): boolean => event === "connection.closed-by-broker" && client === null;
+
+export function rateLimitOf(event: string, fields: LogFields = {}): LogRateLimit {
+  return isStranger(event, fields) ? ONCE_A_MINUTE : (RATE_LIMITS.get(event) ?? USUAL);
+}
+
+/** The fields that say what a line is about. Lines that differ only in other fields are repetitions. */
+const SUBJECT_FIELDS = [
+  "reason",
+  "principal",
+  "host",
+  "operation",
+  "client",
+  "api",
+  "listener",
+  "topic",
+  "topicId",
+  "partition",
+  "group",
+  "transactionalId",
+  "resourceType",
+  "resourceName",
+];
+/** The maximum length of a subject field's value. Clients choose these values, and some may be 32 KiB long. */
+const SUBJECT_VALUE_MAX = 256;
+
+/** The host stands for a client that has not named itself. */
+export function subjectOf(fields: LogFields): LogFields {
+  const subject: Record<string, string> = {};
+  for (const name of SUBJECT_FIELDS) {
+    const value = fields[name];
+    if (value !== undefined && value !== null) subject[name] = String(value).slice(0, SUBJECT_VALUE_MAX);
+  }
+  const { remote } = fields;
+  if (subject.client === undefined && typeof remote === "string") subject.host = hostOf(remote);
+  return subject;
+}
