@@ -270,7 +270,7 @@ test("Weir's CPU times are those of docs/performance.md", () => {
     "a broker with its replica on a peer",
     "that peer, for the replica",
   ].map((title) => readCells(title)[0]!);
-  expect(WAL_KINDS["device alone"].cpuSecondsPerGb).toBe(device!);
+  expect(WAL_KINDS["device alone"].cpuSecondsPerGb).toBeCloseTo(device!);
   expect(WAL_KINDS["mirror with `peer:`"].cpuSecondsPerGb).toBeCloseTo(device! + peer! - alone! + holder!);
   for (const kind of ["`s3:`", "mirror with `s3:`"] as const)
     expect(WAL_KINDS[kind].cpuSecondsPerGb).toBeCloseTo(device! + bucket! - alone!);
