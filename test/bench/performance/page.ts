@@ -10,6 +10,8 @@ export interface Table {
 }
 
 export const RUN_SENTENCE = "The figures come from `bun test/bench/performance.ts`. It measured ";
+/** This heading begins the last section of the page. Its tables come from other programs, and it says so. */
+const SEPARATE_HEADING = "\n## Separate measurements\n";
 const TABLE = /(?:^\|.*\|$\n?)+/gm;
 
 const splitRow = (line: string): string[] =>
@@ -41,16 +43,19 @@ export function readLastTable(text: string): Record<string, string | undefined>[
   return rows.map((cells) => Object.fromEntries(header.map((name, at) => [name, cells[at]])));
 }
 
-export const listHeaders = (page: string): string[][] => listTables(page).map((table) => splitRow(table.split("\n")[0]!));
+const getMeasuredPart = (page: string): string => page.split(SEPARATE_HEADING)[0]!;
 
-/** Throws if the page has a table that was not measured, so none can be older than the run that the page names. */
+export const listHeaders = (page: string): string[][] => listTables(getMeasuredPart(page)).map((table) => splitRow(table.split("\n")[0]!));
+
+/** Throws if a table before the separate measurements was not measured, so none of them can be older than the run that the page names. */
 export function fillPage(
   page: string,
   run: string,
   tables: readonly { readonly header: readonly string[]; readonly rows: Rows }[],
 ): string {
   const left = new Map(tables.map((table) => [table.header[0], table]));
-  const lines = page.split("\n");
+  const measured = getMeasuredPart(page);
+  const lines = measured.split("\n");
   const at = lines.findIndex((line) => line.startsWith(RUN_SENTENCE));
   if (at < 0) throw new Error(`no line of the page begins with "${RUN_SENTENCE}"`);
   const replaceTable = (old: string): string => {
@@ -65,5 +70,5 @@ export function fillPage(
     .join("\n")
     .replace(TABLE, replaceTable);
   if (left.size > 0) throw new Error(`the page has no table "${[...left.keys()].join('" and none "')}"`);
-  return filled;
+  return filled + page.slice(measured.length);
 }

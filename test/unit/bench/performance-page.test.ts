@@ -34,6 +34,11 @@ describe("the page of figures", () => {
     expect(() => fillPage(page, "", [{ ...first, rows: [["short"]] }, second])).toThrow("does not fit the header");
   });
 
+  test("keeps the tables of the separate measurements", () => {
+    const separate = "\n## Separate measurements\n\n| Other |\n|---|\n| 1 |\n";
+    expect(fillPage(page + separate, "", [first, second])).toBe(fillPage(page, "", [first, second]) + separate);
+  });
+
   test("shows two digits that matter, and nothing that was not measured", () => {
     expect([0.123, 0.999, 9.94, 9.96, 1570.4, "2.50", 0].map(formatFigure).join(" ")).toBe("0.12 1.0 9.9 10 1,570 2.5 0.0");
     for (const missing of [undefined, "", "NaN", Number.NEGATIVE_INFINITY]) expect(() => formatFigure(missing)).toThrow("is no figure");
