@@ -68,7 +68,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   to: "As `from`.",
   commit: "One: the commit from which this executable was built.",
   kafka: "One: the Kafka release whose protocol is followed.",
-  kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. For a WAL's side: peer, cluster-bucket, other-bucket. For bytes between zones: clients, brokers. For a table's job: convert, merge.`,
+  kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. For client state: the kinds in the table of its limits. For a WAL's side: peer, cluster-bucket, other-bucket. For bytes between zones: clients, brokers. For a table's job: convert, merge.`,
   listener: "The TLS listeners, http and registry.",
   bucket: "cluster, zone.",
   resource: "network, volume.",

@@ -25,7 +25,7 @@ export const SETTING_SUBJECTS: Subjects = {
 
 /** The prefixes leave out `weir_`. */
 export const METRIC_SUBJECTS: Subjects = {
-  "Requests and connections": "request produce fetch waiting_fetches accept_ connections quota_ telemetry_",
+  "Requests and connections": "request produce fetch waiting_fetches accept_ connections client_state_ quota_ telemetry_",
   "Consumer groups and streams groups": "group consumer_groups streams_ coordinator_ kafka_consumergroup_lag",
   "Share groups": "share_",
   Transactions: "transaction",
@@ -56,7 +56,7 @@ export const EVENT_SUBJECTS: Subjects = {
   "Object store and uploads": "store. upload. objects. work. cluster.",
   Metadata: "metadata. controller. pages.",
   "Topics and partitions": "topic. partition. records. retention. merge. compaction.",
-  "Connections and requests": "server. overload. catch-up. connection. request. fetch. list-offsets.",
+  "Connections and requests": "server. overload. client-state. catch-up. connection. request. fetch. list-offsets.",
   "Settings, quotas and features": "config. quota. feature.",
   Groups: "group. coordinator.",
   "Share groups": "share. group.share-",

@@ -5,6 +5,7 @@ import type { Predecessor } from "../cluster/moves/arrival.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import type { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
@@ -26,6 +27,7 @@ export interface FirstParts {
   /** Whether `cluster.brokers=many` is set. */
   readonly isShared: boolean;
   readonly server: KafkaServer;
+  readonly clientState: ClientState;
   readonly traffic: ZoneTraffic;
   readonly hangs: HangWatch;
   /** This is undefined if the HTTP listener requires no login. */
@@ -57,7 +59,8 @@ export interface ServingParts extends RegisteredParts {
 }
 
 /** What the constructors of most services take. It leaves out `peers`, because some services need confirmed replies. */
-export function toCommonOptions({ config, world, metadata, isShared, owned, decompress }: ServingParts) {
+export function toCommonOptions({ config, world, metadata, isShared, owned, decompress, clientState }: ServingParts) {
   const ranges = metadata.committedRanges;
-  return { ...world, ...owned, config, nodeId: config.nodeId, metadata, ranges, movingRanges: isShared ? ranges : undefined, decompress };
+  const movingRanges = isShared ? ranges : undefined;
+  return { ...world, ...owned, config, nodeId: config.nodeId, metadata, ranges, movingRanges, decompress, clientState };
 }

@@ -21,11 +21,13 @@ import { StoreWork } from "../cluster/fitness/store-work.ts";
 import { findPredecessor } from "../cluster/moves/arrival.ts";
 import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
+import { deriveClientStateLimits } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readVolumeLimits } from "../config/machine-share.ts";
 import { isMirror, usesPeers } from "../config/wal-kinds.ts";
 import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { ClientState } from "../flow/client-state.ts";
 import type { HttpAddress } from "../metadata/maps/broker-notes.ts";
 import { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
@@ -151,6 +153,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   try {
     // 1. Listeners, and the lock of an existing WAL.
     const traffic = new ZoneTraffic(config, world);
+    const clientState = new ClientState({ ...world, limits: deriveClientStateLimits(config.memoryBytes) });
     const server = makeServer(config, world, traffic);
     server.check(config.listeners);
     const opening = tryOpenKerberos(config, world.getGssapi);
@@ -165,6 +168,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
       startedMs,
       isShared: config.get("cluster.brokers") === "many",
       server,
+      clientState,
       traffic,
       hangs,
       authenticator,

@@ -57,6 +57,7 @@ export class BrokerConfig implements Config {
   readonly objectStore: StorePlace;
   readonly zoneBuckets: readonly ZoneBucket[];
   readonly table: TableConfig;
+  readonly memoryBytes: number;
   readonly ringCapacityBytes: number;
   readonly requestMemoryBytes: number;
   readonly blockCacheBytes: number;
@@ -77,6 +78,7 @@ export class BrokerConfig implements Config {
     this.sources = new Map([...values].map(([name, { source }]) => [name, source]));
     const brokerCount = this.getNumber("machine.brokers");
     const memoryBytes = memoryLimitBytes / brokerCount;
+    this.memoryBytes = memoryBytes;
     const workers = deriveWorkerCount(cores / brokerCount, memoryBytes, this.getNumber("table.worker.memory.bytes"));
     this.derived = { ...deriveMemoryDefaults(memoryBytes), "table.workers": workers };
     this.nodeId = this.resolveNodeId();

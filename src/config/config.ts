@@ -112,6 +112,8 @@ export interface Config {
   readonly objectStore: StorePlace;
   readonly zoneBuckets: readonly ZoneBucket[];
   readonly table: TableConfig;
+  /** This broker's share of the memory that its machine or cgroup allows. */
+  readonly memoryBytes: number;
   /** The size of the ring buffer in memory. The default derives from the cgroup's memory limit. */
   readonly ringCapacityBytes: number;
   /** The memory for requests. When it is used up, sockets are no longer read. */

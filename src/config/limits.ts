@@ -10,6 +10,7 @@
  * batches, which gather in commits of up to that size, do not wait for it.
  */
 import { assert } from "../base/assert.ts";
+import type { ClientStateLimits } from "../flow/client-state.ts";
 
 const MEBIBYTE = 1024 ** 2;
 const GIBIBYTE = 1024 ** 3;
@@ -114,6 +115,12 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
     "catch.up.memory.bytes": clampToPages(limitBytes / 16, 16 * MEBIBYTE, GIBIBYTE),
     "upload.size.bytes": clampToPages(limitBytes / 32, 8 * MEBIBYTE, 64 * MEBIBYTE),
   };
+}
+
+/** The memory for state that clients create, for a process that may use `limitBytes`. Decision 0071 has the measurements. */
+export function deriveClientStateLimits(limitBytes: number): ClientStateLimits {
+  const share = (parts: number): number => Math.floor(limitBytes / parts);
+  return { producers: share(8), transactional_ids: share(8), groups: share(8), members: share(8), offsets: share(8), total: share(4) };
 }
 
 /**

@@ -27,6 +27,7 @@ export class LiveConfig implements Config {
   readonly objectStore: Config["objectStore"];
   readonly zoneBuckets: Config["zoneBuckets"];
   readonly table: Config["table"];
+  readonly memoryBytes: Config["memoryBytes"];
   readonly ringCapacityBytes: Config["ringCapacityBytes"];
   readonly requestMemoryBytes: Config["requestMemoryBytes"];
   readonly blockCacheBytes: Config["blockCacheBytes"];
@@ -57,6 +58,7 @@ export class LiveConfig implements Config {
     this.objectStore = fixed.objectStore;
     this.zoneBuckets = fixed.zoneBuckets;
     this.table = fixed.table;
+    this.memoryBytes = fixed.memoryBytes;
     this.ringCapacityBytes = fixed.ringCapacityBytes;
     this.requestMemoryBytes = fixed.requestMemoryBytes;
     this.blockCacheBytes = fixed.blockCacheBytes;

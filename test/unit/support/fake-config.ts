@@ -43,6 +43,7 @@ export function fakeConfig(set: Readonly<Record<string, string>> = {}): Config {
     ringCapacityBytes: 1 << 20,
     requestMemoryBytes: 1 << 20,
     blockCacheBytes: 1 << 20,
+    memoryBytes: 1 << 30,
     catchUpMemoryBytes: Number(set["catch.up.memory.bytes"] ?? 1 << 20),
     uploadSizeBytes: 1 << 20,
     uploadIntervalMs: 1000,

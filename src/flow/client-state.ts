@@ -1,0 +1,174 @@
+/**
+ * Everything that clients can make one broker keep in memory: how much there is of each kind, its limit, and which application has most.
+ *
+ * A kind either has a budget of bytes here (`state/state-budget.ts`), or has a limit of its own and only reports. The module that keeps the
+ * state asks `identify` for the owner, asks the budget before it grows, and tells the budget each change. Decision 0071 has the reasons.
+ */
+
+import type { Clock } from "../base/clock.ts";
+import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import { StateBudget } from "./state/state-budget.ts";
+import { MAX_OWNERS, type OwnerName, type StateClient, type StateOwner, StateOwners } from "./state/state-owners.ts";
+
+/** The kinds with a budget, each with its name in messages and what an application should do about a rejection. */
+const BUDGETED_KINDS = {
+  producers: ["producer entries", "Reuse one producer instead of creating one for each request"],
+  transactional_ids: ["transactional ids", "Reuse transactional ids instead of creating one for each transaction"],
+  groups: ["groups", "Reuse group ids, and delete the groups that are no longer used"],
+  members: ["group members", "Close the consumers that are no longer used"],
+  offsets: ["committed offsets", "Reuse group ids, and delete the groups that are no longer used"],
+} as const;
+
+export type BudgetedKind = keyof typeof BUDGETED_KINDS;
+export type ClientStateLimits = Readonly<Record<BudgetedKind | "total", number>>;
+
+/** A rejected application is named for this long. */
+const REJECTED_MS = 300_000;
+const LOG_INTERVAL_MS = 60_000;
+/** An application that was not rejected is named only if it has this share of a kind. Loaded state may be anybody's. */
+const NAMED_SHARE = 1 / 4;
+
+export interface ClientStateOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** In bytes. */
+  readonly limits: ClientStateLimits;
+}
+
+/** A kind with a limit of its own. */
+export interface ObservedKind {
+  /** A limit is missing if there is none. `rejections` counts since the start. */
+  read(): Pick<KindUsage, "items" | "bytes" | "limitItems" | "limitBytes" | "rejections">;
+  /** Lists who has the items. An owner may appear several times. */
+  listOwners?(): Iterable<readonly [owner: StateOwner, items: number]>;
+}
+
+export interface KindUsage {
+  readonly kind: string;
+  readonly items: number;
+  readonly bytes?: number | undefined;
+  readonly limitItems?: number | undefined;
+  readonly limitBytes?: number | undefined;
+  readonly rejections?: number | undefined;
+  /** Of the applications that were rejected in the last 5 minutes, or else of all, the one that has most. */
+  readonly application?: (OwnerName & { readonly items: number; readonly isRejected: boolean }) | undefined;
+}
+
+interface Rejections {
+  count: number;
+  loggedMs: number;
+  readonly lastMs: Map<StateOwner, number>;
+}
+
+export class ClientState {
+  readonly budgets: Readonly<Record<BudgetedKind, StateBudget>>;
+  readonly #options: ClientStateOptions;
+  readonly #owners: StateOwners;
+  readonly #all: readonly StateBudget[];
+  readonly #rejections = new Map<string, Rejections>();
+  readonly #observed = new Map<string, ObservedKind>();
+
+  constructor(options: ClientStateOptions) {
+    this.#options = options;
+    const open = (kind: BudgetedKind): StateBudget =>
+      new StateBudget(options.limits[kind], {
+        isFull: () => this.#sumBytes() >= options.limits.total,
+        onRejected: (owner) => this.#noteRejected(kind, owner),
+        explain: (owner) => this.#explain(kind, owner),
+      });
+    const kinds = Object.keys(BUDGETED_KINDS) as BudgetedKind[];
+    this.budgets = Object.fromEntries(kinds.map((kind) => [kind, open(kind)])) as Record<BudgetedKind, StateBudget>;
+    this.#all = Object.values(this.budgets);
+    this.#owners = new StateOwners(options.clock, (owner) => this.#all.some(({ bytesByOwner }) => bytesByOwner[owner] !== 0));
+    this.#declareMetrics(options.metrics);
+  }
+
+  /** Returns the application of a request. `client` is its connection. */
+  identify(client: StateClient, clientId: string | null): StateOwner {
+    return this.#owners.identify(client, clientId);
+  }
+
+  observe(kind: string, source: ObservedKind): void {
+    this.#observed.set(kind, source);
+  }
+
+  /** The kind `total` is the sum of the kinds with a budget. */
+  report(): KindUsage[] {
+    return this.#measure().map((usage) => ({ ...usage, application: this.#findApplication(usage) }));
+  }
+
+  #sumBytes(): number {
+    let bytes = 0;
+    for (const budget of this.#all) bytes += budget.bytes;
+    return bytes;
+  }
+
+  #measure(): KindUsage[] {
+    const budgeted = Object.entries(this.budgets).map(([kind, { items, bytes, limitBytes }]) => {
+      return { kind, items, bytes, limitBytes, rejections: this.#rejections.get(kind)?.count ?? 0 };
+    });
+    const items = budgeted.reduce((sum, usage) => sum + usage.items, 0);
+    const total = { kind: "total", items, bytes: this.#sumBytes(), limitBytes: this.#options.limits.total };
+    return [...budgeted, total, ...Array.from(this.#observed, ([kind, source]) => ({ kind, ...source.read() }))];
+  }
+
+  *#listOwners(kind: string): Iterable<readonly [owner: StateOwner, items: number, weight: number]> {
+    for (const [owner, items] of this.#observed.get(kind)?.listOwners?.() ?? []) yield [owner, items, items];
+    for (const [name, { itemsByOwner, bytesByOwner }] of Object.entries(this.budgets)) {
+      if (kind !== name && kind !== "total") continue;
+      for (let owner = 0; owner < MAX_OWNERS; owner++)
+        if (bytesByOwner[owner]! > 0) yield [owner, itemsByOwner[owner]!, bytesByOwner[owner]!];
+    }
+  }
+
+  #findApplication({ kind, items: allItems, bytes }: KindUsage): KindUsage["application"] {
+    const nowMs = this.#options.clock.monotonicMs();
+    const rejected = [...(this.#rejections.get(kind)?.lastMs ?? [])].filter(([, atMs]) => nowMs - atMs < REJECTED_MS);
+    const rejectedOwners = new Set(rejected.map(([owner]) => owner));
+    const families = new Map<string, { name: OwnerName; items: number; weight: number; isRejected: boolean }>();
+    for (const [owner, items, weight] of [...this.#listOwners(kind), ...rejected.map(([owner]) => [owner, 0, 0] as const)]) {
+      const name = this.#owners.tryGetName(owner);
+      if (name === undefined) continue;
+      const family = families.getOrInsertComputed(this.#owners.getFamily(owner), () => ({ name, items: 0, weight: 0, isRejected: false }));
+      if (family.name.host !== name.host) family.name = { ...family.name, host: "*" };
+      family.items += items;
+      family.weight += weight;
+      family.isRejected ||= rejectedOwners.has(owner);
+    }
+    const [most] = [...families.values()].sort((a, b) => Number(b.isRejected) - Number(a.isRejected) || b.weight - a.weight);
+    const allWeight = this.#observed.has(kind) ? allItems : bytes!;
+    if (most === undefined || (!most.isRejected && most.weight < allWeight * NAMED_SHARE)) return undefined;
+    return { ...most.name, items: most.items, isRejected: most.isRejected };
+  }
+
+  #noteRejected(kind: BudgetedKind, owner: StateOwner): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const rejections = this.#rejections.getOrInsertComputed(kind, () => ({ count: 0, loggedMs: -LOG_INTERVAL_MS, lastMs: new Map() }));
+    rejections.count++;
+    rejections.lastMs.set(owner, nowMs);
+    if (rejections.count > 1 && nowMs - rejections.loggedMs < LOG_INTERVAL_MS) return;
+    rejections.loggedMs = nowMs;
+    const { principal, clientId, host } = this.#owners.tryGetName(owner) ?? {};
+    const fields = { kind, principal, client: clientId, host, rejections: rejections.count };
+    this.#options.logger.warn("client-state.rejected", this.#explain(kind, owner), fields);
+  }
+
+  #explain(kind: BudgetedKind, owner: StateOwner): string {
+    const [noun, remedy] = BUDGETED_KINDS[kind];
+    const count = this.budgets[kind].itemsByOwner[owner];
+    return `The broker's memory for ${noun} is full, and this application has added ${count} of them. ${remedy}, or give the broker more memory.`;
+  }
+
+  #declareMetrics(metrics: Metrics): void {
+    const declare = (name: string, help: string, field: Exclude<keyof KindUsage, "kind" | "application">): void =>
+      metrics.observedSeries(name, help, ["kind"], () =>
+        this.#measure().flatMap(({ kind, [field]: value }) => (value === undefined ? [] : [{ labels: { kind }, value }])),
+      );
+    declare("weir_client_state_items", "What clients make this broker keep, such as producer entries, groups and connections.", "items");
+    declare("weir_client_state_bytes", "The estimated memory of that state.", "bytes");
+    declare("weir_client_state_limit_items", "The limit of a kind of state that is limited by its number.", "limitItems");
+    declare("weir_client_state_limit_bytes", "The limit of a kind of state that is limited by its memory.", "limitBytes");
+    declare("weir_client_state_rejections_total", "How often new state was rejected at its limit.", "rejections");
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The memory of one kind of client state: how much each application has, and who may add more.
+ *
+ * Below the limit everybody may. From the limit on, growth comes from a reserve of a quarter of the limit. An application may grow by a
+ * quarter of what is left of the reserve. With a limit of 100 MB, one that keeps growing is stopped after 5 MB, and the next has 4 MB. So
+ * the reserve never runs out, and an application that only replaces its state is never rejected.
+ *
+ * The rule does not ask who has filled the broker. So it also works after a restart or a takeover, when nobody knows that.
+ */
+
+import { MAX_OWNERS, type StateOwner, UNKNOWN_OWNER } from "./state-owners.ts";
+
+const RESERVE_SHARE = 1 / 4;
+const OWNER_SHARE = 1 / 4;
+
+export interface BudgetHost {
+  /** Whether all kinds together have reached their limit. */
+  isFull(): boolean;
+  onRejected(owner: StateOwner): void;
+  explain(owner: StateOwner): string;
+}
+
+export class StateBudget {
+  readonly limitBytes: number;
+  items = 0;
+  bytes = 0;
+  readonly itemsByOwner = new Float64Array(MAX_OWNERS);
+  readonly bytesByOwner = new Float64Array(MAX_OWNERS);
+  readonly #host: BudgetHost;
+  /** Each owner's net growth since the limit was reached. */
+  readonly #grownBytes = new Float64Array(MAX_OWNERS);
+  /** What is left of the reserve. Undefined below the limit. */
+  #reserveBytes: number | undefined;
+
+  constructor(limitBytes: number, host: BudgetHost) {
+    this.limitBytes = limitBytes;
+    this.#host = host;
+  }
+
+  get isFull(): boolean {
+    return this.bytes >= this.limitBytes || this.#host.isFull();
+  }
+
+  /** Records new state, or with negative numbers deleted state. It never rejects, because stored state must always load. */
+  add(owner: StateOwner, items: number, bytes: number): void {
+    this.items += items;
+    this.bytes += bytes;
+    this.itemsByOwner[owner]! += items;
+    this.bytesByOwner[owner]! += bytes;
+    if (this.#reserveBytes === undefined || owner === UNKNOWN_OWNER) return;
+    const before = this.#grownBytes[owner]!;
+    this.#grownBytes[owner] = before + bytes;
+    this.#reserveBytes -= Math.max(0, before + bytes) - Math.max(0, before);
+  }
+
+  /** Returns whether `owner` may add `bytes`. It counts nothing. */
+  hasRoom(owner: StateOwner, bytes: number): boolean {
+    if (!this.isFull) {
+      this.#reserveBytes = undefined;
+      return true;
+    }
+    if (this.#reserveBytes === undefined) {
+      // Each restart opens a new reserve. It shrinks with the excess, so that restarts cannot fill the broker step by step.
+      this.#reserveBytes = this.limitBytes * RESERVE_SHARE * Math.min(1, this.limitBytes / this.bytes) ** 2;
+      this.#grownBytes.fill(0);
+    }
+    return owner === UNKNOWN_OWNER || bytes <= 0 || this.#grownBytes[owner]! + bytes <= this.#reserveBytes * OWNER_SHARE;
+  }
+
+  /** Like `hasRoom`, but false is counted and logged as a rejection. After true, the caller calls `add` when it creates the state. */
+  admit(owner: StateOwner, bytes: number): boolean {
+    if (this.hasRoom(owner, bytes)) return true;
+    this.#host.onRejected(owner);
+    return false;
+  }
+
+  /** Returns the message for a client that was rejected. It names no other application. */
+  explain(owner: StateOwner): string {
+    return this.#host.explain(owner);
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Gives a small number to each application that makes this broker keep state. An item stores that number, and so knows whom to credit when
+ * it is deleted.
+ *
+ * An application is a principal, a host and a client id without its variable parts. So `producer-17` and `producer-18` are one application.
+ * The table is bounded, and names that do not fit share an entry:
+ *
+ *   a principal has 100 names on one host     its further names there share one entry
+ *   the table has 1,000 entries               further hosts of one name share one entry
+ *   the table has 2,000 entries               all further applications share one entry
+ */
+
+import type { Clock } from "../../base/clock.ts";
+import { cutText } from "../../base/text/cut-text.ts";
+
+/** An integer below `MAX_OWNERS`. It means nothing to another process, so it must not be stored. */
+export type StateOwner = number;
+/** The owner of state that was loaded from a log. It is never rejected, and never named. */
+export const UNKNOWN_OWNER: StateOwner = 0;
+const FURTHER_OWNERS: StateOwner = 1;
+export const MAX_OWNERS = 2_000;
+const MAX_NAMES_OF_HOST = 100;
+const MAX_NAME_CHARS = 200;
+/** An entry without state keeps its number for this long, because a request may still wait with it. */
+const IDLE_MS = 60_000;
+const SWEEP_INTERVAL_MS = 1_000;
+const ANY = "*";
+
+/** A connection. The same object should be passed for each of its requests. */
+export interface StateClient {
+  readonly principal: string;
+  readonly host: string;
+}
+
+/** `*` stands for a part that varies. */
+export interface OwnerName extends StateClient {
+  readonly clientId: string;
+}
+
+interface Entry extends OwnerName {
+  readonly owner: StateOwner;
+  readonly key: string;
+  clientId: string;
+  usedMs: number;
+}
+
+const UUID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/gi;
+
+/** Replaces counters and random parts: `web-7d9f8c-producer12` becomes `web-*-producer*`. Short words such as `s3` stay. */
+function toPattern(clientId: string): string {
+  return clientId.replace(UUID, ANY).replace(/[a-z0-9]+/gi, (word) => {
+    if (!/\d/.test(word) || (word.length < 5 && /\D/.test(word))) return word;
+    return `${/^([a-z]{4,})\d+$/i.exec(word)?.[1] ?? ""}${ANY}`;
+  });
+}
+
+const toKey = (...parts: string[]): string => JSON.stringify(parts);
+
+export class StateOwners {
+  readonly #clock: Clock;
+  readonly #hasState: (owner: StateOwner) => boolean;
+  readonly #byKey = new Map<string, Entry>();
+  readonly #byOwner: (Entry | undefined)[] = [undefined];
+  readonly #free: StateOwner[] = [];
+  readonly #nameCounts = new Map<string, number>();
+  readonly #latest = new WeakMap<StateClient, { readonly clientId: string | null; readonly principal: string; readonly entry: Entry }>();
+  #sweptMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, hasState: (owner: StateOwner) => boolean) {
+    this.#clock = clock;
+    this.#hasState = hasState;
+    this.#byOwner.push({ owner: FURTHER_OWNERS, key: "", principal: ANY, clientId: ANY, host: ANY, usedMs: 0 });
+  }
+
+  /** Allocates nothing if the connection has asked before with the same client id. */
+  identify(client: StateClient, clientId: string | null): StateOwner {
+    const nowMs = this.#clock.monotonicMs();
+    const latest = this.#latest.get(client);
+    const isSame = latest?.clientId === clientId && latest.principal === client.principal;
+    const isListed = isSame && this.#byOwner[latest.entry.owner] === latest.entry;
+    const entry = isListed ? latest.entry : this.#find(client, cutText(clientId ?? "", MAX_NAME_CHARS), nowMs);
+    if (!isListed) this.#latest.set(client, { clientId, principal: client.principal, entry });
+    entry.usedMs = nowMs;
+    return entry.owner;
+  }
+
+  tryGetName(owner: StateOwner): OwnerName | undefined {
+    const entry = this.#byOwner[owner];
+    return entry && { principal: entry.principal, clientId: entry.clientId, host: entry.host };
+  }
+
+  /** Returns a text that is the same for an application on all its hosts. */
+  getFamily(owner: StateOwner): string {
+    const { principal = "", clientId = "" } = this.#byOwner[owner] ?? {};
+    return toKey(principal, toPattern(clientId));
+  }
+
+  #find(client: StateClient, clientId: string, nowMs: number): Entry {
+    const [principal, host, pattern] = [cutText(client.principal, MAX_NAME_CHARS), client.host, toPattern(clientId)];
+    let entry = this.#byKey.get(toKey(principal, pattern, host));
+    if (entry === undefined) {
+      this.#sweep(nowMs);
+      if ((this.#nameCounts.get(toKey(principal, host)) ?? 0) >= MAX_NAMES_OF_HOST) return this.#open(principal, ANY, ANY, host);
+      entry = this.#open(principal, pattern, clientId, this.#byKey.size < MAX_OWNERS / 2 ? host : ANY);
+    }
+    if (entry.clientId !== clientId && entry.owner !== FURTHER_OWNERS) entry.clientId = pattern;
+    return entry;
+  }
+
+  #open(principal: string, pattern: string, clientId: string, host: string): Entry {
+    const key = toKey(principal, pattern, host);
+    const known = this.#byKey.get(key);
+    if (known !== undefined) return known;
+    const owner = this.#free.pop() ?? this.#byOwner.length;
+    if (owner >= MAX_OWNERS) return this.#byOwner[FURTHER_OWNERS]!;
+    const entry = { owner, key, principal, clientId, host, usedMs: 0 };
+    this.#byKey.set(key, entry);
+    this.#byOwner[owner] = entry;
+    this.#countName(entry, 1);
+    return entry;
+  }
+
+  #countName({ principal, host }: Entry, change: number): void {
+    const key = toKey(principal, host);
+    const count = (this.#nameCounts.get(key) ?? 0) + change;
+    if (count === 0) this.#nameCounts.delete(key);
+    else this.#nameCounts.set(key, count);
+  }
+
+  #sweep(nowMs: number): void {
+    if (nowMs - this.#sweptMs < SWEEP_INTERVAL_MS) return;
+    this.#sweptMs = nowMs;
+    for (const entry of this.#byKey.values()) {
+      if (nowMs - entry.usedMs < IDLE_MS || this.#hasState(entry.owner)) continue;
+      this.#byKey.delete(entry.key);
+      this.#byOwner[entry.owner] = undefined;
+      this.#free.push(entry.owner);
+      this.#countName(entry, -1);
+    }
+  }
+}

@@ -1,0 +1,98 @@
+import { describe, expect, test } from "bun:test";
+import { MAX_OWNERS, UNKNOWN_OWNER } from "../../../src/flow/state/state-owners.ts";
+import { makeClientState } from "../support/client-state.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { RecordingLogger } from "../support/recording-telemetry.ts";
+
+const LIMIT = 100_000;
+const ITEM = 10;
+
+function setUp(total = 10 * LIMIT) {
+  const [clock, logger] = [new ManualClock(), new RecordingLogger()];
+  const state = makeClientState(clock, { groups: LIMIT, total }, logger);
+  const { groups } = state.budgets;
+  const identify = (clientId: string, host = "10.0.0.1") => state.identify({ principal: "User:a", host }, clientId);
+  /** Each attempt has a new connection. Returns how many were admitted. */
+  const create = (count: number, name: (at: number) => string, host: (at: number) => string = () => "10.0.0.1"): number => {
+    const before = groups.items;
+    for (let at = 0; at < count; at++) {
+      const owner = identify(name(at), host(at));
+      if (groups.admit(owner, ITEM)) groups.add(owner, 1, ITEM);
+    }
+    return groups.items - before;
+  };
+  const getNamed = () => state.report().find(({ kind }) => kind === "groups")?.application;
+  return { clock, logger, state, groups, identify, create, getNamed };
+}
+
+const toLetters = (at: number): string => [...String(at)].map((digit) => "ghijklmnop"[Number(digit)]).join("");
+
+describe("client state", () => {
+  test("stops the application that keeps growing, names it, and lets a neighbour grow", () => {
+    const { create, getNamed, logger } = setUp();
+    expect(create(20_000, (at) => `producer-${at}`)).toBe(10_500);
+    expect(create(300, () => "neighbour")).toBe(300);
+    expect(getNamed()).toEqual({ principal: "User:a", clientId: "producer-*", host: "10.0.0.1", items: 10_500, isRejected: true });
+    expect(logger.events.filter(({ event }) => event === "client-state.rejected")).toHaveLength(1);
+  });
+
+  test.each([
+    ["random client ids", toLetters, () => "10.0.0.1"],
+    ["a new host each time", () => "function", (at: number) => `10.1.${at >> 8}.${at & 255}`],
+  ])("an application with %s does not escape", (_, name, host) => {
+    const { create, getNamed } = setUp();
+    expect(create(20_000, name, host)).toBe(10_500);
+    expect(
+      create(
+        300,
+        () => "neighbour",
+        () => "10.0.0.2",
+      ),
+    ).toBe(300);
+    expect(getNamed()?.isRejected).toBe(true);
+  });
+
+  test("a large application may replace its state while another is rejected", () => {
+    const { create, groups, identify } = setUp();
+    create(6_000, () => "large");
+    create(10_000, () => "careless");
+    groups.add(identify("large"), -400, -400 * ITEM);
+    expect(create(700, () => "large")).toBe(700);
+  });
+
+  test("loaded state blames nobody, and leaves a smaller reserve after a takeover", () => {
+    const { create, groups, getNamed } = setUp();
+    groups.add(UNKNOWN_OWNER, 20_000, 2 * LIMIT);
+    expect(create(20, () => "neighbour")).toBe(20);
+    expect(getNamed()).toBeUndefined();
+    expect(create(10_000, () => "careless")).toBe(121);
+    expect(getNamed()?.clientId).toBe("careless");
+    expect(create(20, () => "neighbour")).toBe(20);
+  });
+
+  test("many careless applications leave room for one more", () => {
+    const { create, groups } = setUp();
+    create(30_000, (at) => toLetters(at % 50));
+    expect(groups.bytes).toBeLessThan(1.25 * LIMIT);
+    expect(create(30, () => "neighbour")).toBe(30);
+  });
+
+  test("all kinds together have a limit, and deleted state ends the rejections", () => {
+    const { create, state } = setUp(LIMIT);
+    state.budgets.offsets.add(UNKNOWN_OWNER, 1, LIMIT);
+    expect(create(5_000, () => "careless")).toBe(500);
+    state.budgets.offsets.add(UNKNOWN_OWNER, -1, -LIMIT);
+    expect(create(5_000, () => "careless")).toBe(5_000);
+  });
+
+  test("the table of applications is bounded, and reuses only entries without state", async () => {
+    const { identify, groups, clock } = setUp();
+    const kept = identify("kept");
+    groups.add(kept, 1, ITEM);
+    const fill = (prefix: string) => new Set(Array.from({ length: 5_000 }, (_, at) => identify(prefix + toLetters(at), `host-${at}`)));
+    expect(Math.max(...fill("a"))).toBe(MAX_OWNERS - 1);
+    await clock.advance(61_000);
+    const later = fill("b");
+    expect([later.size, later.has(kept), identify("kept")]).toEqual([MAX_OWNERS - 2, false, kept]);
+  });
+});
