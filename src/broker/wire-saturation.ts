@@ -2,7 +2,7 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
 import { LOAD_WORK } from "../cluster/load/load-reporter.ts";
-import { getWalKind } from "../config/wal-kinds.ts";
+import { needsOwnDevice } from "../config/wal-kinds.ts";
 import { IdleCores } from "../flow/idle-cores.ts";
 import { Saturation } from "../flow/saturation.ts";
 import type { FirstParts } from "./parts.ts";
@@ -10,7 +10,7 @@ import type { FirstParts } from "./parts.ts";
 type Parts = Pick<FirstParts, "config" | "world">;
 
 export function makeIdleCores({ config, world }: Parts): IdleCores {
-  const needsDevices = getWalKind(config.wal).deriveForBroker(0) === undefined;
+  const needsDevices = needsOwnDevice(config.wal);
   return new IdleCores({ ...world, brokerCount: config.getNumber("machine.brokers"), needsDevices });
 }
 

@@ -11,7 +11,7 @@ import { MOST_BROKERS } from "./limits.ts";
 import { listHttpListeners } from "./security/http-listeners.ts";
 import { isDeviceList, listDevices, parseWalSides, renderWalSides } from "./storage-urls.ts";
 import { badValue, parseBrokerCount } from "./values.ts";
-import { getWalKind } from "./wal-kinds.ts";
+import { getWalKind, needsOwnDevice } from "./wal-kinds.ts";
 
 export interface Machine {
   /** The number of cores that this process may use. */
@@ -112,12 +112,11 @@ export function explainFewerBrokers(config: BrokerConfig, machine: Machine): str
 
 /** Lists what limits the number of brokers for `auto`, the lowest limit first. That of the cores has no reason. */
 function findLimits(config: BrokerConfig, { cores, memoryLimitBytes }: Machine): readonly { count: number; reason?: string }[] {
-  const needsDevices = getWalKind(config.wal).deriveForBroker(0) === undefined;
   const gibibytes = memoryLimitBytes / BYTES_PER_BROKER;
   const limits = [
     { count: cores / config.getNumber("broker.cores") },
     config.objectStore.keptIn === "memory" && { count: 1, reason: "several processes cannot share an object store in memory" },
-    needsDevices && {
+    needsOwnDevice(config.wal) && {
       count: listDevices(config).length,
       reason: "each needs a device of its own; list more in `wal`, as in block:/dev/nvme1n1,/dev/nvme2n1, or use a file",
     },

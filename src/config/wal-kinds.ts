@@ -85,6 +85,9 @@ function blockWal(path: string): WalKind {
   };
 }
 
+/** Whether each broker of a machine needs a device of its own, which the operator lists in `wal`. */
+export const needsOwnDevice = (wal: WalConfig): boolean => getWalKind(wal).deriveForBroker(0) === undefined;
+
 export function getWalKind(wal: WalConfig): WalKind {
   switch (wal.kind) {
     case "memory":

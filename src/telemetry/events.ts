@@ -424,7 +424,8 @@ export const EVENTS = {
   "wal.replaced":
     "The broker was started with another WAL after a clean stop. Its partitions continue with the new one, and the old one can be deleted.",
   "wal.surplus": "This machine has a WAL for which no broker is started, because `brokers` was lowered. Nothing depends on it.",
-  "wal.surplus-needed": "Such a WAL could not be uploaded, and must be kept. The line has the reason and the remedy.",
+  "wal.surplus-needed":
+    "A WAL for which no broker is started could not be uploaded, and must be kept. The line has the reason and the remedy.",
   "wal.unreadable": "The WAL device cannot be read for an upload. The read is retried.",
   "wal.readable": "The WAL device can be read again.",
   "wal.header-unreadable": "The WAL device cannot be read, not even its header. If this lasts 30 s, the broker exits with code 70.",

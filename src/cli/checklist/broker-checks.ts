@@ -1,5 +1,5 @@
 /** The rows of the checklist about the brokers themselves: their number, zones, health, releases, storage and limits. */
-import { nameBrokers } from "../../client/admin/machines.ts";
+import { groupByMachine, nameBrokers } from "../../client/admin/machines.ts";
 import { formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.ts";
@@ -37,7 +37,7 @@ const isServing = ({ state }: BrokerReportFields): boolean => state === "serving
 
 function checkCount(check: string, reports: readonly BrokerReportFields[]): Check {
   const serving = reports.filter(isServing);
-  const [count, machines] = [serving.length, listMachines(serving)];
+  const [count, machines] = [serving.length, groupByMachine(serving)];
   const where = machines.length < count ? ` on ${counted(machines.length, "machine")}` : "";
   const detail = count === 1 ? "1 broker serves" : `${count} brokers serve${where}`;
   if (machines.length < LEAST_BROKERS) return failed(check, detail, `run brokers on at least ${LEAST_BROKERS} machines`);
@@ -47,15 +47,10 @@ function checkCount(check: string, reports: readonly BrokerReportFields[]): Chec
   return isKnown ? ok(check, detail) : unknown(check, `${detail}, and may share machines`, null);
 }
 
-/** A broker whose machine is unknown counts as a machine of its own. */
-function listMachines(reports: readonly BrokerReportFields[]): readonly (readonly BrokerReportFields[])[] {
-  return [...Map.groupBy(reports, ({ id, machineId }) => machineId ?? id).values()];
-}
-
 function checkZones(check: string, reports: readonly BrokerReportFields[]): Check {
   const lacking = reports.filter(({ rack }) => !rack).map(({ id }) => ({ id, text: "broker.rack is not set" }));
   if (lacking.length > 0) return failed(check, describeByBroker(lacking), "set broker.rack to the machine's zone");
-  const split = listMachines(reports.filter(isServing)).find((brokers) => brokers.some(({ rack }) => rack !== brokers[0]!.rack));
+  const split = groupByMachine(reports.filter(isServing)).find((brokers) => brokers.some(({ rack }) => rack !== brokers[0]!.rack));
   if (split !== undefined) {
     const detail = `${nameBrokers(split.map(({ id }) => id))} share a machine, and differ in broker.rack`;
     return failed(check, detail, "set broker.rack to the machine's zone");

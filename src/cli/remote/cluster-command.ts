@@ -5,6 +5,7 @@ import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
 import { addBuilds } from "../../client/admin/broker-builds.ts";
 import { unsupported } from "../../client/admin/brokers.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
+import { groupByMachine } from "../../client/admin/machines.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
 import { expectSuccess } from "../../client/client-troubles.ts";
@@ -116,7 +117,7 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
       }),
     );
   if (byMachine && reports.some(({ machineId }) => machineId === undefined)) throw unsupported("say which brokers share a machine");
-  const ordered = byMachine ? [...Map.groupBy(reports, ({ id, machineId }) => machineId ?? id).values()].flat() : reports;
+  const ordered = byMachine ? groupByMachine(reports).flat() : reports;
   const rows = addFailures(ordered, failures).map(({ sinceMs, wal, walId, partitions, ...report }) => {
     const place = cluster.brokers.find(({ brokerId }) => brokerId === report.id);
     return {

@@ -1,4 +1,4 @@
-/** Finds the brokers that share a machine, for `weir cluster drain` and `undrain`. */
+/** Finds the brokers that share a machine. */
 import { invalidValue, nonRetryable } from "../../base/trouble.ts";
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
@@ -13,6 +13,11 @@ export interface Machine {
 }
 
 const RUNNING_STATES = ["serving", "silent"];
+
+/** A broker whose machine is unknown counts as a machine of its own. */
+export function groupByMachine<Report extends BrokerReportFields>(reports: readonly Report[]): readonly (readonly Report[])[] {
+  return [...Map.groupBy(reports, ({ id, machineId }) => machineId ?? id).values()];
+}
 
 /** Lists the running brokers on the machine of broker `nodeId`, including that one. The list is empty if its machine is unknown. */
 export function listOnMachine(reports: readonly BrokerReportFields[], nodeId: number): readonly number[] {
