@@ -47,8 +47,8 @@ export interface JobKind<Input, Job extends JobSteps, Tools> {
 
 /**
  * Each other method is a *step*, with one argument and an optional signal. Its argument and its result are plain data and Uint8Arrays. An
- * array in the result is a part of a lent one, or is given to the caller. A step that takes over a few milliseconds awaits `TimeSlices`, because
- * all jobs share one thread.
+ * array in the result is a part of a lent one, or is given to the caller. A step that takes over a few milliseconds awaits `TimeSlices`,
+ * because all jobs share one thread.
  */
 export interface JobSteps {
   /** Called once, when no step is running. */

@@ -1,5 +1,5 @@
 /**
- * Splits long work into time slices (turns), so that the event loop stays responsive. Check `isOver` after each part, and await `next` when
+ * Splits long work into time slices, so that the event loop stays responsive. Check `isOver` after each part, and await `next` when
  * it is true.
  *
  * A request needs several event-loop iterations and waits for this work in each of them, so the slices are short. On a busy event loop they

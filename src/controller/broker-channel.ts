@@ -138,7 +138,7 @@ export class BrokerChannel {
 
   async #send(): Promise<void> {
     this.#isSending = true;
-    // Yielding here lets metadata changes that are submitted in the same turn of the event loop share one request to the controller.
+    // Yielding here lets metadata changes that are submitted in the same event-loop iteration share one request to the controller.
     await Promise.resolve();
     while (this.#queue.length > 0) {
       const sent = this.#takeRequest();

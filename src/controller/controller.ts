@@ -124,8 +124,8 @@ export class Controller {
       this.#pending.push({ request, isForwarded, mayReturn, resolve, reject });
       if (this.#isRunning) return;
       this.#isRunning = true;
-      // The controller begins to write the next metadata log entry one event-loop turn later, so that requests that arrive together share
-      // that entry.
+      // The controller begins to write the next metadata log entry one event-loop iteration later, so that requests that arrive together
+      // share that entry.
       this.#deps.clock.defer(() => {
         noteWork("the controller");
         this.#idle = this.#run();

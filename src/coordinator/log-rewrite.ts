@@ -76,9 +76,11 @@ const SLICE_BYTES = 64 * 1024;
 const SLICES_PER_LOG = 8;
 /** The pause after a slice, as a multiple of the time that the slice took. */
 const PAUSE_TIMES = 3;
+/** The shortest pause after a slice, so that other work also runs after a slice that took no measurable time. */
 const MIN_PAUSE_MS = 1;
 /** The interval for polling whether the rewritten records are in segment objects, and for retrying to advance the log start. */
 const CHECK_INTERVAL_MS = 1_000;
+/** The deadline of one request to the controller to advance the log start. */
 const ADVANCE_DEADLINE_MS = 60_000;
 /** The size is checked again after the log has grown by an eighth of the threshold. */
 const CHECKS_PER_GROWTH = 8;

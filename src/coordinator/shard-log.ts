@@ -34,7 +34,9 @@ export interface ShardLogOptions {
   readonly onLost: (reason: string) => void;
 }
 
+/** The default number of appended bytes between two samples of the log's size. */
 const SIZE_STEP_BYTES = 64 * 1024;
+/** The number of batches that must have waited too long for room before the log counts as overdue. */
 export const MAX_OVERDUE_BATCHES = 100;
 
 export class ShardLog {

@@ -26,6 +26,7 @@ interface Usage {
   atMs: number;
 }
 
+/** The period over which senders are counted, and the time constant with which their recent bytes decay. */
 const RECENT_MS = 1_000;
 /**
  * Defines a small sender. Its recent bytes are at most `share` of an even split of the WAL's rate among the senders, which count as at
@@ -34,6 +35,10 @@ const RECENT_MS = 1_000;
 const SMALL = { share: 1 / 3, leastSenders: 4, leastBytes: 48 * 1024, allBytes: 1024 * 1024 };
 /** Small senders wait too when the WAL's bytes in flight reach `windows` times its window, plus `bytes`. */
 const SMALL_LIMIT = { windows: 4, bytes: 4 * 1024 * 1024 };
+/**
+ * A producer's throttle time is `times` the part of its wait beyond `fromMs`, and at most `maxMs`. That moves a long queue into the
+ * clients, where it costs no bandwidth (decision 0043).
+ */
 const THROTTLE = { fromMs: 500, times: 4, maxMs: 5_000 };
 
 export class Admission {

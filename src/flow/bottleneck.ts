@@ -32,7 +32,9 @@ export interface BottleneckOptions extends StoragePort {
   readonly metrics: Metrics;
 }
 
+/** The interval between two polls of what the kernel has yet to send. */
 export const CHECK_INTERVAL_MS = 50;
+/** A write to the remote side that is still being sent after this time is a sign of a full network. */
 const SIDE_SENDING_MS = 200;
 /**
  * The window must keep deliveries at the target time for `forMs`, with at most `pauseMs` between two queued ones. The responses of a slow
@@ -48,6 +50,7 @@ const NEARLY_FULL = 7 / 8;
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
 /** While uploads are behind, producers may append this share of what uploads deliver. The rest shortens the backlog. */
 const PRODUCERS_SHARE = 3 / 4;
+/** A late delivery proves no queue if this process was late itself for at least this share of the delivery's time. */
 const OWN_DELAY_SHARE = 1 / 2;
 
 export class Bottleneck {

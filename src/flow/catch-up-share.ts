@@ -40,6 +40,7 @@ interface Limits {
   readonly readerCount: number;
 }
 
+/** The length of one measurement of the rates of producers and consumers. */
 const PERIOD_MS = 1_000;
 /** The rates are moving averages over about this number of periods. */
 const AVERAGED_PERIODS = 3;
@@ -64,6 +65,7 @@ const READERS_MARGIN = 0.9;
 const AT_LIMIT = 0.8;
 /** The most groups that get a share of their own. If more groups are behind, they divide these shares. */
 const MAX_GROUPS = 3;
+/** The longest pause that either rate limiter imposes on a producer or a consumer. */
 const LONGEST_PAUSE_MS = 2_000;
 
 const makePeriod = (sinceMs: number) => ({ sinceMs, producedBytes: 0, readBytes: 0, checks: 0, sendingChecks: 0, queueChecks: 0 });

@@ -2,6 +2,7 @@
 
 /** A timer counts as late from this delay on. The iterations of a healthy event loop take only a few milliseconds. */
 const LATE_FROM_MS = 20;
+/** The time for which a delay of this process is remembered. */
 const KEPT_MS = 10_000;
 
 export class OwnDelay {

@@ -74,7 +74,9 @@ export interface LoopTime {
 
 /** The warm-up time after a start. Until the JIT has compiled its code, a broker looks saturated and slow. */
 const COLD_MS = 60_000;
+/** A sample shows an overload if the event loop was busy for this share of its time. */
 const BUSY_SHARE = 0.9;
+/** A sample shows an overload if producers waited for one resource for more than this share of its time. */
 const WAITING_SHARE = 0.5;
 /** The broker is saturated if `overloaded` of the last `window` samples show an overload. A sample covers 2 s. */
 const SAMPLES = { window: 15, overloaded: 10 };
@@ -85,6 +87,7 @@ const LOWEST_SHARE = 0.25;
  * `relapseMs` after that is a relapse.
  */
 const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
+/** The hold time of a saturation that is no relapse. */
 const FIRST_HOLD_MS = 20_000;
 /**
  * A saturation is brief if its overload ends within this time. Detection takes 20 s, so the overload has lasted a minute at most. Clients

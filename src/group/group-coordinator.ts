@@ -71,6 +71,7 @@ export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
 }
 
 const MINUTE_MS = 60_000;
+/** The number of offsets that are processed between two chances to yield to the event loop. */
 const OFFSETS_IN_STEP = 256;
 
 export interface TopicOffsetsWanted {

@@ -169,8 +169,8 @@ class TransactionFinder {
   }
 
   /**
-   * Calls `examine` with the partition's log and returns its result, or undefined if the log cannot be read. Each retry calls `examine` again, so
-   * it must have no side effects if `tries` is above 1.
+   * Calls `examine` with the partition's log and returns its result, or undefined if the log cannot be read. Each retry calls `examine`
+   * again, so it must have no side effects if `tries` is above 1.
    */
   async #read<Result>(id: StreamId, examine: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
     try {

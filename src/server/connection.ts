@@ -9,7 +9,7 @@
  * clients take no memory from other clients. The requests of a tenant with limits are all gathered, each when the tenant's rate limiter
  * admits it, so the rest of their chunk waits there too.
  *
- * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-line` (order of requests), `output-queue`
+ * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
  * (bytes to send).
  */
 

@@ -30,7 +30,9 @@ export class Standstill {
     this.#dueWallMs = this.#clock.wallMs() + withinMs;
   }
 
-  /** Returns by how much the time set by `expectIteration` is overdue, if that shows a pause of the process. Otherwise it returns undefined. */
+  /**
+   * Returns by how much the time set by `expectIteration` is overdue, if that shows a pause of the process. Otherwise it returns undefined.
+   */
   measure(nowMs: number): number | undefined {
     const lateMs = Math.max(nowMs - this.#dueMs, this.#clock.wallMs() - this.#dueWallMs);
     return lateMs > LATE_MS ? lateMs : undefined;

@@ -92,8 +92,8 @@ export interface MovableStorage extends Pick<Storage, "flushToObjects"> {
   /** Bytes of these streams that are not committed: 0 when nothing of them lies in the WAL alone. */
   getWaitingBytes(ids: readonly StreamId[]): number;
   /**
-   * Uploads and commits everything of these streams, with their checkpoints, whose appends have ended. `onCommitting` runs in the turn in
-   * which the last of it is given to the metadata log; not at all when all of it was given before.
+   * Uploads and commits everything of these streams, with their checkpoints, whose appends have ended. `onCommitting` runs in the iteration
+   * in which the last of it is given to the metadata log; not at all when all of it was given before.
    */
   flushStreams(ids: readonly StreamId[], onCommitting: () => void, signal: AbortSignal): Promise<void>;
   /** Offset up to which the stream is committed once all uploads that have begun are. */

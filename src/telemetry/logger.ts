@@ -1,7 +1,7 @@
 /**
  * Implements Logger. It writes one line per event to a sink, as text for people or JSON for programs. Lines that repeat are counted instead
- * of written (`log-rate-limits.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is bounded
- * whatever clients do.
+ * of written (`log-rate-limits.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is
+ * bounded whatever clients do.
  *
  * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.5.0 serves nodeId=1 clusterId=...`
  */

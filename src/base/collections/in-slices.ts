@@ -1,8 +1,8 @@
 /**
- * Loops over long lists that yield to the event loop whenever their time slice (turn) is over (`base/time-slices.ts`). Anything else may run
+ * Loops over long lists that yield to the event loop whenever their time slice is over (`base/time-slices.ts`). Anything else may run
  * between two items. They are for async functions. Work that must end synchronously when it is short uses `base/work/steps.ts`.
  *
- * An item is taken and visited in the same turn. So a loop over a Map or a Set never visits an item that was removed during a pause.
+ * An item is taken and visited in the same time slice. So a loop over a Map or a Set never visits an item that was removed during a pause.
  */
 import type { TimeSlices } from "../time-slices.ts";
 import { sortInSteps } from "../work/steps.ts";

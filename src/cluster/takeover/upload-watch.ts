@@ -28,7 +28,7 @@ const PAUSE = { firstPauseMs: 2_000, maxPauseMs: 10_000 };
 export class UploadWatch {
   readonly #options: UploadWatchOptions;
   /**
-   * Maps each replica of a failed broker's WAL to whether an uploaded copy of it was found in the bucket, and when to look again. The key
+   * Maps each replica of a failed broker's WAL to whether an uploaded copy of it was found in the bucket, and when to poll again. The key
    * is the replica's description in the cluster metadata, which stays the same JavaScript object while the replica is in use.
    */
   readonly #searches = new WeakMap<RemoteWal["side"], Search>();

@@ -18,7 +18,7 @@ export function hasSeveralZones(brokers: readonly BrokerState[]): boolean {
 /**
  * Returns a function that chooses the leader for the next `count` partitions of a topic. Each availability zone first gets one partition,
  * unless its brokers have no capacity for more load. After that, the zones get partitions in proportion to their number of brokers. Ties
- * between zones, and the turns within a zone, follow the order of `brokers`.
+ * between zones, and the rotation within a zone, follow the order of `brokers`.
  */
 export function rotateZones(
   brokers: readonly BrokerState[],

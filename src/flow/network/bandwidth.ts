@@ -24,6 +24,7 @@ export type Priority = "metadata" | "wal" | (typeof QUEUES)[number];
 const MEBIBYTE = 1024 * 1024;
 /** The network or the volume counts as full for this long after its last queue. */
 export const FULL_FOR_MS = 3_000;
+/** The time for which `wasFull` and `isCongested` stay true after the last sign of a full network. */
 const LATELY_MS = 15_000;
 /** The share of the WAL's rate that background work gets on a full network. Its pauses are capped, so that it never stops completely. */
 const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };

@@ -15,6 +15,7 @@ export interface WindowShape {
 /** A `late` delivery may be a single outlier. A `queued` delivery is late too, and began after another late one had ended. */
 export type Delivery = "quick" | "late" | "queued";
 
+/** The smallest window. Late deliveries do not shrink it further. */
 export const LEAST_WINDOW_BYTES = 128 * 1024;
 /** Up to this size, the duration of a request is its latency alone. The transfer time of its bytes is negligible. */
 export const SMALL_BYTES = 64 * 1024;
@@ -24,8 +25,15 @@ const MAX_GROWTH = 8;
 const SETTLING_MS = 4_000;
 /** The target time includes this multiple of the server's usual latency. So the window can still grow if every request is slow. */
 const USUAL_TIMES = 1.5;
+/** A delivery is far too late if it takes more than this multiple of the target time. */
 const FAR_TOO_LATE = 1.25;
+/**
+ * Tells a slow server from a full network, on which fewer bytes would arrive sooner. The server is slow if a later delivery takes
+ * `timeShare` of the time of one that was far too late, with only `bytesShare` of its bytes. Its latency, up to `longestMs`, is then
+ * remembered for `forMs`.
+ */
 const SLOW_SERVER = { bytesShare: 1 / 3, timeShare: 0.8, forMs: 15_000, longestMs: 4_000 };
+/** A delivery is slow if it takes `ms` longer than `times` the latency of a small request. */
 const SLOW = { ms: 40, times: 2 };
 
 export class DeliveryWindow {

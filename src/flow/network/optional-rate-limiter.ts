@@ -1,4 +1,6 @@
-/** A rate limiter for bytes that applies only at times. Unlike with `base/rates/rate-limiter.ts`, the caller asks how long it should pause. */
+/**
+ * A rate limiter for bytes that applies only at times. Unlike with `base/rates/rate-limiter.ts`, the caller asks how long it should pause.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { payUntilMs } from "../../base/rates/paid-until.ts";
 

@@ -26,6 +26,7 @@ interface Waiter {
   readonly begin: () => void;
 }
 
+/** The interval at which waiting transfers are checked again. A rate limiter's pause can end while no transfer does. */
 const CHECK_INTERVAL_MS = 100;
 
 export class TransferQueue {

@@ -9,6 +9,7 @@ export const OPERATION_BYTES = 256 * 1024;
 
 /** The rate limiter allows a burst of this many milliseconds' worth of bytes, so that a timer that fires late costs no throughput. */
 const BYTES_BURST_MS = 5;
+/** The rate limiter allows a burst of at least this many milliseconds' worth of operations. */
 const OPERATIONS_BURST_MS = 10;
 /**
  * The rate limiter lets a burst of this many device operations pass without delay. That covers the WAL writes of one Kafka transaction,

@@ -8,6 +8,10 @@
  */
 import type { Throttling } from "./throttle-detector.ts";
 
+/**
+ * The time for which the broker stays below a measured rate, to see whether the stalls end. It is short, because a CPU quota also causes
+ * regular stalls, and the rate is then no limit of the volume (decision 0016).
+ */
 export const TRIAL_MS = 4_000;
 /** Two measured rates count as the same volume limit if they differ by at most this share. */
 const SAME_LIMIT_SHARE = 0.1;

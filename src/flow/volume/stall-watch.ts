@@ -10,7 +10,9 @@ import { OPERATION_BYTES } from "./allowance.ts";
 /** A write is overdue after this time, plus OVERDUE_FACTOR times the volume's usual write time, plus 1 ms for each 256 KiB of its size. */
 const OVERDUE_MS = 4;
 const OVERDUE_FACTOR = 3;
+/** The shortest interval between two polls for overdue writes. */
 const CHECK_INTERVAL_MS = 1;
+/** The time for which polling goes on after an overdue write. A write that is overdue for longer counts as hanging. */
 const WATCH_MS = 3_000;
 /**
  * The volume's usual write time is measured in periods of this length. It is the duration of the fastest write in the current and the

@@ -11,16 +11,22 @@ import { countOperations, type Rates } from "./allowance.ts";
 
 /** Write stalls are remembered for this long. That is enough to see the pattern of a volume whose budget is refilled once a second. */
 const KEPT_MS = 3_500;
+/** The shortest time that the stalls of a periodic pattern must span. */
 const PERIODIC_SPAN_MS = 150;
+/** The least share of that time in which writes must have stalled. */
 const PERIODIC_STALLED_SHARE = 0.05;
+/** The width of the interval around its expected time in which a periodic stall must end, as a share of the period. */
 const PERIOD_TOLERANCE = 0.1;
 /**
  * A write stall counts as long from this duration on. Three long stalls at regular intervals show that the volume throttles. Shorter stalls
  * can also come from the CPU scheduler, so four of them are needed.
  */
 const LONG_STALL_MS = 15;
+/** The shortest time that the stalls of a queued pattern must span. */
 const QUEUED_SPAN_MS = 500;
+/** The least share of that time, or of the writes in it, that must have stalled. */
 const QUEUED_SHARE = 0.5;
+/** The fewest stalls that form a pattern. Three stalls have two intervals, which can be compared. */
 const FEWEST_STALLS = 3;
 
 export interface Throttling {

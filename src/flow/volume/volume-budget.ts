@@ -27,7 +27,9 @@ import { WriteRate } from "./write-rate.ts";
 const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
 /** Throttling below both of these rates is not reported. The smallest cloud volumes allow 100 IOPS. */
 const LEAST_REPORTED: Rates = { operations: 80, bytes: 5_000_000 };
+/** The default rate of small writes. It stays below a volume of 1,000 IOPS, and delays a commit by 0.6 ms on average (decision 0016). */
 export const USUAL_WRITES_PER_SECOND = 800;
+/** The lowest rate of small writes, however few IOPS the volume has. */
 const FEWEST_WRITES_PER_SECOND = 150;
 /**
  * The share of the volume's IOPS that writes may use while there are reads too. Writes can be merged to need fewer operations, and reads
@@ -44,6 +46,7 @@ const OWN_WRITE_SHARE = 0.25;
  * up the whole limit would block this broker's own writes for ever.
  */
 const COPY_DELAY_MS = 10;
+/** The share of the volume's limits that is reserved for reads, so that writes cannot stop them completely. */
 const READ_RESERVE_SHARE = 0.025;
 /**
  * Uploads to the bucket must be able to read the WAL faster than it is written. Unless a volume limit is configured, they are guaranteed
@@ -57,7 +60,9 @@ const UPLOAD_READ_BYTES = 16 * 1024;
  */
 const SMALL_OPERATION_BYTES = 32 * 1024;
 const LARGE_OPERATION_BYTES = 192 * 1024;
+/** A volume that throttles by queueing is limited only if reads have at least this share of its operations. */
 const LEAST_READ_SHARE = 0.1;
+/** The length of one measurement of the volume's load. */
 const REVIEW_MS = 250;
 /**
  * The operator is warned when the load has reached a known limit of the volume in this many consecutive measurements of 250 ms (REVIEW_MS).

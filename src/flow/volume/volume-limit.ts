@@ -14,19 +14,24 @@ import type { Throttling } from "./throttle-detector.ts";
  * WAL's header, and for operations that the disk counts differently than the broker does.
  */
 const STATED_SHARE = 0.95;
+/** The share of a measured or assumed limit that the WAL uses. */
 const MEASURED_SHARE = 0.85;
 /**
  * The broker caps its own IOPS and throughput on the WAL's disk. A load that reaches this share of a cap counts as needing a higher cap.
  */
 const EXHAUSTED_SHARE = 0.9;
+/** A rate is near the allowed rate if the two differ by at most this share. */
 const NEAR_SHARE = 0.3;
+/** The factor by which the allowed rate rises in one step, while the load needs more. */
 const RISE = 1.05;
+/** A measured limit is forgotten when the volume has sustained more than this multiple of it. */
 const FORGOTTEN_ABOVE = 1.15;
 /**
  * After the broker has measured the disk's IOPS or throughput limit, it waits this long before it tries to exceed that limit. The wait
  * includes the 4 s test in which the broker stays below the limit to confirm it.
  */
 const FIRST_PAUSE_MS = 8_000;
+/** The longest wait before the broker tries to exceed a limit. The wait quadruples each time that the same limit is met again. */
 const LAST_PAUSE_MS = 600_000;
 /**
  * While the disk's real IOPS or throughput limit is unknown, the broker keeps below that of an AWS gp3 volume. It allows itself more only
@@ -34,6 +39,7 @@ const LAST_PAUSE_MS = 600_000;
  * the disk throttle.
  */
 const PATIENT_REVIEWS = 40;
+/** The time for which measurements are kept, to find the rate that the volume has sustained. */
 const HISTORY_MS = 10_000;
 /**
  * A disk has sustained an IOPS or throughput rate if it reached the rate in this many consecutive measurements (about 1.5 s). That is

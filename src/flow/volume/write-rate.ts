@@ -3,7 +3,7 @@
  * for acknowledgements, that rate adds only half a millisecond of latency, because each write then carries more requests.
  *
  * Clients that wait for an acknowledgement before they send more would lose throughput at that rate. So the broker briefly tries a faster
- * or slower rate, and keeps it depending on the throughput. In the state "free", writes are not paced:
+ * or slower rate, and keeps it depending on the throughput. In the state "free", writes are not rate-limited:
  *
  *   usual --commits waited in vain--> faster --more bytes, twice--> free --every 10 s-----> slower --as many bytes--> usual
  *     ^--------------no more bytes------'                            ^------fewer bytes------'
@@ -13,18 +13,21 @@
  */
 import { GP3_BASELINE } from "./allowance.ts";
 
+/** The length of one measurement of the throughput. */
 const WINDOW_MS = 40;
 /**
  * After this long without writes, the allowed number of writes a second returns to its default. The rate was adapted to the previous
  * clients, and the next load may come from others.
  */
 const PAUSE_MS = 250;
+/** The number of recent measurements that are kept for comparison. */
 const COMPARED_WINDOWS = 3;
 /**
- * Writes are paced to protect volumes with few IOPS. A volume that delivers more than this throughput, the baseline of gp3, is taken to be
- * faster. Its writes are then paced only by a configured or measured limit.
+ * Writes are rate-limited to protect volumes with few IOPS. A volume that delivers more than this throughput, the baseline of gp3, is taken
+ * to be faster. Its writes are then slowed only by a configured or measured limit.
  */
 const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
+/** The factor by which a trial raises the rate of writes. */
 const TRIAL_FACTOR = 1.5;
 /**
  * The broker briefly tries a higher or lower limit on WAL writes a second. It concludes that the limit matters only if the bytes written a
@@ -40,8 +43,10 @@ const IDLE_SHARE = 0.2;
  * The shortest wait that a timer achieves in practice. A commit that is delayed by a timer may wait this long even if less was requested.
  */
 const TIMER_MS = 1.25;
+/** The shortest and the longest pause after a failed trial. The pause doubles with each failure. */
 const FIRST_RETRY_MS = 80;
 const LAST_RETRY_MS = 10_000;
+/** The time in the state "free" after which a slower rate is tried. */
 const FREE_MS = 10_000;
 
 type Phase = "usual" | "faster" | "faster-again" | "free" | "slower";
@@ -78,7 +83,8 @@ export class WriteRate {
   }
 
   /**
-   * The number of small writes a second that is allowed now. It is Infinity if writes are not paced and no limit of the volume is known.
+   * The number of small writes a second that is allowed now. It is Infinity if writes are not rate-limited and no limit of the volume is
+   * known.
    */
   get perSecond(): number {
     return this.#isFastVolume ? this.ceiling : Math.min(this.#perSecond, this.ceiling);

@@ -20,6 +20,7 @@ import type { TopicWatch } from "./topic-watch.ts";
 const PIECE = 200;
 /** The most names that are matched without yielding to the event loop. That takes a millisecond or two. */
 const MOST_AT_ONCE = 2_000;
+/** The most patterns whose matches are cached. Clients choose the patterns, so their number needs a limit. */
 const MOST_PATTERNS = 1_000;
 
 /** Sorted topic names, as they were when the watch was at `position`. */

@@ -14,6 +14,7 @@ import type { ConsumerGroup } from "./consumer-group.ts";
 import type { GroupChange, Refusal, ResolvedPattern } from "./consumer-group-types.ts";
 import type { PatternMatches } from "./pattern-matches.ts";
 
+/** The shortest interval between two resolutions of a group's patterns. */
 const REFRESH_AT_MOST_EVERY_MS = 10_000;
 
 export interface PatternContext extends PatternScope {

@@ -21,8 +21,14 @@ import { RebalanceLog } from "./rebalance-log.ts";
 export const MAX_ENTRIES = 20_000;
 /** The most groups with offset events. They have their own limit, so that rebalances cannot evict them. */
 const MAX_OFFSET_LOGS = 2_000;
+/** The most topics that one offset event names. */
 const MAX_TOPICS = 10;
+/** The most topics with committed offsets that are examined when a member departs. */
 const MAX_DEPARTURE_TOPICS = 50;
+/**
+ * The stored difference between the wall clock and the monotonic clock is updated only if it is off by more than this. So jitter does not
+ * change the reported start of a history.
+ */
 const CLOCK_STEP_MS = 1000;
 /** A group with a longer id has no history, because the id alone would take more memory than the history. */
 const MAX_GROUP_ID_CHARS = 1_000;

@@ -2,6 +2,7 @@
 import type { GroupEventFields, GroupMemberFields, RetentionFields } from "../../protocol/lag/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 
+/** The most offset events that are kept for one group. */
 const MAX_EVENTS = 4;
 /** If a group returns after its offsets have expired, that is reported as a finding for this long. */
 const REPORTED_MS = 3_600_000;

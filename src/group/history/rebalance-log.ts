@@ -13,8 +13,10 @@ import {
 } from "./history-types.ts";
 import { RebalanceRules } from "./rebalance-rules.ts";
 
+/** The most rebalances and departures that are kept for one group. */
 const MAX_REBALANCES = 20;
 const MAX_DEPARTURES = 20;
+/** The most removed members that one rebalance lists. */
 const MAX_REMOVED = 3;
 /** A rebalance that waits longer than this for one member is reported as a finding. */
 const LONG_WAIT_MS = 60_000;

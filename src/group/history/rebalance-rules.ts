@@ -10,15 +10,18 @@ import type { HistoryFindingFields, RebalancePattern } from "../../protocol/lag/
 import type { Departure, HistoryGroup, HistoryMember, MemberTrigger } from "./history-types.ts";
 
 const MINUTE_MS = 60_000;
+/** The number of repetitions from which a series of departures is reported. */
 const TIMES = 3;
 /** The period in which three poll timeouts make a finding. With the default `max.poll.interval.ms`, they take more than 15 minutes. */
 const SLOW_WINDOW_MS = 30 * MINUTE_MS;
 /** The longest gap within a chain. Kubernetes waits up to five minutes before it restarts a process that keeps crashing. */
 const CHAIN_GAP_MS = 8 * MINUTE_MS;
+/** A membership counts as short if it lasts at most this time. */
 const SHORT_LIFE_MS = 2 * MINUTE_MS;
 const SHORT_VISIT_MS = MINUTE_MS;
 /** This number of short memberships within a minute is too high for a scheduled job. */
 const FREQUENT_VISITS = 9;
+/** A member is reported if it rejoins REJOIN_TIMES times, over at least REJOIN_SPAN_MS, with gaps of at most REJOIN_GAP_MS. */
 const REJOIN_GAP_MS = 20_000;
 const REJOIN_TIMES = 6;
 const REJOIN_SPAN_MS = 45_000;

@@ -48,6 +48,7 @@ export interface FetchProbesOptions {
 
 /** The most partitions in one request, and so in one round. */
 export const FETCH_QUERIES_MAX = 2_000;
+/** The deadline of a request to another broker. */
 const PEER_DEADLINE_MS = 3_000;
 
 export class FetchProbes {

@@ -26,14 +26,18 @@ import type { DepartureSource } from "./progress.ts";
 import { byLongestLag, type TopicLag, WatchedGroup } from "./watched-group.ts";
 import { WatchedPartition } from "./watched-partition.ts";
 
+/** The shortest interval between two sampling rounds. */
 export const SAMPLE_MS = 10_000;
 /**
  * The pause between two rounds, for each committed offset. Above 2,000 offsets the pause grows, so that the share of CPU time stays the
  * same.
  */
 const PAUSE_MS_PER_OFFSET = 5;
+/** The longest pause between two rounds, however many offsets there are. */
 const LONGEST_PAUSE_MS = 50_000;
+/** The deadline for reading the state of all share groups in one round. */
 const SHARE_STATE_MS = 3_000;
+/** The number of lags from which the listeners are called. So no call blocks the event loop with the lags of all groups. */
 const LAGS_PER_CALL = 200;
 
 export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets" | "pending" | "loaded">;

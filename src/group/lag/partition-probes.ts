@@ -47,6 +47,7 @@ export const LAG_WORK = "measuring lag";
 
 /** The most queries in one request. Encoding them takes about a millisecond. */
 const QUERIES_MAX = 2_000;
+/** The deadline of a request to another broker. It is longer than SEARCH_MS, so that a search can use all its time. */
 const PEER_DEADLINE_MS = 3_000;
 /** The limits of one request: the number of log opens and object store reads, the number of parallel searches, and their total time. */
 const COLD_READS_MAX = 32;
@@ -56,6 +57,7 @@ const SEARCH_MS = 1_500;
  * Within this number of offsets from the end, no estimate is made. They may all be markers, which an estimate would mistake for records.
  */
 const NEAR_END = 8;
+/** The size of a batch with one transaction marker. */
 const MARKER_BYTES = 78;
 
 export class PartitionProbes {

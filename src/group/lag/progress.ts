@@ -17,6 +17,7 @@ const PROMPT_MS = 60_000;
 const PROBE_AGE_MS = 180_000;
 /** From this number of commits on, it is no coincidence that a group commits the last record's own offset instead of the next one. */
 const SHORT_COMMITS = 3;
+/** The time after which such commits are reported. */
 const SHORT_MS = 45_000;
 /** Restarts are reported when RESTARTS_MIN members have joined and left at one offset, and the stall has lasted RESTARTING_MS. */
 const RESTARTS_MIN = 3;

@@ -15,6 +15,7 @@ import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
  */
 export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: number, timestampMs: number, stableEnd?: number];
 
+/** The size limits of the first read of a search, and of each later one. */
 const FIRST_READ_BYTES = 1024;
 const LATER_READ_BYTES = 256 * 1024;
 /** The most reads of one search. A longer run of aborted records is searched in several calls. */

@@ -28,6 +28,7 @@ const LOSS_KEPT_MS = 3_600_000;
  * rebalances.
  */
 const CALM_MS = 60_000;
+/** The number of departures from which a group counts as being in a crash loop. */
 const CRASH_LOOP_DEPARTURES = 3;
 const REBALANCING: ReadonlySet<string> = new Set(["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"]);
 

@@ -9,6 +9,7 @@ import type { Bounds, Place } from "./partition-probes.ts";
  * the memory of an object.
  */
 const [END, FIRST_MS, LAST_MS, MARK_LENGTH] = [0, 1, 2, 3];
+/** The most marks that are kept for one partition. */
 const MARKS_MAX = 8;
 
 export class WatchedPartition {

@@ -33,7 +33,9 @@ export interface GroupMovesOptions extends MovePorts, Pick<CoordinatorOptions, "
   readonly onBug: (error: unknown) => void;
 }
 
+/** The deadline of one delivery to the new coordinator. */
 const REQUEST_MS = 2_000;
+/** The pause before a delivery is retried. */
 const RETRY_MS = 200;
 /** How long a failed delivery is retried. That outlasts a half-open connection, and the takeover of a new leader that fails. */
 const GIVE_UP_MS = 30_000;

@@ -29,6 +29,7 @@ export interface ShareOffset {
 
 /** The most calls in flight for one request. The limit keeps the requests between brokers small. */
 const MOST_CALLS = 500;
+/** The first and the longest pause before a call is retried. The pause doubles each time. */
 const FIRST_PAUSE_MS = 10;
 const LONGEST_PAUSE_MS = 500;
 

@@ -30,7 +30,9 @@ export interface StateManagerOptions {
   onBug(error: unknown): void;
 }
 
+/** The pause before the state of an unsettled group is settled again. */
 const RETRY_MS = 1_000;
+/** The shortest interval between two checks for lost state of one group. */
 const CHECK_EVERY_MS = 30_000;
 
 type Outcome = GroupError | undefined;

@@ -9,6 +9,7 @@ export type { Subtopology, TopicInfo };
 export const MAX_TASKS = 50_000;
 /** The number of subtopologies is limited, because deriving partition counts takes quadratic time in it. */
 const MAX_SUBTOPOLOGIES = 1_000;
+/** The most topics that a topology may name. */
 const MAX_NAMED_TOPICS = 20_000;
 /** The length is limited, because the id of each task repeats the subtopology id. Kafka Streams uses a number. */
 export const MAX_SUBTOPOLOGY_ID_LENGTH = 255;

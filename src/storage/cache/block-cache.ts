@@ -39,7 +39,7 @@ export class BlockCache {
     return this.#kept.has(key) || this.#passed.has(key);
   }
 
-  /** Still the cache's: whoever goes on with it after this turn retains it first. */
+  /** The cache still owns the block. A caller must retain it before it yields to the event loop. */
   get(key: string): HeldBlock | undefined {
     const kept = this.#kept.get(key);
     if (kept !== undefined) return kept.held;

@@ -29,7 +29,7 @@ export interface RewriterOptions extends BlockScannerOptions {
   readonly objectBytes: number;
   /** Shared with uploads. */
   readonly budget: MemoryBudget;
-  /** Paces the bytes that are read and written. Shared with merging. */
+  /** Limits the rate of the bytes that are read and written. Shared with merging. */
   readonly limiter: RateLimiter;
 }
 

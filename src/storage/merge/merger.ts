@@ -69,7 +69,7 @@ export interface MergerOptions {
   readonly budget: MemoryBudget;
   /** Shared with log compaction. */
   readonly buffers: BufferPool;
-  /** Paces the bytes that are read and written. Shared with log compaction. */
+  /** Limits the rate of the bytes that are read and written. Shared with log compaction. */
   readonly limiter: RateLimiter;
 }
 
@@ -457,7 +457,9 @@ export class Merger {
     return { objectKey, objectSizeBytes, replacements };
   }
 
-  /** In one turn, so that the objects share a slot of the metadata log. Written ones are committed even if another has failed. */
+  /**
+   * Commits in one event-loop iteration, so that the objects share a slot of the metadata log. A failed object does not stop the others.
+   */
   async #commit(writes: readonly Promise<ObjectReplacement>[], pass: Pass): Promise<void> {
     const { replacements } = this.#options;
     const commit = async (write: PromiseSettledResult<ObjectReplacement>): Promise<void> => {
@@ -550,7 +552,7 @@ export class Merger {
 
 const storedBytesOf = (runs: readonly PlannedRun[]): number => runs.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
 
-/** Its rejection is looked at later. */
+/** Its rejection is handled later. */
 function markHandled<Result>(promise: Promise<Result>): Promise<Result> {
   promise.catch(() => undefined);
   return promise;

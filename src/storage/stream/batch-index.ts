@@ -11,6 +11,7 @@ import { assert, assertSafe } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
 import type { WalLocation } from "../wal/wal.ts";
 
+/** The number of rows of a new index. */
 const INITIAL_CAPACITY = 8;
 
 /** The fields of a row. Eight numbers fill one CPU cache line, so an append to one of many streams touches only one cache line. */

@@ -38,6 +38,7 @@ import type { TailSource } from "./tail-slice.ts";
  */
 const DEVICE_READ_BATCHES = 1_024;
 const DEVICE_READ_PLACES = 128;
+/** The longest time that a read waits for memory before it fails. */
 const BUDGET_WAIT_MS = 5_000;
 /** The usual and the largest read-ahead window of one sequential consumer, in bytes of uncompressed blocks. */
 const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;

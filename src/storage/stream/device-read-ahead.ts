@@ -12,7 +12,9 @@ import type { StreamLog } from "./stream-log.ts";
 
 /** The most reads that are kept ahead of one consumer. The device has few threads for reads, and uploads need them too. */
 const MAX_DEPTH = 4;
+/** The most consumers of one stream for which the device is read ahead. */
 const MAX_CONSUMERS_OF_A_STREAM = 16;
+/** The interval at which the reads of consumers that have not returned are dropped. */
 const IDLE_MS = 2_000;
 
 export interface EarlyRead {

@@ -45,6 +45,7 @@ export interface Located {
   readonly blockNumber: number;
 }
 
+/** The most attempts to find the object of an offset. A merge can replace the object between the lookup and the read. */
 const RESOLVE_ATTEMPTS = 4;
 /** The most objects whose indexes are prefetched at once for one consumer. */
 const INDEXES_AHEAD = 64;

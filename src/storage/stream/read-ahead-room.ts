@@ -12,8 +12,10 @@ import type { Clock } from "../../base/clock.ts";
 const OWN_PART = 3 / 4;
 /** Announced reads leave this fraction of the read-ahead space free. Otherwise they would take all the space that a window releases. */
 const UNANNOUNCED_PART = 1 / 8;
+/** A consumer loses its share after an absence of MIN_ABSENCE_MS plus twice its longest pause, or of MAX_ABSENCE_MS at most. */
 const MIN_ABSENCE_MS = 3_000;
 const MAX_ABSENCE_MS = 600_000;
+/** The shortest interval between two searches for absent consumers. */
 const SWEEP_INTERVAL_MS = 1_000;
 
 /** One consumer's use of the read-ahead space. Only `ReadAheadRoom` changes it. */

@@ -12,7 +12,9 @@
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { ReadAheadRoom, RoomUser } from "./read-ahead-room.ts";
 
+/** The most read positions that are tracked for one stream. */
 const MAX_CURSORS = 16;
+/** The first and smallest read-ahead window. It doubles from there. */
 export const FIRST_WINDOW_BYTES = 256 * 1024;
 /**
  * A read that takes at least this long has waited for the object store. A shorter wait is for the CPU or a local disk, and more parallel

@@ -7,7 +7,7 @@ import type { SegmentWriter } from "../segment/segment-writer.ts";
 import type { PayloadPlace, Wal } from "../wal/wal.ts";
 import type { PartRun, PlannedBlock } from "./upload-plan.ts";
 
-/** Each look at a batch misses the processor's cache. */
+/** Each access to a batch misses the processor's cache. */
 const SAMPLES = 8;
 
 export class GatheredBlock {

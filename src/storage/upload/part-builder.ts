@@ -49,7 +49,7 @@ export interface BuiltObject {
 interface Effort {
   /** A group is closed when it reaches this size. Its jobs are then short enough not to delay a cold read. */
   readonly groupBytes: number;
-  /** The same for the batches, which the event loop lists in one turn. */
+  /** The same for the batches, which the event loop lists in one iteration. */
   readonly groupBatches: number;
   /** Blocks that are read from the device side by side. */
   readonly reads: number;
@@ -127,7 +127,7 @@ export class PartBuilder {
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
       const effort = isUrgent() ? URGENT : USUAL;
-      // A busy event loop has few turns. Uploads stay ahead if each group has more than producers have added during the last one.
+      // A busy event loop has few iterations. Uploads stay ahead if each group has more than producers have added during the last one.
       const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
       seenLsn = wal.headLsn;
       const groupBytes = Math.min(Math.max(effort.groupBytes, wantedBytes), MAX_GROUP_BYTES);

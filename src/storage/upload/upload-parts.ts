@@ -25,7 +25,7 @@ export interface Part {
   readonly weight: number;
   readonly cutNumber: number;
   readonly proof: UploadProof;
-  /** Runs once, in the turn in which the part is given to the metadata log. */
+  /** Runs once, in the event-loop iteration in which the part is given to the metadata log. */
   readonly onCommitting: (() => void) | undefined;
   uploaded: Promise<UploadedObject> | undefined;
 }

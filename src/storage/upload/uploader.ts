@@ -250,7 +250,7 @@ export class Uploader {
     this.#requestCut();
   };
 
-  /** After the present turn, so that an append's caller has brought its own state (what a checkpoint holds) up to date. */
+  /** Runs after this event-loop iteration, so that an append's caller has updated its own state, which a checkpoint holds. */
   #requestCut(): void {
     if (this.#isCutDeferred) return;
     this.#isCutDeferred = true;

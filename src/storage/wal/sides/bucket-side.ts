@@ -238,7 +238,7 @@ export class BucketSide implements WalSide {
   }
 
   /**
-   * Sends the waiting WAL writes to the bucket at the end of the current event-loop turn, so that all writes of that turn share one PUT.
+   * Sends the waiting WAL writes to the bucket at the end of the current event-loop iteration, so that all its writes share one PUT.
    */
   #deferSend(): void {
     if (this.#isSendDeferred) return;

@@ -1,5 +1,5 @@
 /**
- * Avro's object container files. They are read in the broker, in short turns, with limits on every size and count.
+ * Avro's object container files. They are read in the broker, in short time slices, with limits on every size and count.
  *
  * | Part | Content |
  * |---|---|
