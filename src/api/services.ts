@@ -9,7 +9,7 @@ import type { Profiler } from "../base/work/profiler.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
-import type { FetchPace } from "../flow/fetch-pace.ts";
+import type { FetchInterval } from "../flow/fetch-interval.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import type { LagSampler } from "../group/lag/lag-sampler.ts";
 import type { LinkServices } from "../link/link-services.ts";
@@ -94,7 +94,7 @@ export interface ApiServices {
   /** The offset ranges of each partition that are in the object store. */
   readonly ranges: CommittedRangesPort;
   readonly waiters: FetchWaiters;
-  readonly fetchPace: FetchPace;
+  readonly fetchInterval: FetchInterval;
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;
   /** Decompresses a batch's records up to a size limit. See `protocol/compression.ts`. */

@@ -5,7 +5,7 @@ import { createApiHandlers } from "../api/served-apis.ts";
 import type { LagSources } from "../api/services.ts";
 import type { StatsSources } from "../api/stats/stats-sources.ts";
 import { readClientMetricsSubscription } from "../config/client-metrics-settings.ts";
-import { FetchPace } from "../flow/fetch-pace.ts";
+import { FetchInterval } from "../flow/fetch-interval.ts";
 import type { LinkServices } from "../link/link-services.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { decompress as decompressBytes } from "../protocol/compression.ts";
@@ -54,7 +54,7 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     partitions,
     topicRules,
     waiters,
-    fetchPace: new FetchPace(world),
+    fetchInterval: new FetchInterval(world),
     authorizer,
     credentials,
     tokens,

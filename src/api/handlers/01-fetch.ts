@@ -22,7 +22,7 @@
  * behind gets its share (`flow/catch-up-share.ts`). Only bytes that are sent count for it. A client above its quota gets an empty response
  * with the throttle time, before anything is read.
  *
- * While the event loop is busy, a consumer that is up to date gets fewer and larger responses (`flow/fetch-pace.ts`).
+ * While the event loop is busy, a consumer that is up to date gets fewer and larger responses (`flow/fetch-interval.ts`).
  *
  * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader
  * (`relay/relayed-fetch.ts`).
@@ -59,7 +59,7 @@ import { measureRead, type RecordCountServices, RecordCounts } from "../topics/r
 
 type Services = FetchWaitServices &
   RecordCountServices &
-  Pick<ApiServices, "admin" | "fetchPace" | "quotas" | "random" | "relay" | "storage">;
+  Pick<ApiServices, "admin" | "fetchInterval" | "quotas" | "random" | "relay" | "storage">;
 
 const REPLICAS_FROM_VERSION = 11;
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
@@ -131,9 +131,9 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       const sessionId = fetch.kind === "incremental" ? fetch.session.id : NO_SESSION;
       return newFetchResponse({ throttleTimeMs: room.throttleMs, sessionId });
     }
-    const { fetchPace, storage, waiters } = this.services;
+    const { fetchInterval, storage, waiters } = this.services;
     const { catchUp } = storage.admission;
-    const paceMs = request.minBytes > 0 ? Math.min(fetchPace.getPauseMs(context.connection), request.maxWaitMs - waitedMs) : 0;
+    const paceMs = request.minBytes > 0 ? Math.min(fetchInterval.getPauseMs(context.connection), request.maxWaitMs - waitedMs) : 0;
     const share = catchUp.findLimit(context.connection);
     const shareBytes = Math.max(share?.maxBytes ?? Number.POSITIVE_INFINITY, request.minBytes);
     const maxBytes = Math.min(request.maxBytes, this.#maxBytes, room.maxBytes, shareBytes);
@@ -159,7 +159,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (context.apiVersion >= REPLICAS_FROM_VERSION) this.#followReplicas(read, context, request.rackId);
     const behind = listBehind(read);
     catchUp.noteResponse(context.connection, read.bytes, behind);
-    if (read.bytes > 0 && behind === undefined && !read.reads.some(isRelayed)) fetchPace.noteUpToDate(context.connection);
+    if (read.bytes > 0 && behind === undefined && !read.reads.some(isRelayed)) fetchInterval.noteUpToDate(context.connection);
     return this.#answer(fetch, read, context, isReadCommitted);
   }
 

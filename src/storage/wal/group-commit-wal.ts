@@ -3,8 +3,9 @@
  * the device, and acknowledged (*released*) strictly in LSN order.
  *
  * The moment at which the open commit is closed and written depends on the writes in flight:
- * - With no write in flight, it is written at the end of the event-loop turn. So an idle broker acknowledges after one device write.
- * - With fewer writes in flight than allowed, it is written once it has GATHER_BYTES. A large commit does not wait for the end of the turn.
+ * - With no write in flight, it is written at the end of the event-loop iteration. So an idle broker acknowledges after one device write.
+ * - With fewer writes in flight than allowed, it is written once it has GATHER_BYTES. A large commit does not wait for the end of
+ *   the iteration.
  * - Otherwise it is written when another write completes. It is closed earlier if the next entry does not fit.
  *
  * A commit stays open for longer while the volume is at its limit (`flow/volume/volume-budget.ts`), or while the remote replica would not send
@@ -116,7 +117,7 @@ export class GroupCommitWal implements Wal {
   #submittedLsn: Lsn;
   #isPumpDeferred = false;
   #isPumpQueued = false;
-  #paceTimer: TimerHandle | undefined;
+  #delayTimer: TimerHandle | undefined;
   #onCommitTime: ((tookMs: number) => void) | undefined;
   #onDelivered: Parameters<Wal["onDelivered"]>[0] | undefined;
   /** The bytes that were appended since the WAL was opened. Neither this counter nor `#releasedBytes` includes padding. */
@@ -470,14 +471,14 @@ export class GroupCommitWal implements Wal {
 
   #pumpAfterAppend(commit: Commit): void {
     if (commit.usedBytes >= OPERATION_BYTES) this.#pumpAfterEvent();
-    // Schedules an attempt to write the appended records to the WAL's device at the end of this event-loop turn. No attempt is needed if
-    // the write is being delayed on purpose and a timer for it is already set.
-    if (this.#paceTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isPaced(commit)) this.#deferPump();
+    // Schedules an attempt to write the appended records to the WAL's device at the end of this event-loop iteration. No attempt is needed
+    // if the write is being delayed on purpose and a timer for it is already set.
+    if (this.#delayTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isDelayed(commit)) this.#deferPump();
   }
 
   /**
-   * Starts the writes of waiting commits in a microtask, and not at the end of the event-loop turn. The device then writes while the event
-   * loop reads the remaining sockets.
+   * Starts the writes of waiting commits in a microtask, and not at the end of the event-loop iteration. The device then writes while the
+   * event loop reads the remaining sockets.
    */
   #pumpAfterEvent(): void {
     if (this.#isPumpQueued) return;
@@ -503,7 +504,7 @@ export class GroupCommitWal implements Wal {
       if (this.#failure !== undefined || this.#writer.inFlight >= this.#options.writeDepth) return;
       if (commit.isSubmitted) continue;
       if (commit.isOpen && this.#writer.inFlight > 0 && commit.usedBytes < GATHER_BYTES) return;
-      if (this.#prewriter?.isInTheWay(endOf(commit)) || this.#isPaced(commit)) return;
+      if (this.#prewriter?.isInTheWay(endOf(commit)) || this.#isDelayed(commit)) return;
       if (commit.isOpen) this.#close(commit);
       if (this.#isTooFarAhead(commit)) return;
       this.#submit(commit);
@@ -514,13 +515,13 @@ export class GroupCommitWal implements Wal {
    * Returns whether the write of this WAL commit must be delayed. It must if the volume is at its IOPS or throughput limit, or if the WAL's
    * remote replica is not ready for another write. A timer is then set to try again.
    */
-  #isPaced(commit: Commit): boolean {
+  #isDelayed(commit: Commit): boolean {
     const { clock } = this.#options;
     const sideMs = commit.isOpen ? (this.sides?.getWaitMs(commit.usedBytes) ?? 0) : 0;
     const waitMs = sideMs || (this.#budget?.getWriteWaitMs(clock.monotonicMs(), commit.usedBytes, commit.isOpen) ?? 0);
     if (waitMs === 0 || this.#isClosing) return false;
-    this.#paceTimer ??= clock.schedule(Math.ceil(waitMs), () => {
-      this.#paceTimer = undefined;
+    this.#delayTimer ??= clock.schedule(Math.ceil(waitMs), () => {
+      this.#delayTimer = undefined;
       this.#pump();
     });
     return true;

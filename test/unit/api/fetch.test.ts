@@ -1,6 +1,6 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { type FetchReadOptions, readTargets } from "../../../src/api/fetch/fetch-read.ts";
-import { SAMPLE_MS } from "../../../src/flow/fetch-pace.ts";
+import { SAMPLE_MS } from "../../../src/flow/fetch-interval.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";

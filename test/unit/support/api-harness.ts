@@ -11,7 +11,7 @@ import type { Profiler } from "../../../src/base/work/profiler.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../../../src/coordinator/share-state-port.ts";
-import { FetchPace } from "../../../src/flow/fetch-pace.ts";
+import { FetchInterval } from "../../../src/flow/fetch-interval.ts";
 import { GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../src/group/moves/group-moves.ts";
 import type { Forwarder } from "../../../src/link/forward/forwarder.ts";
@@ -242,7 +242,7 @@ export class ApiHarnessOver<Held extends Storage> {
       blockCodecs,
       clientMetrics,
       waiters: this.waiters,
-      fetchPace: new FetchPace({ ...shared, processor: { readBusyMs: parts.readBusyMs ?? (() => 0) } }),
+      fetchInterval: new FetchInterval({ ...shared, processor: { readBusyMs: parts.readBusyMs ?? (() => 0) } }),
       groups,
       transactions: coordinator,
       gate,

@@ -92,7 +92,7 @@ export function addBenchSubcommand(program: Command, run: Run): void {
     .option("--rate <records>", "records a second, or max for the highest rate that the groups also read (default: 1000)", parseRate)
     .option("--record-size <bytes>", "the size of a value, such as 100 or 16KiB (default: 1000)", parseRecordSize)
     .option("--values <kind>", "json, or random bytes that do not compress (default: json)", parseOneOf("--values", ["json", "random"]))
-    .option("--keys <count>", "give the records so many different keys (default: no keys)", parseBetween("--keys", 0, 1_000_000_000))
+    .option("--keys <count>", "the number of different keys of the records (default: no keys)", parseBetween("--keys", 0, 1_000_000_000))
     .option("--partitions <count>", "partitions of the topic (default: 12)", parseBetween("--partitions", 1, 10_000))
     .option("--producers <count>", "producers that share the rate (default: 1)", parseBetween("--producers", 1, 100))
     .option("--groups <count>", "consumer groups that each read everything (default: 1)", parseBetween("--groups", 0, 20))
@@ -110,7 +110,7 @@ export function addBenchSubcommand(program: Command, run: Run): void {
     .option("--topic-config <key=value>", "a setting of the topic; can be repeated", collect, [])
     .option(
       "--stall <time>",
-      "list each time in which records wait so long (default: 500ms, or 1500ms with transactions)",
+      "list each stall in which records wait at least this long (default: 500ms, or 1500ms with transactions)",
       parseDuration("--stall", 1),
     )
     .option("--report <file>", "also write the result as one HTML file, with charts and without secrets")

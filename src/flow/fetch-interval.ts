@@ -19,21 +19,21 @@ const STEP_MS = 5;
 const MAX_INTERVAL_MS = 20;
 const CALM_SHARE = 0.85;
 
-export interface FetchPaceOptions {
+export interface FetchIntervalOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
   /** As `Processor` of `machine/processor.ts`. If the busy time is NaN, no fetch is delayed. */
   readonly processor: { readBusyMs(): number };
   readonly metrics: Metrics;
 }
 
-export class FetchPace {
-  readonly #options: FetchPaceOptions;
+export class FetchInterval {
+  readonly #options: FetchIntervalOptions;
   /** The earliest time of each consumer's next response. */
   readonly #dueMs = new WeakMap<object, number>();
   #last: LoopTime;
   #intervalMs = 0;
 
-  constructor(options: FetchPaceOptions) {
+  constructor(options: FetchIntervalOptions) {
     this.#options = options;
     this.#last = { atMs: options.clock.monotonicMs(), busyMs: options.processor.readBusyMs() };
     const help = "Least time between two responses to a consumer that is up to date. It is 0 unless the event loop is busy.";

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { FetchPace, SAMPLE_MS } from "../../../src/flow/fetch-pace.ts";
+import { FetchInterval, SAMPLE_MS } from "../../../src/flow/fetch-interval.ts";
 import { NO_METRICS } from "../support/recording-telemetry.ts";
 
 function setUp() {
   let [nowMs, busyMs] = [0, 0];
-  const pace = new FetchPace({ clock: { monotonicMs: () => nowMs }, processor: { readBusyMs: () => busyMs }, metrics: NO_METRICS });
+  const pace = new FetchInterval({ clock: { monotonicMs: () => nowMs }, processor: { readBusyMs: () => busyMs }, metrics: NO_METRICS });
   const consumer = {};
   const pass = (ms: number, busyShare: number): void => {
     nowMs += ms;
