@@ -1,18 +1,19 @@
 /**
- * Finds the brokers that must receive no partitions because they do not respond, although the metadata log lists them as running.
- * The log learns that a broker has died only when its WAL is recovered, and that may never happen for a lost machine. A lost machine also
- * sends no TCP reset, so an open connection proves nothing.
+ * Finds the brokers that must receive no partitions because they do not respond, although the metadata log lists them as running. The log
+ * learns that a broker has died only when its WAL is recovered, and that may never happen for a lost machine. A lost machine also sends no
+ * TCP reset, so an open connection proves nothing.
  *
  * Rule: a broker receives partitions only if it has shown a sign of life after the change was requested. For example, broker 3 loses power
  * and a client then creates a topic. The controller pings brokers 2 and 3. Only broker 2 responds, so broker 3 gets no partition.
  *
- * A change can name brokers that have responded to its sender (`started-brokers.ts`). That is such a sign of life too.
+ * The broker that requests a change can list the brokers that have just responded to it (`started-brokers.ts`). The controller accepts that
+ * as a sign of life too.
  *
  * A broker that is suspected of having failed counts as absent without a ping. A broker that is shutting down counts as absent too.
  * Otherwise two brokers that stop together would pass their partitions back and forth.
  *
- * Neighbours: `controller.ts` calls this before it places partitions. `recovery/outside-presence.ts` does the check for processes that have
- * no connections to the brokers.
+ * `controller.ts` calls this code before it places partitions. `recovery/outside-presence.ts` does the check for processes that have no
+ * connections to the brokers.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -26,12 +27,15 @@ import { isAnswering, type PeerNetwork, SILENCE_MS } from "../peer/peer-network.
 import type { Change, Request } from "./changes.ts";
 import type { IsAbsent } from "./placement/placement.ts";
 
-/** Checks whether the broker's process is alive. The controller's check resolves within PRESENCE_WITHIN_MS. */
+/**
+ * A function that checks whether a broker's process is alive. The implementation that the controller uses resolves within
+ * PRESENCE_WITHIN_MS.
+ */
 export type CheckPresence = (broker: BrokerState, member: MemberInfo | undefined) => Promise<boolean>;
 
 /**
- * How long the controller waits for a broker to respond before it places partitions, counted from the first unanswered ping. Other metadata
- * changes wait too, but only once for each broker that falls silent.
+ * How long the controller waits for a broker to respond before it places partitions, counted from the first unanswered ping. This wait also
+ * delays all other metadata changes, but only once for each broker that stops responding.
  */
 export const PRESENCE_WITHIN_MS = SILENCE_MS;
 /** The pause before a failed ping is retried. A broker that has only just registered may reject a connection or two. */

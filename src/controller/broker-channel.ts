@@ -32,7 +32,10 @@ interface QueuedChange {
   readonly reject: (reason: unknown) => void;
 }
 
-/** A broker batches metadata changes into requests to the controller. A request is full at this many bytes, or at the count below. */
+/**
+ * A broker batches metadata changes into requests to the controller. This is the estimated size at which a request is full. A request is
+ * also full when it has MAX_CHANGES_PER_REQUEST changes.
+ */
 const TARGET_REQUEST_BYTES = 524_288;
 const MAX_CHANGES_PER_REQUEST = 2_000;
 /** The most metadata changes that a broker queues for the controller. Further changes are rejected with a retryable error. */

@@ -63,7 +63,7 @@ import type { StartedBrokers } from "./started-brokers.ts";
 export interface UndeleteOptions {
   /** How long deleted data is kept for `weir topic undelete`. With 0, none is kept. */
   readonly keptMs: number;
-  /** True: the lower limits of `--memory` apply (`gc/memory-surplus.ts`). */
+  /** True if the broker runs with `--memory`. Less deleted data is then kept for undeletion (`gc/memory-surplus.ts`). */
   readonly isInMemory?: boolean;
   /** Returns the effective retention of a topic that has these topic-level settings. */
   getRetention(configs: ReadonlyMap<string, string>): TopicRetention;
@@ -106,7 +106,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   #nextProducerId = 0;
   #producerIdsLeft = 0;
   #producerIdRefill: Promise<void> | undefined;
-  /** The block that follows the one in use. It has no `firstId` while it is being reserved. */
+  /**
+   * The spare block of producer ids, which this broker uses when its current block runs out. `firstId` is not set until the controller has
+   * reserved the block.
+   */
   #spareProducerIds: { readonly block: Promise<ProducerIdBlock>; firstId?: number } | undefined;
 
   constructor(dependencies: BrokerMetadataDependencies) {
@@ -292,8 +295,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Returns a new producer id. A block of ids that was reserved before the cluster's first cluster link is discarded, because linked topics
-   * reject those ids.
+   * Returns a new producer id. A block of ids that was reserved before the cluster's first cluster link is discarded, because topics that a
+   * link copies or has copied do not accept those ids.
    */
   async allocateProducerId(deadlineMs: number): Promise<number> {
     while (this.#producerIdsLeft === 0 || this.#nextProducerId < (PRODUCER_ID_FLOOR.get(this.image, null) ?? 0)) {
@@ -305,10 +308,11 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * From now on, keeps a whole block of producer ids in reserve, so that producers can start while the object store is unavailable.
+   * Makes this broker keep a spare block of producer ids from now on, so that producers can start while the object store is unavailable.
    *
-   * A cluster that has never assigned an id reserves none. It may become the target of a link, and the producers of the source cannot keep
-   * an id that was reserved here (`early-producer-ids.ts`).
+   * No spare block is reserved until the cluster has assigned its first producer id. Such a cluster may still become the target of a
+   * cluster link. A producer that moves here from the source cluster could not keep its id if this cluster had reserved the same id
+   * (`early-producer-ids.ts`).
    */
   keepProducerIds(): void {
     const keep = (): void => {
@@ -322,9 +326,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Reassigns partitions to other brokers. The caller must have stopped their writes, and uploaded and committed all their records.
-   * Returns a flag for each partition. False means that it stays here, because records are uncommitted or no broker can take it.
-   * If `toNodeId` is undefined, `placement/` chooses a broker for each partition.
+   * Reassigns partitions to other brokers. The caller must have stopped their writes, uploaded all their records, and recorded those
+   * uploads in the metadata log. Returns a flag for each partition. False means that the partition stays on this broker, because some of
+   * its records are not recorded yet or no broker can take it. If `toNodeId` is undefined, `placement/` chooses a broker for each
+   * partition.
    */
   async handOver(partitions: readonly HandedPartition[], toNodeId?: number, cause?: MoveCause): Promise<readonly boolean[]> {
     const outcome = await this.#change({ kind: "hand-over", partitions, toNodeId, cause });
@@ -353,7 +358,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     if (allows(this.image, "balance")) await this.#changeWithin({ kind: "pin", partitions, untilMs }, deadlineMs);
   }
 
-  /** Supplies the brokers' loads. As the controller, this broker uses them to place the partitions of brokers that stop or fail. */
+  /**
+   * Sets the function that reports the load of each broker. While this broker is the controller, it uses those loads to place the
+   * partitions of brokers that stop or fail.
+   */
   placeBy(getLoads: () => Loads | undefined): void {
     this.#deps.controller.placeBy(getLoads);
   }
@@ -529,7 +537,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
   }
 
-  /** Makes one change for each item, after the wait for brokers that have just started. That wait counts towards the deadline. */
+  /**
+   * Creates topics or adds partitions, by calling `add` for each item. It first waits for brokers that have just started, so that they can
+   * get some of the new partitions (`started-brokers.ts`). That wait counts towards the deadline.
+   */
   async #addPartitions<Item>(
     items: readonly Item[],
     deadlineMs: number,
@@ -572,7 +583,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     }
   }
 
-  /** After a failure there is no spare block, and the next poll of the metadata log or the next producer tries again. */
+  /**
+   * Asks the controller for a block of producer ids, and keeps it as the spare block. If the request fails, there is no spare block. It is
+   * then requested again at the next poll of the metadata log, or when a producer needs it.
+   */
   #reserveProducerIds(): Promise<ProducerIdBlock> {
     const block = this.#change({ kind: "take-producer-ids", count: PRODUCER_IDS_PER_BLOCK }).then((outcome) => {
       assert(outcome.kind === "producer-ids", `producer ids answered with ${outcome.kind}`);

@@ -71,9 +71,15 @@ export interface BrokerRegistration {
   readonly member: MemberInfo;
   /** If the broker registers with a new WAL, this says which other broker or which bucket will store the replica of that WAL. */
   readonly side?: SideListing | undefined;
-  /** The size of each region in which the broker stores WAL replicas. It is undefined if the broker stores none. */
+  /**
+   * The registering broker stores replicas of other brokers' WALs in regions of its device. This is the size of one region. It is undefined
+   * if the broker stores no replicas.
+   */
   readonly regionBytes?: number | undefined;
-  /** It is undefined if the registering process is not a broker. The failed broker's HTTP address then stays in the metadata. */
+  /**
+   * The address of the registering broker's HTTP listener. It is undefined if the process is not a broker, but registers in a failed
+   * broker's name to recover its WAL. The failed broker's HTTP address then stays in the metadata.
+   */
   readonly http?: HttpAddress | undefined;
   /**
    * Set if the registering process is not a broker, but wants to recover a failed broker's WAL that has a remote replica. `expectedEpoch`
@@ -81,9 +87,10 @@ export interface BrokerRegistration {
    */
   readonly takeover?: TakeoverClaim | undefined;
   /**
-   * The broker that started this failover, and how long ago it last heard from the failed broker. This is used only to describe the
-   * failover in the cluster's event history. `heardSlot` is the newest slot that the witness knew then. It is null if the witness has
-   * never heard that broker, and absent if the witness does not say.
+   * The broker that started this failover (the witness), and how long ago it last heard from the failed broker. This is used only to
+   * describe the failover in the cluster's event history. `heardSlot` is the number of the newest metadata log entry that the witness knew
+   * when it last heard from the failed broker. It is null if the witness never heard from that broker, and absent if the witness does not
+   * report it.
    */
   readonly witness?: { readonly nodeId: number; readonly silentMs: number; readonly heardSlot?: number | null | undefined } | undefined;
 }
@@ -148,9 +155,9 @@ export interface PagedRun {
 }
 
 /**
- * An ended broker epoch whose uncommitted objects have been deleted from the bucket. Several processes may upload in one epoch, and each
- * puts a part of its WAL id into its object keys. `walParts` lists those parts for the processes that had already stopped when the deletion
- * began.
+ * An ended broker epoch whose leftover objects, which were uploaded but never recorded in the metadata log, have been deleted from the
+ * bucket. Several processes may upload in one epoch, and each puts a part of its WAL id into its object keys. `walParts` lists those parts
+ * for the processes that had already stopped when the deletion began.
  */
 export interface SweptEpoch {
   readonly epoch: EndedEpoch;
@@ -186,8 +193,9 @@ export interface PageRepair {
 }
 
 /**
- * A broker that has responded to the sender of a change after that change was requested (`started-brokers.ts`). A controller of release
- * 0.4.0 or earlier ignores it, and pings that broker itself.
+ * A broker that is known to be alive, because it has just responded to the broker that requests new partitions (`started-brokers.ts`). The
+ * controller can then assign partitions to it without a ping. A controller of release 0.4.0 or earlier ignores this, and pings the broker
+ * itself.
  */
 export interface Responder {
   readonly nodeId: number;
@@ -456,7 +464,10 @@ const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "con
  * from that of the partition listed before it.
  */
 const PLACEMENT_BYTES = 48;
-/** A responder is not stored, but it makes the request to the controller larger. */
+/**
+ * The estimated size of one entry in a request's list of brokers that are known to be alive (`Responder`). That list is not stored in the
+ * metadata log, but it makes the request to the controller larger.
+ */
 const RESPONDER_BYTES = 64;
 
 /** Returns an upper estimate of the bytes that a change adds to the metadata log. It limits the size of requests and log entries. */

@@ -42,7 +42,11 @@ export interface ControllerDependencies extends CatchUpDependencies {
   readonly metrics: Metrics;
   /** Whether more than one node id may use the cluster. The default is false, as with `cluster.brokers=one` (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
-  /** The brokers that ran beside this one before `brokers` was lowered. Their partitions do not keep a sole broker from registering. */
+  /**
+   * The node ids of the other brokers that ran on this machine before the setting `brokers` was lowered. In a cluster that allows only one
+   * broker, a registration is normally rejected while another broker has partitions. The partitions of these brokers do not count for that
+   * rule.
+   */
   readonly formerNeighbours?: readonly number[] | undefined;
   /** The version of the metadata format that a new cluster starts with (`metadata/cluster-format.ts`). An existing cluster ignores it. */
   readonly firstFormat: number;
@@ -179,8 +183,8 @@ export class Controller {
     // controller then reads the log first. Otherwise it would wrongly reject the request as coming from a fenced broker.
     if (this.#pending.some(({ request }) => isAhead(request, log.image))) await catchUp(this.#deps, this.#abort.signal);
     // Only the requests that are queued at this moment may go into the next metadata log entry. The controller is about to ping the brokers
-    // to which these requests might assign partitions. A request that arrives during the pings could involve other brokers, so it waits for
-    // a later log entry.
+    // to which these requests might assign partitions. A request that arrives during the pings might assign partitions to a broker that was
+    // not pinged, so it waits for a later log entry.
     const asked = new Set(this.#pending);
     const requests = this.#pending.map(({ request }) => request);
     const finding = allowSeveralBrokers ? findPresent(requests, log, { nodeId, checkPresence }) : undefined;

@@ -54,8 +54,8 @@ import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } fro
 /** The most partitions that one topic may have. A CreateTopics or CreatePartitions request that asks for more is rejected. */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
 /**
- * The most offset ranges that one uploaded object may hold. To be atomic, the commit of an object is a single metadata record. This limit
- * keeps that record below about 16 MB.
+ * The most offset ranges that one uploaded object may hold. An upload is recorded atomically, in a single metadata record. This limit keeps
+ * that record below about 16 MB.
  */
 export const MAX_RANGES_PER_OBJECT = 200_000;
 
@@ -294,12 +294,12 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Commits an uploaded object, and decides for each of its offset ranges whether the range becomes part of its partition.
-   * For example, a partition has leader epoch 5, uses the sender's WAL, and is committed up to offset 100:
+   * Records an uploaded object in the metadata, and decides for each of its offset ranges whether the range becomes part of its partition.
+   * For example, a partition has leader epoch 5 and uses the sender's WAL, and its uploaded records end at offset 100:
    * - A range from offset 100 with epoch 5 is accepted.
    * - A range with epoch 4 is not accepted, because the partition has moved since. The same holds if the topic is deleted. The object's
    *   other ranges are not affected.
-   * - A range from offset 90 or 110 with epoch 5 shows that the writer has lost count. The whole commit is rejected.
+   * - A range from offset 90 or 110 with epoch 5 would overlap the log or leave a gap in it. The whole object is then rejected.
    */
   #commitObject(change: Extract<Change, { kind: "commit-object" }>, asker: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, walId, ranges } = change;
@@ -389,8 +389,8 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Whether a compaction's result may be committed. It may not if `cleanup.policy` has changed since the compaction began, because an
-   * operator may just have turned compaction off to save the records.
+   * Returns whether the result of a log compaction may replace the partition's records. It may not if `cleanup.policy` has changed since
+   * the compaction began, because an operator may just have turned compaction off to save the records.
    */
   #mayCompact({ stream }: Replacement, compaction: RangeCompaction | undefined): boolean {
     return compaction === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === compaction.policy;
@@ -497,8 +497,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Reassigns a partition, but only if all its records are committed. For example, a leader whose log ends at offset 120 is rejected while
-   * only 100 is committed. So the new leader needs nothing from the old leader's WAL, and continues at 120 under the next leader epoch.
+   * Reassigns a partition, but only if all its records are uploaded and listed in the metadata. For example, the request of a leader whose
+   * log ends at offset 120 is rejected while the metadata lists only the records below 100. So the new leader needs nothing from the old
+   * leader's WAL, and continues at 120 under the next leader epoch.
    */
   #handOver(handed: HandedPartition, { toNodeId, cause }: Extract<Change, { kind: "hand-over" }>, asker: BrokerState): boolean {
     const { topicId, partition: index, leaderEpoch, endOffset } = handed;
@@ -538,7 +539,8 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Moves every partition of the WAL `fromWalId` to another WAL. Each continues at its committed end offset, under the next leader epoch.
+   * Moves every partition of the WAL `fromWalId` to another WAL. Each partition continues after its last uploaded record, under the next
+   * leader epoch.
    */
   moveToWal(fromWalId: string, nodeId: number, walId: string): void {
     this.#reassign(fromWalId, () => ({ nodeId, walId }));

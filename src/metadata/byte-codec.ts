@@ -25,8 +25,8 @@ export class ByteWriter {
   #view: DataView;
   #length = 0;
   /**
-   * Caches views of the buffer's first bytes, indexed by their length. Committing an upload hashes three short values for each partition,
-   * and creating a new view costs more than hashing it.
+   * Caches views of the buffer's first bytes, indexed by their length. Recording an upload in the metadata hashes three short values for
+   * each partition, and creating a new view costs more than hashing it.
    */
   #shortViews: (Uint8Array | undefined)[] = [];
   /** The UUID that was written last is cached with its bytes, because the same topic id is often written many times in a row. */

@@ -82,7 +82,10 @@ export const FORMAT_LEVELS = {
   tenants: 16,
   /** Cluster format 16 allows ACLs for groups of users. An older release would ignore a DENY rule for a group. */
   groupAcls: 16,
-  /** A broker that can read cluster format 16 keeps the Iceberg table of a deleted topic. An older release drops it as the controller. */
+  /**
+   * A release that can read cluster format 16 keeps the Iceberg table of a deleted topic. If the controller runs an older release, it drops
+   * that table.
+   */
   keptTables: 16,
   /**
    * Cluster format 16 lets a topic's Iceberg table name a schema registry subject, for decoding records that carry no schema id. An older

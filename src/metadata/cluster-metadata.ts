@@ -7,7 +7,10 @@
 import type { Gap } from "../base/collections/offset-gaps.ts";
 export interface TopicView {
   readonly name: string;
-  /** `shop` for the topic `shop.orders`, also while no such tenant exists (`maps/tenants.ts`). It is not stored. */
+  /**
+   * The tenant that the prefix of the topic's name refers to, such as `shop` for the topic `shop.orders`. It is set even if no such tenant
+   * exists (`maps/tenants.ts`). It is derived from the name, and is not stored.
+   */
   readonly tenantName: string | undefined;
   /** The topic id is a UUID, written as 22 characters of base64url. */
   readonly topicId: string;
@@ -58,7 +61,7 @@ export interface HiddenState {
   /** The total size of the record batches in this copy of a topic, which is kept for undeletion. */
   readonly sizeBytes: number;
   /**
-   * The timestamp by which retention would first delete records of a topic that is restored after its deletion. Retention deletes a stored
+   * The timestamp that decides when retention would first delete records, if this deleted topic were restored. Retention deletes a stored
    * offset range as a whole, by the range's newest timestamp. For example, if two ranges have the newest timestamps 100 and 250, the value
    * is 100. It is undefined if no range has a timestamp.
    */
@@ -89,7 +92,10 @@ export interface PartitionView {
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
-  /** The large ranges of offsets that the partition has skipped, as happens in a failover. It is absent if the uploaded data has none. */
+  /**
+   * The large ranges of offsets that the partition has skipped, as happens in a failover. The field is absent if the partition's uploaded
+   * data has no such gap.
+   */
   readonly gaps?: readonly Gap[];
   /** The progress of log compaction. The field is absent if the partition was never compacted. */
   readonly compaction?: CompactionView;
@@ -99,8 +105,8 @@ export interface CompactionView {
   /** From this offset on, log compaction has removed nothing. */
   readonly completeFromOffset: number;
   /**
-   * The offset up to which log compaction has run. It is set only if a compaction run has ended inside a transaction. It is then below
-   * `completeFromOffset`, the offset from which compaction has removed nothing.
+   * The offset up to which log compaction has run. It is set only if a compaction run has ended inside a transaction. In that case it is
+   * lower than `completeFromOffset`, which is the offset from which compaction has removed nothing.
    */
   readonly endOffset?: number;
   /**
@@ -152,8 +158,9 @@ export interface ImageView {
    */
   findCompactionMs(topicId: string, partition: number, offset: number): number | undefined;
   /**
-   * Lists, in ascending order, the topic's partitions that may have been changed, added or deleted since the image `before`. After one log
-   * entry that only commits uploads, the list is short. A partition that goes offline or online with its broker does not count as changed.
+   * Lists, in ascending order, the topic's partitions that may have been changed, added or deleted since the image `before`. The list is
+   * short if only one metadata log entry lies between the two images, and that entry only records uploads. A partition that goes offline or
+   * online with its broker does not count as changed.
    */
   listChangedPartitions(before: ImageView, topicId: string): readonly number[];
   topics(): Iterable<TopicView>;
@@ -207,7 +214,7 @@ export interface NewTopic {
 
 /**
  * Asks for a new topic that begins as a clone (fork) of the source topic's log. `endOffsets` says where the clone of each partition ends.
- * Each of those offsets must be a batch boundary, and the source must be uploaded and committed up to it.
+ * Each of those offsets must be a batch boundary. The source's records below it must be uploaded to the bucket and listed in the metadata.
  */
 export interface TopicFork {
   readonly sourceTopicId: string;

@@ -55,9 +55,11 @@ export class ImageCommittedRanges implements CommittedRangesPort {
   }
 
   /**
-   * Returns whether this object in the bucket is known to have data of several partitions. One partition refers to an object at most twice,
-   * for its records and for its saved producer state, so a third reference proves it. The result is false for an old object that the
-   * in-memory metadata no longer lists, because only objects with the records of a single partition leave that list.
+   * Returns whether this object in the bucket is known to have data of several partitions. One partition refers to an object at most twice:
+   * once for its records, and once for its saved producer state. So a third reference proves that the object is shared.
+   *
+   * The result is false for an old object whose metadata was moved from memory to the bucket. Only objects with the records of a single
+   * partition are moved that way.
    */
   isShared(objectKey: string): boolean {
     return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;

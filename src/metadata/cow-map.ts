@@ -90,8 +90,8 @@ export class CowMap<V> {
   }
 
   /**
-   * Divides the keys into `groups` groups by their hash, and returns the values of one group. `groups` is a power of two up to 256. A key
-   * is in the same group in every version of the map.
+   * Divides the map's keys into `groups` subsets by their hash, and returns the values of the subset with the index `group`. `groups` is a
+   * power of two up to 256. A key is in the same subset in every version of the map.
    */
   valuesOfGroup(group: number, groups: number): V[] {
     const size = BUCKETS / groups;

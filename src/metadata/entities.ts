@@ -113,7 +113,10 @@ export interface TopicState extends TopicView {
   readonly hidden?: HiddenState;
 }
 
-/** Adds the fields that follow from a topic's name. Every topic passes here once, when a slot creates it or a snapshot is loaded. */
+/**
+ * Adds to a topic the name of its tenant, which is derived from the topic's name. This runs once for each topic, when a metadata log entry
+ * creates the topic or when a snapshot is loaded.
+ */
 export function resolveTopic<Stored extends { readonly name: string }>(stored: Stored): Stored & Pick<TopicView, "tenantName"> {
   return { ...stored, tenantName: tryReadTenantName(stored.name) };
 }

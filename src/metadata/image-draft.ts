@@ -1,11 +1,11 @@
 /**
- * A draft is the next metadata image while it is being built. It applies the records of one log entry to an image, updates the hash, and
- * tracks which topics have changed. The controller evaluates changes against a draft, and the other brokers replay the log through one. So
- * both run the same code, and the hash in each log entry proves that they get the same result.
+ * A draft is the next metadata image while it is being built. It applies the records of one metadata log entry to an image, updates the
+ * hash, and tracks which topics have changed. The controller evaluates changes against a draft, and the other brokers replay the log
+ * through one. So both run the same code, and the hash in each log entry proves that they get the same result.
  *
  * The draft asserts these rules, whoever wrote the record:
- * - A partition's committed end offset never decreases and never skips. If it is 100, the next committed range must begin at 100.
- * - A leader epoch never decreases. After a move from epoch 4 to epoch 5, a commit under epoch 4 is invalid.
+ * - The end offset of a partition's uploaded records never decreases and never skips. If it is 100, the next upload must begin at 100.
+ * - A leader epoch never decreases. After a move from epoch 4 to epoch 5, an upload under epoch 4 is invalid.
  * - A topic id always names the same topic.
  * - WAL positions and producer ids only increase.
  * - An object is removed only when nothing refers to it.
@@ -345,7 +345,8 @@ export class ImageDraft {
   }
 
   /**
-   * Marks a broker as having left the cluster. Its current WAL must not be assigned any partition, but a WAL that it used earlier may be.
+   * Records that a broker has left the cluster. No partition may still be assigned to the broker's current WAL. Partitions may still be
+   * assigned to a WAL that the broker used under an earlier registration.
    */
   #endBroker(record: RecordBodies["broker-ended"]): void {
     this.#requireFormat();
@@ -531,8 +532,8 @@ export class ImageDraft {
 
   /**
    * Removes a partition's stored offset ranges that end at or below `offset`. Each range holds one reference to the bucket object with its
-   * records, and that reference is released. References to the object passed as `counted` are an exception: their number is returned, and
-   * the caller must release them.
+   * records, and that reference is released here. References to the object `counted` are the exception. The method only returns how many of
+   * those there were, and the caller must release them.
    */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);

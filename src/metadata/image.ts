@@ -254,7 +254,7 @@ export class ClusterImage implements ImageView {
     return broker?.isFenced === true && this.getRemoteWal(broker.walId)?.retiredSlot !== undefined;
   }
 
-  /** Returns whether any partition is assigned to this WAL, which then may hold records of it that are not uploaded yet. */
+  /** Returns whether any partition is assigned to this WAL. If so, the WAL may hold records that are not uploaded yet. */
   hasPartitionsOf(walId: string): boolean {
     return this.parts.partitionCounts.has(walId);
   }

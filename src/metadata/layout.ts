@@ -1,5 +1,6 @@
 /**
- * Binary layouts that are declared once, and give the writer, the reader and the type. Integers and texts are as in `byte-codec.ts`.
+ * A layout describes the binary encoding of a value. One declaration yields the encoder, the decoder and the TypeScript type. Integers and
+ * strings are encoded as in `byte-codec.ts`.
  *
  * **The fields of a struct are stored in the order of their declaration**, without names or separators.
  */

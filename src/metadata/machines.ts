@@ -1,34 +1,40 @@
-/** Says which brokers run on the same machine. Those are *neighbours*. A machine is known by its boot id, which its containers share. */
+/**
+ * Finds out which brokers run on the same machine. Such brokers are called *neighbours*. A machine is identified by its kernel's boot id,
+ * which is the same in all its containers.
+ */
 import { isRunning } from "./broker-status.ts";
 import type { BrokerState } from "./entities.ts";
 import type { ClusterImage } from "./image.ts";
 
 type Image = Pick<ClusterImage, "brokers" | "getMember">;
 
-/** Returns false if the machine of either broker is unknown. */
+/** Returns whether two brokers run on the same machine. Returns false if the machine of either broker is unknown. */
 export function shareMachine(image: Pick<ClusterImage, "getMember">, leftId: number, rightId: number): boolean {
   const machineId = image.getMember(leftId)?.machineId ?? "";
   return machineId !== "" && machineId === image.getMember(rightId)?.machineId;
 }
 
-/** Lists the other running brokers on the machine of this one. */
+/** Lists the other running brokers that are on the same machine as the broker `nodeId`. */
 export function listNeighbours(image: Image, nodeId: number): readonly BrokerState[] {
   return image.brokers().filter((other) => other.nodeId !== nodeId && isRunning(other) && shareMachine(image, nodeId, other.nodeId));
 }
 
 export interface MachineName {
-  /** The boot id, or undefined if it is unknown. */
+  /** The id that the machine's kernel has drawn at boot, or undefined if it is unknown. */
   readonly id: string | undefined;
-  /** The host of the machine's first running broker. Pods of one node have different hosts. It is undefined if no broker has a host. */
+  /**
+   * A name for the machine, which is the host name or address of its first running broker. One broker is chosen because Kubernetes pods on
+   * the same machine have different addresses. It is undefined if no broker of the machine has an address.
+   */
   readonly name: string | undefined;
 }
 
-/** A broker whose machine is unknown is a group of its own. */
+/** Groups brokers by the machine on which they run. A broker whose machine is unknown forms a group by itself. */
 export function groupByMachine(image: Image, brokers: readonly BrokerState[]): readonly (readonly BrokerState[])[] {
   return [...Map.groupBy(brokers, ({ nodeId }) => image.getMember(nodeId)?.machineId || nodeId).values()];
 }
 
-/** Maps each node id to its machine. */
+/** Maps each broker's node id to the id and the name of the machine on which it runs. */
 export function nameMachines(image: Image): ReadonlyMap<number, MachineName> {
   const sorted = image
     .brokers()
@@ -42,8 +48,8 @@ export function nameMachines(image: Image): ReadonlyMap<number, MachineName> {
 }
 
 /**
- * Returns the median number of running brokers on a machine, which is at least 1. A machine whose brokers are still starting does not lower
- * it. For example, the result for machines with 4, 4 and 1 brokers is 4.
+ * Returns the median number of running brokers per machine, which is at least 1. The median is used so that one machine whose brokers are
+ * still starting does not lower the result. For example, the result for machines with 4, 4 and 1 brokers is 4.
  */
 export function countBrokersPerMachine(image: Image, isCounted: (broker: BrokerState) => boolean): number {
   const brokers = image.brokers().filter((broker) => isRunning(broker) && isCounted(broker));

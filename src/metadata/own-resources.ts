@@ -73,6 +73,9 @@ export const OwnResourceType = {
   TABLE_HOLD: 239,
   /** Stores the tenants, by name (`maps/tenants.ts`). */
   TENANT: 240,
-  /** Stores the defaults of broker settings that depend on the release that the cluster comes from (`maps/cluster-defaults.ts`). */
+  /**
+   * Stores the defaults of those broker settings whose default depends on the release from which the cluster was upgraded
+   * (`maps/cluster-defaults.ts`).
+   */
   CLUSTER_DEFAULT: 245,
 } as const;

@@ -1,9 +1,9 @@
 /**
- * A run is the immutable list of one partition's committed offset ranges, in offset order. Each range names the object with its records.
+ * A run is the immutable list of one partition's uploaded offset ranges, in offset order. Each range names the object with its records.
  *
  * A run is a window [from, to) over arrays that later versions of the run share. For example, a run covers the indexes 0 to 4. An append
  * writes index 5 and returns a run that covers 0 to 5, so a reader of the old run sees no change. The arrays are copied when the dropped
- * ranges outnumber the remaining ones, so memory use follows what is retained.
+ * ranges outnumber the remaining ones, which frees the memory of the dropped ranges.
  */
 import { AssertionFailure, assert } from "../base/assert.ts";
 import { findFirstIndex } from "../base/collections/lists.ts";
@@ -59,7 +59,7 @@ export function cutRange(range: RangeEntry, offset: number): RangeEntry {
   return { ...range, endOffset: offset, sizeBytes: Math.ceil(range.sizeBytes * share) };
 }
 
-/** Each range takes four numbers, which are its base offset, end offset, greatest timestamp and size. */
+/** How many array elements one offset range takes. They are its base offset, end offset, greatest timestamp and size in bytes. */
 const NUMBERS_PER_RANGE = 4;
 
 /**

@@ -145,8 +145,8 @@ const RECORDS = {
   "broker-ended": record(20, { nodeId: VARINT, brokerEpoch: VARINT, reason: STRING }),
   "broker-removed": record(21, { nodeId: VARINT }),
   /**
-   * Commits an object that merging or log compaction has written in place of older ones. An old object that loses its last reference is
-   * kept for a while, counted from `replacedAtMs`. That time comes from the writer's clock.
+   * Records a new object that merging or log compaction has written in place of older ones. An old object that loses its last reference is
+   * kept for a while, counted from `replacedAtMs`. That time comes from the clock of the broker that wrote the new object.
    */
   "ranges-replaced": record(22, {
     objectKey: STRING,

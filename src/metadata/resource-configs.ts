@@ -18,10 +18,17 @@ export interface ChangedResource {
   readonly after: ResourceConfig | undefined;
 }
 
-/** What each inner Map was copied from, and the resources that have changed since. The original is not kept alive. */
+/**
+ * The settings of each resource type, such as groups, are in one Map, which is copied when it changes. This remembers, for each such copy,
+ * the Map that it was copied from and the names of the resources that have changed since. The original is referenced weakly, so that it can
+ * be garbage-collected.
+ */
 const copies = new WeakMap<object, { readonly original: WeakSet<object>; readonly changed: Set<string> }>();
 
-/** The names of the resources that may differ between two results of `getConfigsToken`. Undefined: that is not known. */
+/**
+ * Returns the names of the config resources, such as groups, whose settings may differ between two versions of the metadata. `before` and
+ * `after` are the results of `getConfigsToken` for those versions. Returns undefined if the changes are not known.
+ */
 export function tryListChangedResources(before: object, after: object): Iterable<string> | undefined {
   const copy = copies.get(after);
   return copy?.original.has(before) ? copy.changed : undefined;

@@ -21,7 +21,8 @@ export function noteStart(writer: EventWriter, { nodeId, rack }: BrokerRegistrat
     writer.add(nodeId, { kind: "restarted" });
     store(writer, nodeId, { ...countFailure(writer, nodeId, writer.clock.latestWallMs()), rack, status: "back" });
   } else if (failure !== undefined) {
-    // Another broker has its former place, so it is free to fill that of a lost one.
+    // A failed broker has returned. If another broker has replaced it meanwhile, the returning broker is now a spare. It can then count as
+    // the replacement of a different failed broker.
     writer.add(nodeId, { kind: "returned", replaces: failure.status === "replaced" ? replaceLost(writer, nodeId, rack, true) : undefined });
     store(writer, nodeId, { ...failure, status: "back", replacedBy: undefined });
   } else writer.add(nodeId, { kind: broker === undefined ? "joined" : "started", replaces: replaceLost(writer, nodeId, rack) });

@@ -1,9 +1,10 @@
 /**
- * Decides which broker has replaced a lost one, so that the cluster is no longer said to be a broker short. A replacement may register
- * after the failure is recorded, or before: a failure is recorded only when its takeover fences the broker, which may be minutes later.
+ * Decides which new broker counts as the replacement of a failed one, so that the cluster no longer reports a missing broker. The
+ * replacement may register before or after the failure is recorded. That is because a failure is recorded only when the failover fences the
+ * broker, which may be minutes after it stopped responding.
  *
- * A broker that joined while the lost one still responded is no replacement, because that cannot be told from a cluster that has grown.
- * The exception is a loss that was announced, by the cloud's notice or by `weir cluster drain --keep-empty`.
+ * A broker that joined while the failed one still responded does not count as a replacement, because the cluster may simply have grown. The
+ * exception is a broker whose loss was announced, by a warning of the cloud provider or by `weir cluster drain --keep-empty`.
  */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -27,14 +28,23 @@ interface Entry {
 
 type FailureTime = Pick<Failure, "atMs" | "isWitnessed">;
 
-/** A broker that left less than this before a failure, or after it, is only being restarted. It takes its own place again. */
+/**
+ * The time within which a broker's absence counts as a restart. A broker that left the cluster less than this long before another broker
+ * failed, or after that failure, is only being restarted. So when it registers again, it does not count as the failed broker's replacement.
+ */
 const RESTART_MS = 600_000;
-/** A new broker suspects one that it cannot reach within this time of its registration. */
+/**
+ * The time after its registration within which a new broker reports another broker that it cannot reach. If a report comes this early, the
+ * unreachable broker was already lost when the new one registered.
+ */
 const FIRST_SUSPICION_MS = 10_000;
 
 /**
- * Marks a broker that failed recently and has not returned as replaced by the broker `nodeId`, which is registering. A failed broker from
- * its zone is preferred. Returns the failed broker's node id, or undefined if there is none. `isSpare`: it has no place of its own.
+ * Records that the registering broker `nodeId` replaces a broker that failed recently and has not returned. A failed broker from the same
+ * zone is preferred. Returns the failed broker's node id, or undefined if there is none.
+ *
+ * Normally the registering broker qualifies only if it was not in the cluster when the other one failed. `isSpare` skips that check. It
+ * says that the registering broker has itself failed earlier and was replaced.
  */
 export function replaceLost(writer: EventWriter, nodeId: number, rack: string | undefined, isSpare = false): number | undefined {
   const { editor } = writer;
@@ -50,8 +60,9 @@ export function replaceLost(writer: EventWriter, nodeId: number, rack: string | 
 }
 
 /**
- * Finds a running broker that has come since `failed` was lost and has replaced nobody, and notes in its event that it replaces `failed`.
- * One from the same zone is preferred. Returns its node id, or undefined if there is none.
+ * Looks for a replacement of the broker `failed` among the brokers that have already registered. The replacement must be running, must have
+ * joined or started since `failed` was lost, and must not replace another broker. One from the same zone is preferred. Its "joined" or
+ * "started" event is updated to say that it replaces `failed`. Returns its node id, or undefined if there is none.
  */
 export function claimReplacement(
   writer: EventWriter,
@@ -60,11 +71,12 @@ export function claimReplacement(
   time: FailureTime,
 ): number | undefined {
   const { editor } = writer;
-  // A broker that recovers its own WAL is about to return.
+  // If the failed broker has started the recovery of its WAL itself, it is about to return and needs no replacement.
   if (witness?.nodeId === failed.nodeId) return undefined;
   const failures = new Map(listFailures(editor.draft));
   const replacers = new Set([...failures.values()].map(({ replacedBy }) => replacedBy));
-  // A replacement is free again when the broker that it replaced is back, unless that one has filled another place.
+  // A broker can replace only one failed broker at a time. Suppose that broker 4 has replaced broker 1. Broker 4 is free again once broker
+  // 1 is back, unless broker 1 now counts as the replacement of another broker.
   const isFree = (replaces: number | undefined): boolean =>
     replaces === undefined || (failures.get(replaces)?.status === "back" && !replacers.has(replaces));
   const history = listHistory(writer);
@@ -80,7 +92,10 @@ export function claimReplacement(
   return chosen?.broker.nodeId;
 }
 
-/** Returns the first slot at which the broker is known to have been lost, or to be about to go. It is infinite if nothing is known. */
+/**
+ * Returns the number of the first metadata log entry at which the broker `failed` is known to have been lost, or at which its loss was
+ * announced. Only a broker that registers from that entry on can be its replacement. Returns Infinity if no such entry is known.
+ */
 function findLossSlot(
   { editor }: EventWriter,
   history: readonly Entry[],
@@ -94,8 +109,9 @@ function findLossSlot(
   const slots = signs.flatMap((sign) => (sign && sign.event.kind !== "answered" && sign.event.kind !== "unmarked" ? [sign.key.slot] : []));
   if (typeof witness?.heardSlot === "number") slots.push(witness.heardSlot + 1);
   if (witness?.heardSlot === null) {
-    // The witness has never heard the broker, which was therefore lost before the witness registered. The same holds for a broker that
-    // has suspected it right after its own registration.
+    // The broker that started the failover (the witness) has never heard from the failed broker. So the failed broker was already lost when
+    // the witness registered. Likewise, if a broker reported the failed one as unresponsive right after registering, the failed one was
+    // already lost at that registration.
     const getEpoch = (nodeId: number | undefined) => (nodeId === undefined ? undefined : editor.draft.getBroker(nodeId)?.brokerEpoch);
     const by = suspicion?.event.kind === "suspected" ? suspicion.event.by : undefined;
     const arrival = history.find(({ key }) => key.nodeId === by && key.slot === getEpoch(by));
@@ -105,14 +121,17 @@ function findLossSlot(
   return Math.max(failed.brokerEpoch, Math.min(...slots));
 }
 
-/** Whether a broker that registers in `slot` was no member of the cluster when another one failed. */
+/**
+ * Returns whether the broker `nodeId` was outside the cluster at the time `atMs`, when another broker failed. Only then can it count as
+ * that broker's replacement. `slot` is the number of the metadata log entry in which `nodeId` registers.
+ */
 function wasAway(history: readonly Entry[], nodeId: number, slot: number, { atMs, isWitnessed }: FailureTime): boolean {
   const last = history.find(({ key }) => key.nodeId === nodeId && key.slot < slot)?.event;
   if (last === undefined || last.kind === "forgotten") return true;
   return isWitnessed === true && last.kind !== "stopped" && atMs - last.atMs > RESTART_MS;
 }
 
-/** The newest first. */
+/** Returns the cluster's stored events, such as broker starts and failures, with the newest first. */
 function listHistory({ editor: { draft } }: EventWriter): Entry[] {
   return listEventKeys(draft).flatMap((key) => {
     const event = EVENTS.get(draft, key);

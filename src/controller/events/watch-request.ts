@@ -100,7 +100,8 @@ function watchChange(writer: EventWriter, change: Change, asker: BrokerState): C
     }
     case "hand-over":
       // Records the event "drained" when an operator has moved a broker's last partition away. Two kinds of moves cause no event. A move
-      // without a target broker is part of a shutdown. A move that the load balancer decided on may empty any broker for a moment.
+      // without a target broker is part of a shutdown. And a move by the automatic balancer may leave any broker without partitions for a
+      // moment.
       if (change.toNodeId === undefined || (change.cause !== undefined && !hasMark(draft, asker, "operator"))) return undefined;
       return whenChanged(
         () => draft.hasPartitionsOf(asker.walId),

@@ -1,7 +1,9 @@
 /**
- * The schedule and the deletions that two cleanups share: that of obsolete WAL objects, and that of objects for relaying between zones.
- * A *chore* is one pass over one folder of a bucket. The chores are derived from the metadata after each change.
- * So a finished chore is replaced by the next one, and a failed chore is repeated.
+ * The scheduling and deletion code that two cleanups share. One deletes obsolete WAL objects, and the other deletes the temporary objects
+ * that carried records between zones.
+ *
+ * A *chore* is one cleanup pass over one folder of a bucket. The list of chores is derived from the metadata after each change. So a chore
+ * disappears once the metadata records it as done, and a failed chore is repeated.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble } from "../../base/trouble.ts";

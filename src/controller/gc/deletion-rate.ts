@@ -1,7 +1,7 @@
 /**
- * Chooses how many requests of 1,000 object deletions the garbage collector sends to the bucket in a second.
- * The rate follows the need up to a limit. S3 raises the request rate of a prefix only gradually, and uploads share that rate.
- * So the limit rises slowly while it is being reached, and halves when the store throttles.
+ * Chooses how many bulk delete requests, of 1,000 objects each, the garbage collector sends to the bucket in a second. The rate grows with
+ * the number of objects to delete, up to a limit. S3 raises the request rate that it allows for a prefix only gradually, and uploads share
+ * that rate. So the limit rises slowly while the collector runs at it, and is halved when the store throttles.
  */
 import { type DeletionResult, MAX_KEYS_PER_REQUEST } from "./limited-deletion.ts";
 
@@ -10,8 +10,8 @@ const FIRST_LIMIT = 3;
 const MAX_LIMIT = 5;
 const LIMIT_STEP = 0.5;
 /**
- * The garbage collector aims to finish one round of object deletions in this time. That is less than the minute in which those objects have
- * accumulated, so that it keeps up.
+ * The time in which the garbage collector aims to finish one round of object deletions. The objects of a round have accumulated over about
+ * a minute. This time is shorter, so that the collector keeps up.
  */
 const FINISH_WITHIN_SECONDS = 50;
 

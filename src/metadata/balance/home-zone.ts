@@ -16,7 +16,7 @@ export function getHomeZone({ configs }: { readonly configs: ReadonlyMap<string,
 
 /**
  * A topic can require its leaders to be in one availability zone, as long as that zone has a usable broker. Returns whether this broker
- * counts as usable. A slow broker counts. A broker that is leaving, is faulty or is kept empty by the operator does not, because it must be
+ * counts as usable. A slow broker counts. A broker that is leaving, is faulty or was cordoned by the operator does not, because it must be
  * able to give its partitions to other zones.
  */
 export function holdsZone(source: ConfigSource, broker: BrokerState): boolean {

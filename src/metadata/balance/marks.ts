@@ -46,8 +46,8 @@ export const BROKER_MARKS = new MetadataMap<readonly [nodeId: number, mark: Mark
 });
 
 /**
- * A mark is a flag such as "slow" that cordons a broker. Returns the wall-clock time at which the broker's mark `mark` expires, or Infinity
- * if it never does. Returns undefined if the broker does not have that mark in the given broker epoch.
+ * A mark is a flag, such as "slow", that cordons a broker so that partitions are kept away from it. Returns the wall-clock time at which
+ * the given mark expires, or Infinity if it never does. Returns undefined if the broker does not have that mark in the given broker epoch.
  */
 export function readMarkEnd(source: ConfigSource, { nodeId, brokerEpoch }: Registration, mark: Mark): number | undefined {
   const stored = BROKER_MARKS.get(source, [nodeId, mark]);
@@ -98,7 +98,10 @@ export function markNote({ nodeId, brokerEpoch }: Registration, mark: Mark, unti
   return BROKER_MARKS.record([nodeId, mark], { brokerEpoch, untilMs });
 }
 
-/** Returns the metadata records that uncordon a broker. They also remove the stored list of the leaders that the broker could not reach. */
+/**
+ * Returns the metadata records that uncordon a broker. A broker that forwards requests to leaders in other zones also stores which of those
+ * leaders it cannot reach (`unreached.ts`). The records remove that list too.
+ */
 export function markRemovals(source: ResourceSource, nodeId: number): MetadataRecord[] {
   return BROKER_MARKS.listRemovals(source, (resource) => resource === String(nodeId));
 }

@@ -1,6 +1,7 @@
 /**
- * Applies the records of log compaction to a metadata image that is being built. For each partition, they set how far it is compacted,
- * where a clone may end, and which old ranges are kept for an undo. The class also updates the image's hash and the reference counts.
+ * Applies the metadata records that describe log compaction to a metadata image that is being built. For each partition, these records say
+ * how far it is compacted, where a clone of it may end, and which old offset ranges are kept so that compaction can be undone. The class
+ * also updates the image's hash and the objects' reference counts.
  */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type PartitionState } from "../entities.ts";

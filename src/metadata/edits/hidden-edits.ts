@@ -1,6 +1,7 @@
 /**
- * Applies the records that create hidden forks, which are invisible copies of topics that are kept for undeletion. Other records end a
- * hidden fork. "topic-deleted" removes it, and "topic-forked" creates the undeleted topic from it.
+ * A hidden fork is an invisible copy of a topic that is kept for undeletion. This file applies the metadata records that create such
+ * copies. The records that end one are applied elsewhere: "topic-deleted" removes the copy, and "topic-forked" creates the undeleted topic
+ * from it.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -20,7 +21,7 @@ export interface HiddenEditParts {
   readonly topics: TopicMap;
   readonly objects: ObjectEdits;
   readonly compaction: CompactionEdits;
-  /** Maps a WAL id to the number of partitions that depend on that WAL. */
+  /** Maps a WAL id to the number of partitions whose leader writes to that WAL. */
   readonly partitionCounts: Map<string, number>;
 }
 

@@ -73,7 +73,8 @@ export class ObjectEdits {
   }
 
   /**
-   * Removes `count` references from an object that merging or compaction has replaced. If none is left, the time of replacement is stored.
+   * Removes `count` references from a data object whose records were copied to a new object by merging or log compaction. If no reference
+   * is left, `replacedAtMs` is stored with the old object.
    */
   release(object: SegmentObject, count: number, replacedAtMs: number): void {
     this.refer(object, -count);

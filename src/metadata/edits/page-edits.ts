@@ -1,8 +1,10 @@
 /**
- * Applies the records that move old objects from the image to a list in the bucket (a page), or back (`../pages/README.md`).
+ * A page is an object in the bucket that lists old data objects, so that their metadata need not stay in memory (`../pages/README.md`).
+ * This class applies the metadata records that move objects from the in-memory image to a page, or back.
  *
- * The controller has already validated each record. The assertions here enforce two rules again, whoever wrote the record. An object leaves
- * the image only together with all its references. And it returns only from the page that lists it.
+ * The controller has already validated each record. The assertions here enforce two rules again, whoever wrote the record:
+ * - An object leaves the image only together with all its references.
+ * - An object returns to the image only from the page that lists it.
  */
 import { assert } from "../../base/assert.ts";
 import { cutMembers, hashMembers, spanMembers, toReplacedMember } from "../pages/page-members.ts";

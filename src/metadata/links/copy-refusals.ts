@@ -1,4 +1,4 @@
-/** The client requests that are rejected for a topic while a cluster link copies it. */
+/** Maps each client operation that is rejected while a cluster link copies the topic to the advice that the error message gives. */
 import type { TopicView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { findTenantOfName } from "../maps/tenants.ts";
@@ -11,7 +11,10 @@ const REMEDIES = {
 
 export type CopyOperation = keyof typeof REMEDIES;
 
-/** Whether a message about the topic may name its cluster link or that link's source. Tenants learn neither, because links are for operators. */
+/**
+ * Returns whether a message about the topic may name its cluster link or the link's source cluster. For a tenant's topic it must not,
+ * because only operators are meant to see cluster links.
+ */
 export function mayNameLink(source: ConfigSource, topic: string): boolean {
   return findTenantOfName(source, topic) === undefined;
 }

@@ -1,9 +1,10 @@
 /**
- * Tracks, for each topic, whether a cluster link still copies a consumer group's offsets. The state is kept by topic id, so a topic that is
- * created again begins without one.
+ * Tracks, for each topic, whether a cluster link still copies a consumer group's offsets from the source cluster. The state is kept by
+ * topic id, so a topic that is deleted and created again begins without a state.
  *
- * A group is first "copying", and becomes "moved" when it consumes from this cluster. It can return to "copying". A resync, which replaces
- * the topic by a fresh copy of the source, turns any state into "resynced". From there the group can become "moved".
+ * - "copying": The link copies the group's offsets. This is the first state.
+ * - "moved": The group consumes from this cluster. It can return to "copying".
+ * - "resynced": The topic was replaced by a fresh copy of its source (a resync). Any state can change to this one, and "moved" can follow.
  */
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
 import { type GroupTopicState, LINKED_TOPICS, type LinkedGroup, listLinkedTopics } from "./link-maps.ts";

@@ -91,8 +91,8 @@ export type LinkEdit =
    */
   | { readonly op: "delete"; readonly name: string }
   /**
-   * Creates the local copy of a topic that a cluster link copies from another cluster. The copy begins in the state "copying", and its
-   * partitions begin with the leader epoch `firstTerm`.
+   * Creates the local copy of a topic that a cluster link copies from another cluster. The copy begins in the state "copying". `firstTerm`
+   * is the leader epoch with which its partitions begin.
    */
   | ({ readonly op: "add-topic"; readonly topicId: string; readonly topic: NewTopic; readonly nowMs: number } & Pick<
       LinkedTopic,

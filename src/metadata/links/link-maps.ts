@@ -26,11 +26,14 @@ export interface Link {
   /** If true, Produce requests for the link's topics are forwarded to the source cluster. Otherwise they are rejected. */
   readonly forwards: boolean;
   readonly acls: AclMode;
-  /** If set, all names that the link copies get this tenant's prefix. The topic patterns still match the names at the source. */
+  /**
+   * If this is set, the cluster link adds this tenant's prefix to the name of each topic, group and user that it copies. The link's topic
+   * patterns still match the names in the source cluster.
+   */
   readonly tenant?: string;
   /**
-   * The tenants whose topics, groups and users a cluster-wide link may change. The field is not used for a link that belongs to one tenant.
-   * Each listed tenant also exists in the source cluster, or has taken over topics that the link copies.
+   * The tenants whose topics, consumer groups and users a cluster-wide link may change. The field is not used for a link that belongs to
+   * one tenant. Each listed tenant either exists in the source cluster too, or has adopted topics that the link copies.
    */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
@@ -135,8 +138,9 @@ export interface LinkedGroup {
    */
   readonly topics?: Readonly<Record<string, GroupTopicState>>;
   /**
-   * Increases each time that a topic of the group is replaced by a new copy of its source, and each time that the group returns to the
-   * source cluster. Offsets that were read from the source under an older revision are rejected. An absent revision counts as 0.
+   * A version number of the consumer group's link state. It increases each time that one of the group's topics is replaced by a new copy of
+   * its source, and each time that the group returns to consuming from the source cluster. Offsets that were read from the source under an
+   * older revision are rejected. An absent revision counts as 0.
    */
   readonly revision?: number;
   /**
@@ -204,8 +208,8 @@ export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; rea
 });
 
 /**
- * Keeps the link state of promoted or failed-over topics that a user has deleted, so that `weir topic undelete` can restore it. The entries
- * are removed with the link.
+ * Keeps the link state of topics that a user has deleted after their promotion or failover, so that `weir topic undelete` can restore that
+ * state. The entries are removed when the cluster link is deleted.
  */
 export const DELETED_ENTRIES = new MetadataMap<
   { readonly link: string; readonly topic: string },

@@ -39,8 +39,8 @@ export function listOtherTenants(source: ResourceSource, link: LinkScope): strin
 }
 
 /**
- * Caches, for each cluster link, the prefixes of its topic names that could name a tenant, such as `shop` for `shop.orders`. The WeakMap's
- * key is replaced whenever a linked topic changes, which invalidates the cache.
+ * Caches, for each cluster link, the prefixes of its topic names that could name a tenant, such as `shop` for `shop.orders`. The cache key
+ * is a token object that is replaced whenever the state of any linked topic changes, so such a change empties the cache.
  */
 const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | undefined>>>();
 

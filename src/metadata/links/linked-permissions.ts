@@ -1,4 +1,7 @@
-/** The ACLs and quotas that a cluster link has copied. A link that follows its source cluster changes and removes only these. */
+/**
+ * Records which ACLs and quotas a cluster link has copied. When the link follows later changes in its source cluster, it changes or removes
+ * only those.
+ */
 
 import { MetadataMap, type ResourceSource, TEXT } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds the folders of clusters under a prefix that has no `weir.cluster` object. This can happen with an S3 lifecycle rule, which expires
- * that object first because it is the oldest.
+ * Finds the folders that clusters have left under a bucket prefix that has no `weir.cluster`, the object that stores the cluster id. An S3
+ * lifecycle rule can cause this, because `weir.cluster` is the oldest object and so expires first.
  */
 import { mayBeLate, mistake } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

@@ -98,7 +98,8 @@ export class Floor {
       writer.i64(step);
       writer.i64(value);
       // This conditional PUT declares the metadata log entries below `value` obsolete. Another broker may create the same key first, so the
-      // result is ignored and the loop reads the key back. If the stored number is below `value`, the loop tries again with the next key.
+      // result is ignored and the loop reads the key back. If the limit stored there is below `value`, the loop tries again with the next
+      // key.
       await this.#store.createOnce(floorKey(step), sealChecked(writer, this.#crc32c), options);
     }
   }

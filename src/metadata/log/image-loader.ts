@@ -48,7 +48,8 @@ interface LoadedObject {
 }
 
 /**
- * Collects the offset ranges of one partition, which are consecutive in a snapshot. The partition is updated once, after the last range.
+ * Collects the offset ranges of one partition, which follow each other in a metadata snapshot. The partition's state is updated only once,
+ * after its last range was read.
  */
 interface OpenRanges {
   readonly partitions: PartitionState[];

@@ -97,8 +97,9 @@ export function writerEpochOf(key: string): number | undefined {
 }
 
 /**
- * Parses the key of a segment object or a metadata page. `brokerEpoch` and `walPart` identify the broker that wrote it, and `count` is its
- * sequence number among that broker's objects. Returns undefined if the key has another form.
+ * Parses the key of a segment object, which holds records, or of a metadata page, which lists such objects. `brokerEpoch` and `walPart` (a
+ * part of the WAL id) identify the broker that wrote the object. `count` is the object's sequence number among that broker's objects.
+ * Returns undefined if the key has another form.
  */
 export function parseWriterKey(
   key: string,

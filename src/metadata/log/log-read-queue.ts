@@ -1,6 +1,7 @@
 /**
- * Runs reads of the metadata log one after another, because a later read often finds that an earlier one has done its work. But a read
- * delays the next one by at most 500 ms. Its connection may be dead, and the object store's client waits 15 s before it gives up.
+ * Reads of the metadata log run one after another, because a later read often finds that an earlier one has done its work. This is the
+ * longest time for which one read may delay the next. The limit is needed because a read's connection may be dead, and the object store's
+ * client waits 15 s before it gives up.
  */
 import type { Clock } from "../../base/clock.ts";
 

@@ -66,7 +66,7 @@ const EVERYTHING: ReadonlySet<string> = new Set(["*"]);
 const MAX_READ_WINDOW = 32;
 const FIRST_READ_WINDOW = 4;
 const SLOW_POLL_WINDOW = 3;
-/** A metadata log entry up to this size can be sent to other brokers directly. Each broker reads a larger one from the bucket. */
+/** The largest metadata log entry that is sent to other brokers directly. Each broker reads a larger entry from the bucket. */
 const MAX_COPY_BYTES = 262_144;
 
 export class MetadataLog {
@@ -191,8 +191,10 @@ export class MetadataLog {
 
   /**
    * Polls for new metadata log entries when the object store is slow. It fetches them with GET at once instead of checking with HEAD first,
-   * which saves a round trip. A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. So that the caller
-   * need not wait for that, `onEnd` first receives a preview of the metadata with the newest entry applied.
+   * which saves a round trip.
+   *
+   * A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. The caller need not wait for that PUT, because
+   * `onEnd` first receives a preview of the metadata with the newest entry applied.
    */
   pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
     return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
@@ -326,8 +328,10 @@ export class MetadataLog {
   }
 
   /**
-   * A draft asserts that each record fits. For the controller's own records that is an invariant, but a stored entry may belong to another
-   * history, such as that of a bucket which was restored in part. The draft is then dropped, and the image is as before.
+   * Applies one record of a metadata log entry that was read from the bucket or received from another broker. `draft.apply` asserts that
+   * the record is valid for the current metadata. For a record that this broker has just created, a failed assertion is a bug. But a stored
+   * entry may belong to another history of the cluster, for example if the bucket was only partly restored. So the failure is turned into
+   * the error "metadata-image-mismatch" here. The draft is then dropped, and the metadata stays unchanged.
    */
   #applyStored(record: MetadataRecord, draft: ImageDraft, key: string): void {
     try {

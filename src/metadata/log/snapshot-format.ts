@@ -132,7 +132,7 @@ function* encodeCluster({ parts }: ClusterImage): Generator<undefined, ByteWrite
   // Reports of unresponsive brokers are written to the snapshot in order of node id. The ids are sorted as strings, so 10 comes before 9.
   for (const nodeId of [...suspicions.keys()].sort()) writeEntity(writer, ENTITY.suspicion, suspicions.get(nodeId)!);
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);
-  // The order is that of the texts TYPE:NAME.
+  // The settings of brokers, groups and other resources are written in the order of the string `TYPE:NAME`. So type 16 comes before type 4.
   for (const [, ofType] of [...parts.configs].sort(([left], [right]) => (`${left}:` < `${right}:` ? -1 : 1))) {
     for (const name of yield* sortInSteps([...ofType.keys()])) {
       writeEntity(writer, ENTITY.config, ofType.get(name)!);

@@ -44,7 +44,8 @@ export interface SnapshotsDependencies {
 }
 
 /**
- * The objects of metadata snapshots that a listing of `meta/snapshot/` has found. A snapshot has chunks, and a manifest that lists them.
+ * The result of listing `meta/snapshot/` in the bucket. Each metadata snapshot consists of several objects, called chunks, and a manifest
+ * that lists them.
  */
 interface Listing {
   /** The log entry numbers of the snapshots that have a manifest, in ascending order. */

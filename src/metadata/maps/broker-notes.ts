@@ -35,8 +35,9 @@ export const EMPTY_WAL_NOTES = declareNote("empty-wal", NUMBER);
 export const TOKEN_KEY_NOTES = declareNote("token-key", TEXT);
 
 /**
- * The size of the regions in which a broker stores the WAL replicas of others, as "BROKER_EPOCH BYTES". The entry counts only under that
- * epoch, because an earlier release neither writes nor removes it.
+ * A broker stores the WAL replicas of other brokers in regions of its device. This maps each broker to the size of such a region, as
+ * "BROKER_EPOCH BYTES". The entry is valid only while the broker has that epoch, because a broker that restarts with an earlier release
+ * neither updates nor removes it.
  */
 export const REGION_NOTES = declareNote<{ readonly brokerEpoch: number; readonly regionBytes: number }>("region-bytes", {
   format: ({ brokerEpoch, regionBytes }) => `${brokerEpoch} ${regionBytes}`,
@@ -46,7 +47,10 @@ export const REGION_NOTES = declareNote<{ readonly brokerEpoch: number; readonly
   },
 });
 
-/** Where a broker's `http.listener` is bound. Port 0 means that it has none. `machine` is the host at which other brokers reach it. */
+/**
+ * The address to which a broker's `http.listener` is bound. Port 0 means that the broker has no HTTP listener. `machine` is the host name
+ * or address at which other brokers reach this broker.
+ */
 export interface HttpAddress {
   readonly machine: string;
   readonly host: string;
@@ -54,8 +58,9 @@ export interface HttpAddress {
 }
 
 /**
- * Each broker's HTTP address, as "BROKER_EPOCH PORT MACHINE HOST". An earlier release neither writes nor removes the entry, so for a
- * running broker it counts only under that epoch. The entry outlives a failed broker's registration, because monitoring still needs it.
+ * Maps each broker to its HTTP address, stored as "BROKER_EPOCH PORT MACHINE HOST". For a running broker, the entry is valid only if the
+ * broker still has that epoch, because an earlier release neither updates nor removes the entry. The entry is kept after a failed broker's
+ * registration is removed, because monitoring still needs the address.
  */
 export const HTTP_NOTES = declareNote<HttpAddress & { readonly brokerEpoch: number }>("http", {
   format: ({ brokerEpoch, port, machine, host }) => `${brokerEpoch} ${port} ${machine} ${host}`,

@@ -1,6 +1,7 @@
 /**
- * The defaults of broker settings that depend on the release from which the cluster was upgraded, by the setting's name. An entry is written
- * once (`controller/upgrade-defaults.ts`). It is no dynamic setting, because AlterConfigs removes each of those that a request omits.
+ * Some broker settings have a default that depends on the release from which the cluster was upgraded. This maps the name of such a setting
+ * to its default in this cluster. An entry is written once (`controller/upgrade-defaults.ts`). The defaults are not stored as dynamic
+ * broker configs, because AlterConfigs removes every dynamic config that its request omits.
  */
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataMap, TEXT } from "./metadata-map.ts";
@@ -12,7 +13,10 @@ export const CLUSTER_DEFAULTS = new MetadataMap<string, string>({
   codec: TEXT,
 });
 
-/** The result stays the same object until an entry changes. */
+/**
+ * Returns the defaults of broker settings that were stored when the cluster was upgraded, by setting name. The result stays the same Map
+ * object until one of them changes.
+ */
 export function getClusterDefaults(source: ConfigSource): ReadonlyMap<string, string> {
   return CLUSTER_DEFAULTS.getTexts(source, "");
 }

@@ -1,13 +1,14 @@
 /**
- * Lists the broker epochs that have ended, and that may have left orphans. An orphan is an object that was uploaded but never committed.
- * The log entry that ends an epoch also adds it here, so that any later controller finds it. The controller searches twice for the epoch's
- * orphans, and then removes the epoch (`controller/gc/orphan-sweep.ts`).
+ * Lists the broker epochs that have ended, and that may have left orphans. An orphan is an object that was uploaded but never recorded in
+ * the metadata log. The log entry that ends an epoch also adds it to this list, so that any later controller finds it. The controller
+ * searches the bucket twice for the epoch's orphans, and then removes the epoch (`controller/gc/orphan-sweep.ts`).
  *
- * Earlier releases end epochs without listing them. To detect that, each election also stores the new controller epoch. For example,
- * controller epoch 8 finds that the stored epoch is 6. So controller 7 ran an earlier release, and all ended epochs are searched once.
+ * Earlier releases end epochs without listing them. To detect that, each election also stores the new controller epoch. For example, the
+ * controller of epoch 8 finds that the stored epoch is 6. So the controller of epoch 7 ran an earlier release, and all ended broker epochs
+ * are searched once.
  *
- * In a cluster with remote WAL replicas, every broker may be replaced between the two searches. So there the entry also stores the wall
- * time of the first search.
+ * In a cluster with remote WAL replicas, every broker may be replaced between the two searches. So in such a cluster the list also stores
+ * the wall time of each epoch's first search.
  */
 import type { BrokerState } from "../entities.ts";
 import type { ClusterImage } from "../image.ts";
@@ -23,7 +24,7 @@ const SWEPT_AT = "swept:";
 
 /**
  * The epoch of a broker process that has ended. Garbage collection searches the bucket for objects that the process uploaded but never
- * committed. The value undefined stands for all ended broker epochs.
+ * recorded in the metadata log. The value undefined stands for all ended broker epochs.
  */
 export type EndedEpoch = number | undefined;
 
@@ -61,7 +62,10 @@ export function readEndedEpochs(source: ConfigSource): readonly EndedEpoch[] {
   return names.map((name) => (name === EVERY ? undefined : Number(name)));
 }
 
-/** Returns whether the controller has yet to finish deleting the uncommitted objects of this broker epoch. */
+/**
+ * Returns whether the controller still has to delete objects that were uploaded under this broker epoch but never recorded in the metadata
+ * log.
+ */
 export function isAwaitingSweep(epoch: number, source: ConfigSource): boolean {
   return (ENDED_EPOCHS.get(source, epoch) ?? ENDED_EPOCHS.get(source, undefined)) !== undefined;
 }
@@ -79,8 +83,9 @@ export function noteEpochSweeps(source: ConfigSource, forgotten: readonly EndedE
 }
 
 /**
- * Returns whether no process can commit objects under this broker epoch any more. A broker epoch is the number of the log entry that
- * registered the broker. So an image at entry 50 has not seen epoch 52 yet, and must not take it for ended.
+ * Returns whether a broker epoch has ended, so that no process can record uploads under it any more. A broker epoch is the number of the
+ * metadata log entry that registered the broker. So metadata that is current up to entry 50 does not know epoch 52 yet, and that epoch does
+ * not count as ended.
  */
 export function hasEnded(epoch: number, { slot, parts }: ClusterImage): boolean {
   const isCurrent = (broker: BrokerState): boolean => broker.brokerEpoch === epoch && !broker.isFenced;

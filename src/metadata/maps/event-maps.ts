@@ -45,7 +45,10 @@ export type EventFacts =
   | { readonly kind: "format-raised"; readonly level: number };
 export type StoredEvent = EventFacts & { readonly atMs: number };
 
-/** Incidents and routine events are stored apart, each with its own limit. So a rolling restart of many brokers evicts no incident. */
+/**
+ * The two categories of cluster events. Incidents and routine events are stored separately, and each category has its own limit. So the
+ * many routine events of a rolling restart do not push incidents out of the history.
+ */
 export const SHELVES = ["incident", "routine"] as const;
 export type Shelf = (typeof SHELVES)[number];
 
@@ -77,7 +80,10 @@ export interface Failure {
   readonly rack?: string | undefined;
   readonly status: "lost" | "replaced" | "back";
   readonly replacedBy?: number | undefined;
-  /** A running broker saw it fail. Otherwise `atMs` is only when the failure was found, for example after the whole cluster was down. */
+  /**
+   * This flag is set if a running broker noticed the failure when it happened. Without the flag, `atMs` is only the time at which the
+   * failure was discovered, for example after the whole cluster was down.
+   */
   readonly isWitnessed?: true | undefined;
   /**
    * Describes the failover that followed this broker failure. It is absent if the broker restarted without a failover. `tookMs` is absent

@@ -1,9 +1,10 @@
 /**
- * A typed map in the metadata log. Each entry is a `config` record with a resource type that Kafka does not have (`../own-resources.ts`).
- * Every release can store such records, so a new map needs no new cluster format.
+ * A typed key-value map in the metadata log. Each entry is a `config` record with a config resource type that Kafka does not have
+ * (`../own-resources.ts`). Every release can store such records, so a new map needs no new cluster format.
  *
- * A key is stored in two parts, a resource and a name within that resource. The image copies a whole resource when one of its entries
- * changes. A broker's change is atomic within one resource. Several maps may share a resource type if their names differ.
+ * A key is stored in two parts: a config resource, and a config name within that resource. When one entry changes, all entries of its
+ * resource are copied in memory. A broker can change several entries atomically only if they are in the same resource. Several maps may
+ * share a resource type if their config names differ.
  *
  * The controller writes to a map with `record` and `remove`. Other brokers pass the result of `change` or `planChanges` to `alterConfigs`.
  */

@@ -1,8 +1,9 @@
 /**
- * Each broker numbers the objects that it uploads. Its *settled count* says that every object with a lower number is either committed or
- * recorded for deletion. So none of those objects is an orphan.
+ * Each broker numbers the objects that it uploads. The metadata stores an upload counter for each broker, called its *settled count*. Every
+ * object of the broker with a lower number is either recorded in the metadata log or marked for deletion. So none of those objects is an
+ * orphan, which is an uploaded object that the metadata log has never recorded.
  *
- * The count protects old objects that have moved from the image to a metadata page (`../pages/README.md`). For example:
+ * The count protects old objects whose metadata has moved from memory to a list in the bucket, called a page (`../pages/README.md`):
  * 1. A broker's settled count is 500. Only its objects below 500 may move to a page, and object 120 does.
  * 2. The broker fails, and the controller searches the bucket for its orphans. The image has neither object 120 nor object 503.
  * 3. The controller skips object 120, because it is below the count. It deletes object 503 as an orphan.
@@ -78,8 +79,8 @@ export function isBelowSettled(source: ConfigSource, key: string): boolean {
 }
 
 /**
- * Returns true if the object `key` is safe from the cleanup that deletes objects which were uploaded but never committed. The result is
- * meaningful only if the cluster's data format has version 11 or later.
+ * Returns whether the object `key` is safe from the cleanup that deletes objects which were uploaded but never recorded in the metadata
+ * log. The result is meaningful only in cluster format 11 or later.
  */
 export function isSettled(source: ConfigSource, key: string): boolean {
   return findSettledCount(source, key) === undefined || isBelowSettled(source, key);

@@ -1,4 +1,7 @@
-/** The built-in Iceberg catalog. It stores a pointer to each table's current metadata file, and a table commit replaces that pointer. */
+/**
+ * Stores the built-in Iceberg catalog. For each table, the catalog has a pointer to the table's current metadata file. A commit to the
+ * Iceberg table replaces that pointer.
+ */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";

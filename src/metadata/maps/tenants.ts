@@ -2,11 +2,11 @@
  * The tenants of the cluster. The tenant `shop` owns every topic, group, transactional id and user whose stored name begins with `shop.`.
  * Each principal `User:shop.NAME` is one of its members. An entry is stored as JSON, so a field must never change its name or its meaning.
  *
- * A deleted tenant keeps a closed entry until an operator releases its name. A certificate or a token may outlive its tenant, and its
- * holder must not then become an ordinary user outside all tenants.
+ * A deleted tenant keeps an entry, with logins disabled, until an operator releases its name. A certificate or a token may outlive its
+ * tenant, and its holder must not then become an ordinary user outside all tenants.
  *
- * A topic, a connection and a subject's version each carry a `tenantName`, which is read from their own name once. It never changes,
- * because that name never does. Whether such a tenant exists can change with every slot, so nothing keeps the result of `findTenant`.
+ * Topics, connections and schema versions each have a field `tenantName`. It is derived once from their own name, which never changes. But
+ * a tenant with that name can be created or removed by any metadata log entry. So callers must not keep the result of `findTenant`.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -66,12 +66,18 @@ export function tryReadMemberTenant(principal: string): string | undefined {
   return tryReadTenantName(tryReadUserName(principal) ?? "");
 }
 
-/** The lookup is cached, so `source` must be a finished image, or a draft in which no tenant has changed. */
+/**
+ * Returns the tenant with this name, or undefined if there is none. The lookup uses a cache that does not notice changes to a draft of the
+ * metadata. So `source` must be a finished metadata image, or a draft in which no tenant has changed.
+ */
 export function findTenant(source: ConfigSource, tenantName: string | undefined): Tenant | undefined {
   return tenantName === undefined ? undefined : TENANTS.get(source, tenantName);
 }
 
-/** Returns the tenant that owns the topic, group, transactional id or user with this stored name, or would own it. */
+/**
+ * Returns the tenant that owns this name of a topic, group, transactional id or user. Nothing of that name needs to exist yet. `storedName`
+ * includes the tenant's prefix, as in `shop.orders`.
+ */
 export function findTenantOfName(source: ConfigSource, storedName: string): Tenant | undefined {
   return findTenant(source, tryReadTenantName(storedName));
 }
@@ -91,7 +97,7 @@ export function listTenants(source: ResourceSource): Tenant[] {
   return [...TENANTS.resources(source)].sort().flatMap((name) => TENANTS.get(source, name) ?? []);
 }
 
-/** Lists the tenants that are not deleted, in order of name. Users are shown this list. */
+/** Lists the tenants that are not deleted, in order of name. This is the list to show to users. */
 export function listLiveTenants(source: ResourceSource): Tenant[] {
   return listTenants(source).filter(({ isDeleted }) => isDeleted !== true);
 }

@@ -1,6 +1,7 @@
 /**
- * The parts of a topic's history that its Iceberg table needs. They are the names of the topics that it was cloned from, and its last
- * increase of partitions. The controller writes both as JSON, and a clone inherits them. Controllers up to release 0.1.3 wrote neither.
+ * Stores the two facts about a topic's history that its Iceberg table needs: the names of the topics that it was cloned from, and the last
+ * increase of its partition count. The controller writes both as JSON, and a clone inherits them. Controllers up to release 0.1.3 wrote
+ * neither.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { TopicState } from "../entities.ts";

@@ -15,7 +15,7 @@ export { PAGE_MISSING, pageMissing } from "../../storage/stream/paged-ranges.ts"
 
 export const PAGE_DAMAGED = "page-damaged";
 
-/** A cache of this size holds about 2,000 metadata pages, which are S3 objects that list other objects. */
+/** The size limit of the cache of metadata pages, which are S3 objects that list other objects. It is enough for about 2,000 pages. */
 const CACHE_BYTES = 16 * 1024 * 1024;
 const MEMBER_BYTES = 256;
 /**

@@ -4,7 +4,10 @@ import { isRunning } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";
 import type { RemoteWal, TakeoverAttempt } from "./takeover-state.ts";
 
-/** The first attempt to recover a failed broker's WAL may be replaced if it writes nothing to the metadata log for this long. */
+/**
+ * The timeout of the first attempt to recover a failed broker's WAL. If the attempt writes nothing to the metadata log for this long,
+ * another attempt may replace it.
+ */
 const FIRST_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
 

@@ -3,7 +3,8 @@
  * makes two passes (sweeps). The progress is in the metadata log, because the broker that made the first pass may be gone before the
  * second.
  *
- * The value is `BELOW_SIDE;FIRST_AT_MS` between the two passes, and `BELOW_SIDE` after the second.
+ * Between the two passes, the stored text is `BELOW_SIDE;FIRST_AT_MS`, from the two fields below. After the second pass, it is
+ * `BELOW_SIDE`.
  */
 
 import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
@@ -21,8 +22,8 @@ export interface SweepNote {
 }
 
 /**
- * A WAL's replicas are numbered 1, 2, 3 and so on, and cleanup deletes those below a given number. With this number it deletes all
- * replicas, which is for a WAL that is no longer used.
+ * A WAL's remote replicas are numbered 1, 2, 3 and so on, and cleanup deletes those below a given limit. This limit makes it delete all
+ * replicas. It is used for a WAL that is no longer in use.
  */
 export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 

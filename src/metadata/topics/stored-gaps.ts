@@ -1,9 +1,10 @@
 /**
- * Finds the large gaps in a partition's offsets, which a restore, a lost WAL or a link's failover leaves. It uses only the stored offset
- * ranges, so every broker knows the gaps without opening the partition's log.
+ * Finds the large gaps in a partition's offsets. A restore from a backup, a lost WAL or the failover of a cluster link leaves such a gap.
+ * The search uses only the offset ranges in the metadata, so every broker knows the gaps without opening the partition's log.
  *
- * A gap spans at least 2^31 offsets. So a range with that many offsets but fewer bytes must contain one. A metadata page that stands for 2
- * GiB or more can hide a gap, which then only the opened log shows.
+ * A gap spans at least 2^31 offsets. So a range with that many offsets but fewer than 2^31 bytes must contain a gap. Old ranges are
+ * combined into one when their metadata moves to the bucket (a metadata page). If such a combined range has 2 GiB or more, a gap in it is
+ * found only when the partition's log is opened.
  */
 import { GAP_STEP, type Gap, type Gaps } from "../../base/collections/offset-gaps.ts";
 import type { PartitionState } from "../entities.ts";

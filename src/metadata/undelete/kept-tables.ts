@@ -59,7 +59,7 @@ export function findKeptTable(source: ResourceSource, topicId: string): string |
   );
 }
 
-/** The ids of the deleted topics that have a table in the built-in catalog. */
+/** Returns the ids of the deleted topics whose Iceberg table the built-in catalog still keeps. */
 export function listKeepingTables(image: ResourceSource): ReadonlySet<string> {
   return new Set(TABLE_POINTERS.resources(image).flatMap((name) => name.split("@").slice(1)));
 }

@@ -2,10 +2,11 @@
  * Tracks the effective retention under which a topic's records have been kept, so that an accidental shortening can be undone. It makes no
  * difference whether the retention comes from the topic's own settings or from a default.
  *
- * 1. A topic is created with a retention of 7 days, which the metadata log records. A longer retention would be recorded too.
+ * 1. A topic is created with a retention of 7 days, which the metadata log records. A later increase would be recorded too.
  * 2. An operator shortens the retention to 1 hour.
- * 3. Just before the leader first deletes a record that 7 days would keep, it has the new retention recorded
- *    (`maintenance/retention-guard.ts`). The same log entry creates a hidden copy of the topic, which `weir topic undelete` can restore.
+ * 3. The leader is about to delete the first record that 7 days would keep. It first asks the controller to record the new retention
+ * (`maintenance/retention-guard.ts`).
+ * 4. The log entry that records the new retention also creates a hidden copy of the topic, which `weir topic undelete` can restore.
  */
 import type { Config } from "../../config/config.ts";
 import { getEffectiveTopicSetting, parseTopicValue } from "../../config/topic-settings.ts";

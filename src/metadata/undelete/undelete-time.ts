@@ -1,5 +1,6 @@
 /**
- * Deleted records must be gone from the bucket within `deleted.records.removal.ms`. This file fits the time for undeletion into that limit.
+ * Deleted records must be gone from the bucket within `deleted.records.removal.ms`. This file computes waiting times so that this limit
+ * holds, although deleted records are first kept for `weir topic undelete`.
  */
 
 import { getSurveysMs, getUndeleteMs, INTERVALS_TO_REWRITE } from "../../config/checks/deletion-times.ts";
