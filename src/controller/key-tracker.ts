@@ -1,12 +1,12 @@
 /**
- * Makes the keys of one broker's segment objects, and tracks which are *unsettled*: neither committed nor marked for deletion.
- * Keys are numbered, and the lowest unsettled number is the broker's *settled count* (`metadata/maps/settled-counts.ts`). For example, if
- * keys 1, 2 and 4 are committed and key 3 is still being uploaded, the count is 3. The broker reports the count to the controller along
- * with later changes.
+ * Makes the keys of one broker's segment objects, and tracks which are *unsettled*: neither committed to the metadata log nor marked for
+ * deletion. Keys are numbered, and the lowest unsettled number is the broker's *settled count* (`metadata/maps/settled-counts.ts`). For
+ * example, if keys 1, 2 and 4 are committed and key 3 is still being uploaded, the count is 3. The broker reports the count to the
+ * controller along with later changes.
  *
- * A key is *given up* when its job is aborted, or when its change was rejected or could not be sent. It is marked for deletion five minutes
- * later, unless the job has sent it again. The delay lets a PUT that is still in flight arrive first. If that object appeared after its
- * deletion, it would stay for ever, because no sweep looks below the settled count.
+ * A key is *given up* when its upload is aborted, or when the request to commit it was rejected or could not be sent. The key is marked for
+ * deletion five minutes later, unless the request is sent again. The delay lets a PUT that is still in flight arrive first. An object that
+ * appeared after its deletion would stay for ever, because the cleanup of leftover objects skips all keys below the settled count.
  */
 import type { Clock } from "../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
@@ -45,8 +45,8 @@ interface UnsettledKey {
 
 const REVIEW_EVERY_MS = 60_000;
 /**
- * The object of an abandoned upload is marked for deletion after this time. That is five times a PUT's deadline, so no PUT can still create
- * it.
+ * How long after an upload was abandoned its object is marked for deletion. This is five times a PUT's deadline, so no PUT can still create
+ * the object by then.
  */
 const WRITE_OFF_AFTER_MS = 300_000;
 const WARN_AFTER_MS = 900_000;
@@ -75,8 +75,9 @@ export class KeyTracker {
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);
     this.#tasks = new PeriodicTasks(dependencies);
-    // A broker tells the controller which of its uploads are finished, usually along with the next commit. It sends a separate request only
-    // if two or more are unreported. Otherwise each upload in a quiet cluster would cost a second metadata log entry.
+    // A broker tells the controller which of its uploads are finished, usually in the request that records its next upload. It sends a
+    // separate request only if two or more uploads are unreported. Otherwise each upload in a cluster with little traffic would cost a
+    // second metadata log entry.
     this.#loneReports = this.#tasks.every(
       () => (this.#countUnreported() > 1 ? REPORT_ALONE_AFTER_MS : undefined),
       () => this.#report(),

@@ -1,16 +1,17 @@
 /**
  * Polls the metadata log for new entries (*slots*), takes snapshots, and notices when this broker has been fenced.
  *
- * The broker that wrote the newest entry takes a snapshot if one is due and no other broker has taken it. So snapshots are taken however
- * often the controller changes.
+ * The broker that wrote the newest entry takes a snapshot if one is due and no other broker has taken it. So snapshots are taken even if
+ * the controller changes often.
  *
  * How often a broker polls:
  * - With other brokers in the cluster, it polls four times a second. Usually the writer has already sent the entry (`accept`) or announced
  *   it (`reach`).
- * - Alone and with a remote WAL replica, it polls every 4 s.
- * - Alone otherwise, the controller polls once a minute, so that it notices if it was replaced. It checks in turn for the next entry and
- *   for the *floor*, which shows whether unread entries were pruned. An idle cluster of one thus sends one small request a minute.
- * - Alone and not the controller, it polls twice a second.
+ * - The only broker of a cluster polls every 4 s if it has a remote WAL replica.
+ * - Without such a replica, it polls once a minute if it is the controller, so that it notices if it was replaced. The polls alternate
+ *   between checking for the next entry, and checking whether unread entries were deleted after a snapshot (the *floor*). So an idle
+ *   single-broker cluster sends one small request a minute.
+ * - If it has no such replica and is not the controller, it polls twice a second.
  */
 import type { TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -37,8 +38,9 @@ export interface LogPollerDependencies extends CatchUpDependencies {
 
 const ACTIVE_POLL_MS = 60_000;
 /**
- * How often the only broker of a cluster polls the metadata log if its WAL has a remote replica. Such a broker must read the log every 10
- * s, to renew its lease and to answer in time if another process suspects it of being dead. At this interval, one poll may fail.
+ * The interval at which the only broker of a cluster polls the metadata log if its WAL has a remote replica. Such a broker must read the
+ * log every 10 s, to confirm that it was not failed over and to respond in time if another process suspects it of being dead. This interval
+ * leaves time for one poll to fail.
  */
 const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
@@ -54,8 +56,8 @@ const SHARED_POLLS_PER_FLOOR = 16;
 const SLOW_POLL_MS = 1_000;
 /**
  * The most polls of the metadata log that may be in flight at once. Polls must overlap when the bucket is slow: at 3 s per request, a poll
- * that finds a new log entry takes 6 s. A broker that has not read the log for 10 s may lose its lease, and then sends its clients to other
- * brokers.
+ * that finds a new log entry takes 6 s. A broker that has not read the log for 10 s may no longer be sure that it leads its partitions, and
+ * then sends its clients to other brokers.
  */
 const MAX_OPEN_POLLS = 8;
 const CATCH_UP_LIMIT_MS = 2_000;

@@ -2,12 +2,12 @@
  * Opens the cluster's metadata when a broker starts. There are two steps, because the WAL is opened in between:
  *
  * 1. `openClusterMetadata` reads the cluster's id, the newest snapshot, and the log entries after it. It creates the cluster if there is
- *    none and the WAL is blank. The caller then checks whether a former process with this node id is still alive (`previous`).
+ * none and the WAL is blank. The caller then checks whether a former process with this node id is still alive (`previous`).
  * 2. `OpenedCluster.register` writes one log entry with "controller = me" and this broker's registration. The caller then scans the WAL
- *    from its committed position, and calls `recordWalOpened`.
+ * from the position up to which it is uploaded, and calls `recordWalOpened`.
  *
- * The committed position is final only after step 2. For example, the log ends at entry 20 and the former process still has a commit in
- * flight as entry 21. If that PUT wins, this broker applies it and registers in entry 22. If the registration wins, that PUT fails.
+ * That position is final only after step 2. For example, the log ends at entry 20, and the former process is still writing entry 21 to
+ * record an upload. If that PUT wins, this broker applies the entry and registers in entry 22. If the registration wins, that PUT fails.
  *
  * README.md lists the requests to the object store.
  */
@@ -118,7 +118,10 @@ export interface RegisterOptions {
    */
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
-  /** As in `ControllerDependencies`. */
+  /**
+   * The node ids of the other brokers that ran on this machine before the setting `brokers` was lowered. Their partitions do not keep this
+   * broker from registering in a cluster that allows only one broker.
+   */
   readonly formerNeighbours?: readonly number[];
   readonly regionBytes?: BrokerRegistration["regionBytes"];
   readonly http?: BrokerRegistration["http"];

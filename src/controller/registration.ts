@@ -195,7 +195,8 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
  */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
-  // The raise from format 1 removes the details of stopped brokers, which tell their release.
+  // The defaults that depend on the cluster's earlier release are stored first. An upgrade from format 1 removes the process details of
+  // stopped brokers, and those details are needed to tell which release the brokers ran.
   keepUpgradeDefaults(evaluation);
   const hadPages = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level });

@@ -1,6 +1,7 @@
 /**
- * Removes fully uploaded (retired) WALs from the metadata, after two sweeps have deleted their objects. Their stopped brokers are removed
- * with them. Nothing is removed while a partition depends on it, or while the broker still stores another broker's WAL replica.
+ * Removes fully uploaded (retired) WALs from the metadata, after two cleanup passes have deleted their objects from the bucket. A WAL's
+ * stopped broker is removed with it. Neither is removed while a partition is assigned to it, or while the broker still stores another
+ * broker's WAL replica.
  */
 import { markRemovals } from "../metadata/balance/marks.ts";
 import { hasLeft, isRunning } from "../metadata/broker-status.ts";

@@ -1,12 +1,13 @@
 /**
- * Makes new partitions wait for brokers that have just started. Such a broker serves clients before all connections between brokers are
- * open, and its event loop is still slow. The controller waits only 1 s for a ping (`absence.ts`), so it would leave that broker out.
+ * Delays the creation of partitions until brokers that have just started respond, so that they get their share. Such a broker serves
+ * clients before all connections between brokers are open, and its event loop is still slow. The controller waits only 1 s for a ping
+ * (`absence.ts`), so it would leave that broker out.
  *
  * The controller cannot wait longer, because all other metadata changes would wait too. So the broker that requests the partitions waits
  * before it sends its change, and names the brokers that have responded. For example, brokers 1, 2 and 3 start together, and a client asks
  * broker 1 for a topic. Broker 3 responds after 2 s. The change names brokers 2 and 3, and the controller pings neither.
  *
- * A broker that does not respond is waited for once.
+ * If a broker does not respond in time, later requests do not wait for it again.
  */
 import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
@@ -25,7 +26,8 @@ export interface StartedBrokersOptions {
 }
 
 /**
- * The time for which a broker counts as just started after it begins to serve. While this broker has just started, it waits for all others.
+ * How long a broker counts as just started after it begins to serve. Before new partitions are created, the requesting broker waits for
+ * such brokers to respond. If the requesting broker has itself just started, it waits for all other brokers.
  */
 export const JUST_STARTED_MS = 15_000;
 export const STARTED_WITHIN_MS = 5_000;
@@ -35,9 +37,11 @@ const keyOf = ({ nodeId, brokerEpoch }: BrokerState): string => `${nodeId} ${bro
 export class StartedBrokers {
   readonly #options: StartedBrokersOptions;
   readonly #checkPresence: CheckPresence;
-  /** When this broker first saw each broker serve, by `keyOf`. */
+  /**
+   * The monotonic time at which this broker first saw each broker with the status "serving". The key is the node id and the broker epoch.
+   */
   #servingSinceMs = new Map<string, number>();
-  /** The open check of each broker, by `keyOf`. Concurrent requests share it. */
+  /** The pending ping of each broker, by node id and broker epoch. Concurrent requests to create partitions share one ping. */
   readonly #checks = new Map<string, Promise<boolean>>();
   #catchingUp: Promise<void> | undefined;
 
@@ -57,7 +61,8 @@ export class StartedBrokers {
     const { log, peers, nodeId, clock } = this.#options;
     if (peers.local.port === NO_PEER_LISTENER.peerPort) return undefined;
     const isOwnStart = this.#isOwnStart;
-    // A broker that is alone polls the log seldom, and would learn of the others only when they connect.
+    // A broker that believes that it is the only one polls the metadata log seldom, and would learn of other brokers only when they
+    // connect. So if this broker has just started and knows no other, it reads the log before it pings.
     const mayMissOthers = isOwnStart && !log.image.brokers().some((broker) => broker.nodeId !== nodeId && isRunning(broker));
     const asked = new Set<string>();
     const listUnasked = (): readonly BrokerState[] => this.#listAwaited(isOwnStart).filter((broker) => !asked.has(keyOf(broker)));
@@ -70,7 +75,7 @@ export class StartedBrokers {
     const askAll = async (): Promise<void> => {
       if (mayMissOthers) await this.#share(catchUp);
       await Promise.all(listUnasked().map(ask));
-      // The log may have shown further brokers meanwhile.
+      // Further brokers may have appeared in the metadata log during the first pings, so those are pinged too.
       await Promise.all(listUnasked().map(ask));
     };
     return withDeadline(clock, deadlineMs / 2, askAll()).then(() => [...responders]);
@@ -81,7 +86,10 @@ export class StartedBrokers {
     return own !== undefined && isRunning(own) && this.#hasJustStarted(own);
   }
 
-  /** A broker that is still starting counts too, because this broker's image may be older than the end of that start. */
+  /**
+   * Returns whether a broker began to serve within JUST_STARTED_MS. A broker that the metadata shows as still starting counts too, because
+   * this broker's metadata may lag behind and the other broker may be serving already.
+   */
   #hasJustStarted(broker: BrokerState): boolean {
     const sinceMs = this.#servingSinceMs.get(keyOf(broker));
     return sinceMs === undefined || this.#options.clock.monotonicMs() - sinceMs < JUST_STARTED_MS;

@@ -1,8 +1,9 @@
 /**
- * Chooses the default of `rest.proxy.mode` by the release from which the cluster comes, and stores it once (decision 0061).
+ * Chooses the default of `rest.proxy.mode` by the release from which the cluster was upgraded, and stores it once (decision 0061).
  *
- * The cluster format cannot tell, because an upgrade to 0.3.0 leaves it at 16. But each broker has registered the newest format that it
- * reads. A registration or a restore overwrites that evidence, so the choice is stored in the same log entry, before them.
+ * The cluster format does not show that release, because an upgrade to 0.3.0 leaves the format at 16. But each broker's registration has
+ * the newest format that its release can read. A new registration or a restore from a backup overwrites that value. So the default is
+ * stored earlier in the same metadata log entry.
  */
 import { REST_PROXY_MODE, type RestProxyMode } from "../config/rest-proxy-setting.ts";
 import { isRunning } from "../metadata/broker-status.ts";
@@ -11,26 +12,29 @@ import { MEMBER_NOTES } from "../metadata/maps/broker-notes.ts";
 import { CLUSTER_DEFAULTS } from "../metadata/maps/cluster-defaults.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
-/** Release 0.3.0 is the first that reads this format. */
+/** The cluster format that release 0.3.0 was the first to read. A broker that cannot read it runs an earlier release. */
 const FORMAT_OF_0_3 = 17;
 
 export function keepUpgradeDefaults(editor: RecordEditor): void {
   const { draft } = editor;
-  // No earlier release can run in a cluster with that format, so the usual default needs no entry there.
+  // A cluster at format 17 or later cannot have a broker of a release before 0.3.0. It uses the normal default of `rest.proxy.mode`, so
+  // nothing needs to be stored.
   if (draft.formatLevel >= FORMAT_OF_0_3 || CLUSTER_DEFAULTS.getText(draft, REST_PROXY_MODE) !== undefined) return;
   const mode: RestProxyMode = isBefore03(draft) ? "weir-0.2" : "confluent";
   editor.add(CLUSTER_DEFAULTS.record(REST_PROXY_MODE, mode));
 }
 
 /**
- * The running brokers decide, and one of an earlier release is enough. If none runs, the last one to register or stop decides. So a broker
- * that left before an upgrade or a rollback does not count.
+ * Returns whether the cluster is being upgraded from a release before 0.3.0. That is so if any running broker has such a release. If no
+ * broker is running, only the broker that registered or stopped last is checked. So a broker that left before an upgrade or a rollback does
+ * not count.
  */
 function isBefore03(draft: ImageDraft): boolean {
   const brokers = [...draft.brokers()]
     .sort((left, right) => left.brokerEpoch - right.brokerEpoch)
     .map((broker) => ({ broker, state: draft.getMember(broker.nodeId) ?? MEMBER_NOTES.getUncached(draft, broker.nodeId) }));
-  // Release 0.1.0 registers no format. Its former node ids can look as if they still ran.
+  // Brokers without process details (`state`) do not count as running. Release 0.1.0 stores no such details, and node ids that it no longer
+  // uses can still look as if they were running.
   const running = brokers.filter(({ broker, state }) => isRunning(broker) && state !== undefined);
   const deciding = running.length > 0 ? running : brokers.slice(-1);
   return deciding.some(({ state }) => state === undefined || state.member.formatLevel < FORMAT_OF_0_3);

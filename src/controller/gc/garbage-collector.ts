@@ -1,18 +1,20 @@
 /**
  * Deletes segment objects that nothing refers to.
  *
- * An object is garbage when the metadata log shows that its last reference is gone, or that its writer has given it up. Garbage can never
+ * An object is garbage when the metadata log shows that its last reference is gone, or that its writer has abandoned it. Garbage can never
  * gain a reference again, so safety depends on no clock. For example:
  * 1. Retention releases the last offset range of object A in entry 80 of the log. A is now garbage.
  * 2. A grace period of 60 s passes, for the readers that looked up A just before entry 80.
  * 3. The collector deletes A from the bucket, and only then removes A from the metadata. After a crash in between, the next controller
- *    deletes A again, which is harmless.
+ * deletes A again, which is harmless.
  *
  * An object whose data was rewritten into other objects stays longer, by the wall clock. That allows recovery from a faulty rewrite.
  *
  * A *pass* deletes all objects that were garbage a grace period ago, in requests of up to 1,000 objects (`deletion-rate.ts`). If the store
- * rejects some objects of a request, the next pass retries them. A pass also loads the metadata pages whose objects are due
- * (`due-objects.ts`), and moves the metadata of rewritten objects out to pages (`replaced-paging.ts`).
+ * rejects some objects of a request, the next pass retries them.
+ *
+ * To save memory, some objects are listed only in index objects in the bucket, called metadata pages. A pass loads the pages whose objects
+ * are due for deletion (`due-objects.ts`). It also moves the metadata of rewritten objects from memory to new pages (`replaced-paging.ts`).
  */
 
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -58,7 +60,7 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
   readonly uncleanedRetentionMs: number;
   /** How long deleted topics are kept for `weir topic undelete`. If it is undefined, this process lets none expire. */
   readonly undeleteMs: number | undefined;
-  /** True: deleted topics have the lower limits of `--memory`. */
+  /** True if the broker runs with `--memory`. Fewer deleted topics are then kept for undeletion (`memory-surplus.ts`). */
   readonly isInMemory?: boolean;
 }
 

@@ -1,8 +1,9 @@
 /**
- * Removes the data that is kept for `weir topic undelete` (hidden forks), when its time has passed or it exceeds the limits.
- * Its objects then become garbage, unless other topics share them. The clock decides only how long a deletion can be undone.
- * A broker whose clock is ahead records a deletion time in the future. So a fork also expires once this process has known it for the whole
- * retention time.
+ * Removes the hidden copies of topics that are kept for `weir topic undelete`, when they expire or exceed the limits. Their objects then
+ * become garbage, unless other topics share them. A wrong clock changes only how long a deletion can be undone.
+ *
+ * A broker whose clock is ahead records a deletion time in the future. So a copy also expires once this process has seen it in the metadata
+ * for the whole time that deleted topics are kept.
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -24,7 +25,7 @@ export interface HiddenExpiryDependencies extends Pick<SweepDependencies, "log" 
    * setting. This process then leaves all deleted topics in place.
    */
   readonly undeleteMs: number | undefined;
-  /** True: deleted topics have the lower limits of `--memory`. */
+  /** True if the broker runs with `--memory`. Fewer deleted topics are then kept for undeletion (`memory-surplus.ts`). */
   readonly isInMemory?: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Chooses the deleted topics that a broker with `--memory` removes early, so that a test suite does not fill its memory. Pure. */
+/**
+ * Deleted topics are kept for undeletion, and a broker that runs with `--memory` keeps their data in RAM. This file chooses the ones that
+ * such a broker removes early, so that a test suite does not fill its memory. The code has no side effects.
+ */
 import type { HiddenFork } from "../../metadata/entities.ts";
 import { forEachUse } from "../../metadata/object-uses.ts";
 
@@ -9,8 +12,11 @@ export interface HiddenLimits {
 }
 
 /**
- * Returns the oldest topics, so that the rest is within the limits. The most recently deleted topic always stays.
- * The bytes are those of whole objects, each counted once. A topic with 1 kB in an object of 30 MB keeps all 30 MB in memory.
+ * Returns the oldest deleted topics that must be removed so that the remaining ones are within `limits`. The most recently deleted topic
+ * always stays.
+ *
+ * The byte limit counts the full size of each object that a topic uses, and counts a shared object once. That is because a topic with 1 kB
+ * in an object of 30 MB keeps all 30 MB in memory.
  */
 export function listOldestSurplus(topics: readonly HiddenFork[], limits: HiddenLimits): readonly HiddenFork[] {
   const newestFirst = topics.toSorted((left, right) => left.hidden.slot - right.hidden.slot).reverse();

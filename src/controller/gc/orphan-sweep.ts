@@ -1,7 +1,8 @@
 /**
- * Deletes *orphans*, which are segment objects that were uploaded and never committed because their broker stopped first.
- * Keys begin with the writer's broker epoch, and the metadata log records each epoch that ends (`metadata/maps/ended-epochs.ts`). So only
- * the objects of those epochs are listed. Their objects for relaying between zones (parcels) in the cluster's bucket are deleted too.
+ * Deletes *orphans*, which are segment objects that were uploaded but never committed to the metadata log, because their broker stopped
+ * first. Keys begin with the writer's broker epoch, and the metadata log records each epoch that ends (`metadata/maps/ended-epochs.ts`). So
+ * only the objects of those epochs are listed. The same search, called a sweep, also deletes the temporary objects in the cluster's bucket
+ * through which those brokers sent records to other zones (parcels).
  *
  * Safety depends on no clock. For example:
  * 1. A broker with epoch 40 uploads object A and crashes before it commits A.
@@ -9,12 +10,12 @@
  * 3. The metadata as of entry 57 does not have A, so the sweep deletes A.
  * 4. A fenced process that still runs may upload more. So epoch 40 is swept again an hour later, and only then forgotten.
  *
- * A committed object is also missing from the metadata in memory if a page lists it. So a cluster with pages sweeps only the keys from the
- * writer's *settled count* on, below which all keys are committed or given up. It sweeps no epoch without such a count (rules D2 and D3 of
- * `metadata/pages/README.md`).
+ * A committed object can be missing from the metadata in memory too, if its metadata was moved to an index object in the bucket (a page).
+ * So in a cluster with pages, each broker stores a *settled count*: all its objects with a lower sequence number are committed or marked
+ * for deletion. The sweep skips those objects, and skips an epoch that has no such count (rules D2 and D3 of `metadata/pages/README.md`).
  *
- * If the controller stops before the second sweep, the next controller continues. With remote WAL replicas, every broker may be replaced
- * within the hour. The first sweep then comes soon, and the log records its time.
+ * If the controller stops before the second sweep, the next controller continues. In a cluster with remote WAL replicas, every broker may
+ * be replaced within the hour. So there the first sweep runs within seconds, and the metadata log records its time.
  */
 
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";

@@ -1,9 +1,12 @@
 /**
- * Deletes the temporary objects for relaying between zones (parcels) that stopped brokers have left in zone buckets.
- * Each broker epoch is swept twice, because a fenced process that still runs may write more. The metadata log records the first sweep
- * (`metadata/maps/parcel-buckets.ts`), so any broker can make the second. The second sweep removes the epoch's record.
- * Buckets are swept in parallel, because a bucket that is down fails only after a timeout.
- * Parcels in the cluster's own bucket are deleted by `orphan-sweep.ts`.
+ * Brokers send records to other zones through temporary objects, called parcels. This class deletes the parcels that stopped brokers have
+ * left in the buckets of `zone.buckets`. Parcels in the cluster's own bucket are deleted by `orphan-sweep.ts`.
+ *
+ * The parcels of each broker epoch are listed and deleted twice, because a fenced process that still runs may write more. The metadata log
+ * records the first deletion (`metadata/maps/parcel-buckets.ts`), so any broker can make the second. After the second, the epoch's entry is
+ * removed from the metadata.
+ *
+ * The buckets are cleaned in parallel, because a request to a bucket that is down fails only after a timeout.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ConfigChange } from "../../metadata/cluster-metadata.ts";

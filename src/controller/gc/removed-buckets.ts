@@ -1,10 +1,10 @@
 /**
- * Decides when the deletion of leftover objects (a *sweep*) skips a bucket that is no longer in the settings and cannot be listed.
- * An operator takes a dead bucket out of the settings, and the sweeps must then stop retrying it. But such a bucket may also belong to
+ * Decides when the deletion of leftover objects (a *sweep*) skips a bucket that is no longer in this broker's settings and cannot be
+ * listed. When an operator takes a dead bucket out of the settings, the sweeps must stop retrying it. But the bucket may instead be in
  * another broker's `wal` setting, and be only temporarily unavailable.
  *
- * So the first of the two sweeps skips the bucket. The second one retries it for 24 sweep intervals (a day by default) and then gives up.
- * It gives up at once if the error is permanent, such as denied access. Nothing is deleted from a skipped bucket.
+ * Each folder is swept twice. The first sweep skips such a bucket. The second one retries it for 24 sweep intervals (a day by default) and
+ * then gives up. It gives up at once if the error is permanent, such as denied access. Nothing is deleted from a skipped bucket.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

@@ -1,9 +1,10 @@
 /**
- * Chooses the rewritten segment objects whose metadata moves from memory to *pages* in the bucket while they wait for deletion.
- * A page is loaded again when its oldest object is due, so paging keeps no object for longer. Its other objects then wait in memory.
+ * Segment objects that merging or log compaction has rewritten are kept for a while before they are deleted. This file chooses those whose
+ * metadata moves from memory to an index object in the bucket (a *page*) meanwhile. A page is loaded back when its oldest object is due for
+ * deletion, so no deletion is delayed. The page's other objects then wait in memory.
  *
- * No object is paged twice. For example, with a retention of 24 hours, the objects of a page were rewritten within 6 hours of each other.
- * When the page is loaded, all have at most 6 hours left, and an object with so little time left is never paged.
+ * No object moves to a page twice. For example, with a retention of 24 hours, the objects of a page were rewritten within 6 hours of each
+ * other. When the page is loaded, all have at most 6 hours left, and an object with so little time left is never moved to a page.
  */
 import type { ObjectState } from "../../metadata/entities.ts";
 import { depthOf } from "../../metadata/pages/page-members.ts";

@@ -1,13 +1,13 @@
 /**
- * Saves the records of a WAL replica (side) that a failover has missed, because the replica was unavailable then.
- * It runs before a replica of a former WAL is erased, on a device or in a bucket. For example:
+ * Saves the records of a WAL replica (side) that a failover has missed, because the replica was unavailable then. It runs before a replica
+ * of a former WAL is erased, on a device or in a bucket. For example:
  * 1. A failover can read only one replica, which ends at offset 100 of a partition. The new leader assigns offsets from 100 on.
  * 2. The other replica returns, and has offsets 100 to 105 from the old leader.
  * 3. Those records cannot return to the partition, because their offsets are taken. They are saved below `rescued/` for the operator
- *    (`storage/wal/sides/rescued-keys.ts`).
+ * (`storage/wal/sides/rescued-keys.ts`).
  *
- * Even if the failover knew where the WAL ended, a replica often has more commits, which were in flight and never acknowledged. They are
- * saved only if a later commit shows that one of them was acknowledged.
+ * Even if the failover knew where the WAL ended, a replica often has further WAL writes, which were in flight and never acknowledged. They
+ * are saved only if a later write shows that one of them was acknowledged.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -38,7 +38,9 @@ interface Remains {
   /** Names the WAL replica in log messages. */
   readonly description: string;
   readonly wasReleased: boolean;
-  /** The record batches that a failover has missed, in WAL order for each partition. They come in groups, to limit memory use. */
+  /**
+   * The record batches that a failover has missed, in WAL order for each partition. They are yielded a few at a time, to limit memory use.
+   */
   readonly groups: AsyncIterable<readonly LeftBatch[]>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Releases the data that log compaction has replaced (`metadata/uncleaned.ts`), oldest first, after `replaced.object.retention.ms`.
- * Its objects then become garbage. A wrong clock changes only how far back a compacted topic can be restored.
+ * The records from before a log compaction are kept so that the compaction can be undone (`metadata/uncleaned.ts`). This class stops
+ * keeping them after `replaced.object.retention.ms`, oldest first. Their objects can then be deleted. A wrong clock changes only how far
+ * back a compacted topic can be restored.
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -51,7 +52,7 @@ export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number
 export class UncleanedExpiry {
   readonly #deps: UncleanedExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** True if the metadata has changed since the last check for expired data began. */
+  /** True if the metadata has changed since the start of the last check for expired records from before a log compaction. */
   #hasChanged = true;
   #keptBytes = 0;
 

@@ -1,6 +1,6 @@
 /**
- * Gives `_schemas` to Weir's schema registry when a cluster link stops copying it. Both happen in the same metadata log entry, so a crash
- * cannot leave the topic with neither.
+ * When a cluster link stops copying the topic `_schemas`, this hands the topic to Weir's built-in schema registry. Both changes are in the
+ * same metadata log entry, so a crash cannot leave the topic without a writer.
  */
 
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";

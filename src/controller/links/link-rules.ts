@@ -1,4 +1,7 @@
-/** Decides the changes of cluster links (`metadata/links/link-edits.ts`) against a draft of the next metadata image. */
+/**
+ * Validates requested changes of cluster links (`metadata/links/link-edits.ts`), and adds the resulting records to the metadata log entry
+ * that the controller is building.
+ */
 import { assert } from "../../base/assert.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { TopicFork } from "../../metadata/cluster-metadata.ts";
@@ -84,8 +87,8 @@ export function noteLostWal(editor: RecordEditor, walId: string): void {
 }
 
 /**
- * Fails over all linked topics and deletes all cluster links. A cluster that is restored from a backup needs this, because it must neither
- * copy from the original's source clusters nor forward to them.
+ * Fails over all linked topics and deletes all cluster links. A cluster that is restored from a backup needs this. It must not copy from,
+ * or forward Produce requests to, the clusters that the original cluster was linked to.
  */
 export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): void {
   const { draft } = editor;

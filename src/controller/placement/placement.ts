@@ -1,15 +1,16 @@
 /**
  * Chooses the broker that leads a new or moved partition.
  *
- * The partitions of a new topic go round-robin to all running brokers, so that each shares its load. The partitions of a broker that stops
- * or fails fill the others to an equal utilization. If loads are unknown or small, the number of partitions decides.
+ * The partitions of a new topic go round-robin to all running brokers, so that each shares the topic's load. The partitions of a broker
+ * that stops or fails are spread so that the other brokers end with an equal utilization. If loads are unknown or small, the number of
+ * partitions decides.
  *
- * Marks on brokers come first (`metadata/balance/marks.ts`). A broker that is leaving receives nothing. One that is to be avoided receives
- * only what nobody else can take, and a faulty one comes last.
+ * Cordons take precedence over all this (`metadata/balance/marks.ts`). A broker that is leaving receives nothing. Any other cordoned broker
+ * receives only partitions that no other broker can take, and a faulty broker is the last choice.
  *
- * A topic with a home zone gets the brokers of that zone, if there are any (`metadata/balance/home-zone.ts`). A broker that a client has
- * explicitly assigned overrides the zone. Other topics are spread over the zones, so that clients find partitions in their own zone. New
- * partitions go round-robin to the zones (`zone-rotation.ts`). Moved partitions stay in their zone until its brokers are full.
+ * A topic that is bound to a zone gets the brokers of that zone, if there are any (`metadata/balance/home-zone.ts`). A broker that a client
+ * has explicitly assigned overrides the zone. Other topics are spread over the zones, so that clients find partitions in their own zone.
+ * New partitions go round-robin to the zones (`zone-rotation.ts`). Moved partitions stay in their zone until its brokers are full.
  *
  * Only brokers with the status "serving" receive partitions (`metadata/broker-status.ts`). The metadata log learns late that a broker has
  * died, so the controller also leaves out every broker that has not just responded to it (`../absence.ts`).
@@ -130,8 +131,8 @@ export class PartitionPlacer {
   }
 
   /**
-   * Chooses the broker that takes over a partition from its current leader `asker`. If `toNodeId` is given, only that broker is considered.
-   * Returns undefined if no broker can take the partition.
+   * Chooses the broker that takes over a partition from its current leader, `asker`. If `toNodeId` is given, only that broker is
+   * considered. Returns undefined if no broker can take the partition.
    */
   pickOther({ topicId, work }: HandedPartition, asker: BrokerState, toNodeId: number | undefined): BrokerState | undefined {
     const wanted = this.#living(asker).filter(({ nodeId }) => nodeId !== asker.nodeId && (toNodeId ?? nodeId) === nodeId);
