@@ -12,7 +12,9 @@ export function assert(condition: boolean, message: string, first?: number | str
   throw new AssertionFailure(first === undefined ? message : `${message}: ${first}${second === undefined ? "" : `, ${second}`}`);
 }
 
-/** For numbers we make ourselves: an integer in [0, 2^53). Client-chosen numbers are range-checked at decode instead. */
+/**
+ * Asserts that a number which Weir has computed is an integer in [0, 2^53). Numbers from clients are checked when they are decoded instead.
+ */
 export function assertSafe(value: number, name: string): number {
   if (!Number.isSafeInteger(value) || value < 0) throw new AssertionFailure(`${name} is not a safe non-negative integer: ${value}`);
   return value;

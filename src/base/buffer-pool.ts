@@ -1,10 +1,13 @@
 /**
- * Large private buffers that are used again instead of being allocated: fresh memory costs a page fault for every 4 KiB, which is several
- * times the copy that fills it (docs/decisions/0009-the-data-path-reuses-memory.md).
+ * A pool of large buffers, which are reused instead of allocated. New memory costs a page fault for every 4 KiB, which takes several times
+ * as long as the copy that fills it (docs/decisions/0009-the-data-path-reuses-memory.md).
  *
- * Invariants: a buffer is given back only when nobody holds a view of it any more; what lies free is bounded, and is handed to the
- * allocator when the pool has not been used for `idleMs`, so that an idle broker is small. A buffer that is never given back is ordinary
- * garbage.
+ * Invariants:
+ * - A buffer is returned to the pool only when nobody holds a view of it.
+ * - The total size of the free buffers is limited.
+ * - The free buffers are released when the pool has not been used for `idleMs`, so that an idle broker needs little memory.
+ *
+ * A buffer that is never returned is garbage collected as usual.
  */
 import { assert } from "./assert.ts";
 import type { Clock } from "./clock.ts";
@@ -17,7 +20,7 @@ export interface BufferPoolOptions {
   /** The maximum total size of the free buffers. */
   readonly retainedBytes: number;
   readonly idleMs: number;
-  /** For tests. */
+  /** For tests. Fills each returned buffer with `POISON_BYTE`. */
   readonly poisonReleased?: boolean;
 }
 

@@ -1,10 +1,11 @@
 /**
- * A fair budget of bytes. Claims are granted in order of arrival: while one waits, later ones wait behind it, however small. A claim larger
- * than the whole budget is granted when nothing else is claimed, so that it can never wait for ever.
+ * Limits how many bytes of memory are claimed at a time. Claims are granted in order of arrival. While one waits, later ones wait behind
+ * it, however small they are. A claim that exceeds the whole budget is granted when nothing else is claimed, so that it cannot wait for
+ * ever.
  *
- * Large claims may be held to a share of the budget: those that wait for the share do not hold up small ones. One that is larger than the
- * share is granted when no other large claim is there, and is counted as the share, so that small ones need not leave first: it alone may
- * exceed the budget.
+ * Large claims can be limited to a share of the budget. A large claim that waits for room in that share does not delay small claims. A
+ * claim that exceeds the whole share is granted when no other large claim is held. It counts only as the size of the share, so it need not
+ * wait for all small claims to end. The memory in use can then exceed the budget.
  */
 import { assert } from "./assert.ts";
 import { WaiterQueue } from "./waiter-queue.ts";
@@ -56,7 +57,7 @@ export class ByteBudget {
     return true;
   }
 
-  /** Calls `granted` once `bytes` are claimed for the caller; later, never inside this call. */
+  /** Queues a claim of `bytes`, and calls `granted` when it is granted. That never happens inside this call. */
   waitFor(bytes: number, granted: () => void): BudgetWait {
     const waiter = { bytes, isLarge: this.isLarge(bytes), granted };
     this.queue.add(waiter);
@@ -99,7 +100,10 @@ export class ByteBudget {
 
   private readonly mayGo = ({ bytes }: Waiter): boolean => this.fitsShare(bytes);
 
-  /** A `granted` callback may release or wait again. The loop below then continues, instead of running recursively. */
+  /**
+   * Grants the waiting claims that fit now. A `granted` callback may release or claim bytes, which calls this method again. That inner call
+   * returns at once, and the running loop continues.
+   */
   private grant(): void {
     if (this.isGranting) return;
     this.isGranting = true;

@@ -1,6 +1,7 @@
 /**
- * Bytes that a response refers to without holding them. A view of the WAL's ring buffer must not outlive the synchronous section that made
- * it. So a response holds a reference, which the connection resolves when its socket is writable.
+ * A reference to bytes that a response will send, such as fetched records. A response cannot hold a view of the WAL's ring buffer, because
+ * such a view is valid only until the code yields to the event loop. So it holds this reference, and the connection reads the bytes when
+ * its socket is writable.
  */
 export interface ByteSource {
   /** The exact size, which does not change. */

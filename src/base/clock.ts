@@ -1,7 +1,10 @@
 /**
- * Time as the code sees it. Two clocks: the boot-time clock drives every wait, timeout and session; the wall clock only stamps records and
- * drives retention, tokens and signatures. It may be wrong, so nothing is deleted by `wallMs` (`objectstore/checked-clock.ts`). `Date.now`,
- * `setTimeout` and friends are banned outside `system-clock.ts`; a check in `scripts/` enforces it.
+ * The interface through which all code reads the time and waits. There are two clocks:
+ * - The boot-time clock drives every wait, timeout and session.
+ * - The wall clock stamps records, and drives retention, tokens and signatures. It may be wrong, so nothing is deleted by `wallMs`
+ *   (`objectstore/checked-clock.ts`).
+ *
+ * `Date.now`, `setTimeout` and the like are banned outside `system-clock.ts`. A check in `scripts/` enforces that.
  */
 export interface TimerHandle {
   /** Idempotent; after it the callback never runs. */
@@ -13,16 +16,18 @@ export interface Clock {
   wallMs(): number;
   /** A lower bound of the true time. It decides whether something has expired or is due. */
   earliestWallMs(): number;
-  /** An upper bound of the true time. It is the timestamp of anything that expires later, perhaps on another broker. */
+  /**
+   * An upper bound of the true time. Use it to stamp anything that expires later, so that it does not expire early, even on another broker.
+   */
   latestWallMs(): number;
   /** Boot-time clock in milliseconds with a fraction. Never goes back, and counts the time in which the machine was suspended. */
   monotonicMs(): number;
   /**
-   * Runs `callback` once, not earlier than `delayMs` from now. `delayMs >= 0`. Does not keep a process alive. After a suspend of the
-   * machine it can be late by as long as that lasted, so whatever must not outlast a time compares `monotonicMs`.
+   * Runs `callback` once, after at least `delayMs` (0 or more). The timer does not keep the process alive. If the machine is suspended, the
+   * callback can be late by the length of the suspension. So code with a strict time limit must also check `monotonicMs`.
    */
   schedule(delayMs: number, callback: () => void): TimerHandle;
-  /** Runs `callback` after the current event-loop iteration. The work of one iteration is what forms one group commit. */
+  /** Runs `callback` after the current event-loop iteration. The WAL uses this to write all appends of one iteration together. */
   defer(callback: () => void): void;
   /** Resolves after `delayMs`; rejects with `signal.reason` when aborted. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;

@@ -14,9 +14,9 @@ export interface ServiceKey {
 
 /** The source of a client's tickets. An undefined field means the system's default. */
 export type TicketSource =
-  /** Tickets are requested when needed, and kept in memory. */
+  /** Kerberos tickets are requested with the keytab when they are needed, and are kept in memory. */
   | { readonly kind: "keytab"; readonly principal: string | undefined; readonly keytab: string | undefined }
-  /** What `kinit` has written. */
+  /** The tickets are read from a ticket cache that `kinit` has written. */
   | { readonly kind: "cache"; readonly principal: string | undefined; readonly cache: string | undefined };
 
 export interface GssStep {
@@ -34,18 +34,21 @@ export interface GssContext {
   wrap(message: Uint8Array): Uint8Array;
   /** Checks the signature, and gives the message. */
   unwrap(token: Uint8Array): Uint8Array;
-  /** Idempotent. Also while a step is in progress. */
+  /** Frees the context. It may be called repeatedly, and also while a step is in progress. */
   close(): void;
 }
 
 export interface Gssapi {
   /** Returns "" if krb5.conf names no default realm. */
   findDefaultRealm(): Promise<string>;
-  /** Reads the keytab as it is now, and never asks the KDC. A token is accepted once in the life of the process. */
+  /**
+   * Creates the server's context for one authentication. It reads the current keytab, and never contacts the KDC. A client's token is
+   * accepted only once in the life of the process, which prevents replays.
+   */
   accept(key: ServiceKey): Promise<GssContext>;
   /** The principal of a service at the host that a client has connected to. */
   nameService(service: string, host: string): Promise<string>;
-  /** The first step takes an empty token. */
+  /** Creates the client's context for one authentication. Pass an empty token to its first `step`. */
   initiate(source: TicketSource, servicePrincipal: string): Promise<GssContext>;
   /** The next login from this keytab gets new tickets. A cache of `kinit` is left alone. */
   forgetTickets(source: TicketSource): Promise<void>;

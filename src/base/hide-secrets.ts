@@ -1,7 +1,7 @@
 /** Makes text from users fit for a message. A wrong value is worth showing, but it can hold a secret that was put in the wrong place. */
 
 const HIDDEN = "[hidden]";
-/** Up to the last at sign before another URL, because passwords hold slashes and at signs too. */
+/** Matches the user and password of a URL. It extends to the last "@" before the next URL, because a password can contain "/" and "@". */
 const URL_CREDENTIALS = /\/\/(?:(?!:\/\/).)*@/gs;
 const BARE_CREDENTIALS = /^[^/]*:(?!\/).*@/s;
 /** Matches text that is followed by a secret, or by something that can contain one. */

@@ -95,7 +95,7 @@ export function parseNetwork(text: string): IpNetwork | { readonly error: string
   return bytes.length === 4 ? { error: `Could not parse [${address}] - not an IPv6 address` } : { bytes, prefixBits };
 }
 
-/** `address`: from `tryParseAddress`. */
+/** Returns whether the network contains `address`, which is a result of `tryParseAddress`. */
 export function isInNetwork(address: Uint8Array, { bytes, prefixBits }: IpNetwork): boolean {
   if (address.length !== bytes.length) return false;
   for (let at = 0; 8 * at < prefixBits; at++) {

@@ -1,16 +1,14 @@
 /**
- * Regular expressions that clients send, with RE2's syntax and in time linear in the text (re2js, a port of the RE2/J that Kafka uses):
- * never the runtime's own engine, which a pattern can drive to exponential time. What RE2 has not (back references, look-around) is
- * invalid, as in Kafka.
+ * Matches regular expressions that clients send, such as those of ListTransactions and of subscriptions by pattern. It uses re2js, a port
+ * of the RE2/J that Kafka uses, whose time is linear in the length of the text. The runtime's own engine is never used, because a pattern
+ * can make it take exponential time. Back references and look-around are invalid, as in Kafka.
  *
- * Against RE2/J 1.8, 30,000 random patterns over 18 texts: what both take matches alike. RE2/J rejects a literal "{" before a lazy
- * repetition ("{*?"), which is taken here, and calls a stray ")" an internal error.
+ * It was compared with RE2/J 1.8 on 30,000 random patterns and 18 texts. All patterns that both accept match the same texts. RE2/J rejects
+ * a literal "{" before a lazy repetition ("{*?"), which is accepted here. It also reports a stray ")" as an internal error.
  *
- * One bound is ours: counted repetitions make a pattern's program large, and making it takes time on the event loop, so an estimate of its
- * size is rejected above `MAX_PROGRAM_ESTIMATE` before anything is made. `[a-z]{1,249}` is far below it; `x{1000}` thirty times in a row is
- * not.
- *
- * Neighbours: the transaction room (ListTransactions), the group room (subscriptions by pattern).
+ * Weir adds one limit. Counted repetitions make the compiled pattern large, and compiling blocks the event loop. So a pattern is rejected
+ * before compilation if its estimated size exceeds `MAX_PROGRAM_ESTIMATE`. `[a-z]{1,249}` is far below that limit, and `x{1000}` thirty
+ * times in a row is above it.
  */
 import type { RE2JS } from "re2js";
 

@@ -32,7 +32,10 @@ export class PeriodicTasks {
   readonly #work: string;
   readonly #closing = new AbortController();
 
-  /** `work` names the tasks for `noteWork`. Tasks whose work grows with the cluster should pass it. */
+  /**
+   * `work` is the name under which the log reports these tasks if they block the event loop (`noteWork`). Pass it for tasks whose work
+   * grows with the cluster.
+   */
   constructor(options: PeriodicOptions, work = "a periodic task") {
     this.#work = work;
     this.#options = options;

@@ -18,7 +18,7 @@ export function randomUuidBytes(random: Random): Uint8Array {
   }
 }
 
-/** The same as Kafka writes it: 22 characters of base64url, of which the first is not '-'. */
+/** A random UUID in Kafka's text form: 22 characters of base64url, of which the first is not '-'. */
 export function randomUuid(random: Random): string {
   return Buffer.from(randomUuidBytes(random)).toString("base64url");
 }

@@ -40,7 +40,9 @@ export class SocketConnection implements TransportConnection {
     if (chunk.length >= RECYCLED_FROM_BYTES) freeNow(chunk);
   }
 
-  /** After `end` alone, a TLS socket stays open until the peer closes it too, whatever is called afterwards. */
+  /**
+   * Calls `shutdown` first. After `end` alone, a TLS socket would stay open until the peer closes it too, whatever is called afterwards.
+   */
   close(): void {
     this.socket.shutdown();
     this.socket.end();

@@ -16,7 +16,10 @@ const MIN_SLICE_MS = 0.2;
 const MAX_SLICE_MS = 2;
 /** The limit for the time slices of all split tasks together, in one event-loop iteration. */
 const MAX_ALL_SLICES_MS = 6;
-/** All split tasks together get this share of the time that other work has taken since their last time slice. */
+/**
+ * The CPU time that all time-sliced tasks together get, as a fraction of the time that other work has taken since they last ran. After 4 ms
+ * of other work they get 2 ms.
+ */
 const SHARE = 1 / 2;
 
 const MIN_SLICE_BYTES = 256 * 1024;
@@ -24,7 +27,10 @@ const MAX_SLICE_BYTES = 1024 * 1024;
 /** About how many bytes a socket accepts in a millisecond. */
 const BYTES_PER_MS = 1024 * 1024;
 
-/** Returns the size of a slice for work that is counted in bytes, by the same rule. `othersMs` is the time since its last slice. */
+/**
+ * Returns how many bytes to process before yielding to the event loop, for work that is measured in bytes. Like a time slice, the amount
+ * grows with `othersMs`, the time that other work has taken since the last slice.
+ */
 export function findSliceBytes(othersMs: number): number {
   return Math.min(Math.max(Math.floor(SHARE * othersMs * BYTES_PER_MS), MIN_SLICE_BYTES), MAX_SLICE_BYTES);
 }
@@ -35,7 +41,7 @@ export class TimeSlices {
   #endMs: number;
   #pause: Promise<void> | undefined;
 
-  /** `work` is as in `noteWork`. */
+  /** `work` names the task. The log reports that name if the task blocks the event loop (`noteWork`). */
   constructor(clock: Clock, work: string) {
     this.#clock = clock;
     this.#work = work;
@@ -65,7 +71,7 @@ export class TimeSlices {
 /** Resumes a task until `endMs` of the monotonic clock. */
 type Resume = (endMs: number) => void;
 
-/** A clock stands for one event loop. The simulator has many in one process. */
+/** The scheduler of time slices for each event loop. The key is the event loop's clock, because the simulator runs many in one process. */
 const rotations = new WeakMap<Clock, Rotation>();
 
 /** The tasks of one event loop that wait for their next time slice. */
@@ -101,7 +107,7 @@ class Rotation {
       const endMs = nowMs + sliceMs;
       for (let index = 0; index < count && nowMs < endMs; index++) {
         queue.shift()!(Math.min(endMs, nowMs + MAX_SLICE_MS));
-        // The work runs here.
+        // // The task that was just resumed runs during this await.
         await undefined;
         nowMs = clock.monotonicMs();
       }

@@ -1,4 +1,7 @@
-/** TLS settings as the runtime's sockets and its `fetch` take them. Each check is stated, so that no environment variable decides it. */
+/**
+ * Converts TLS settings to the options of the runtime's sockets and its `fetch`. Certificate verification is always set explicitly, so that
+ * no environment variable can change it.
+ */
 import { constants } from "node:crypto";
 import type { TLSOptions } from "bun";
 import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
@@ -10,7 +13,10 @@ const VERSION_NUMBERS: Readonly<Record<TlsVersion, number>> = { "TLSv1.2": 0x030
 /** Options that the runtime obeys and its declarations lack. */
 type RuntimeTls = TLSOptions & { readonly minVersion?: number; readonly maxVersion?: number; readonly allowPartialTrustChain?: boolean };
 
-/** Each certificate of a trust store is an anchor, as in Java. Without the option the runtime accepts only chains that end at a root. */
+/**
+ * Trusts each certificate of the trust store, even an intermediate one, as Java does. Without `allowPartialTrustChain` the runtime accepts
+ * only chains that end at a root certificate.
+ */
 function toAnchors(ca: string | undefined): RuntimeTls {
   return ca === undefined ? {} : { ca, allowPartialTrustChain: true };
 }
@@ -25,7 +31,7 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
     maxVersion: VERSION_NUMBERS[maxVersion],
     requestCert: clientAuth !== "none",
     rejectUnauthorized: clientAuth === "required",
-    // A resumed session would not check the client's certificate again, although it may have expired.
+    // // With client certificates, session tickets are disabled. A resumed session would not check the certificate, which may have expired.
     ...(clientAuth === "none" ? {} : { secureOptions: constants.SSL_OP_NO_TICKET }),
   };
 }
@@ -52,7 +58,7 @@ export function toFetchOptions(ca: string | undefined): { readonly tls: RuntimeT
   return { tls: { ...toAnchors(ca), rejectUnauthorized: true }, verbose: false };
 }
 
-/** Libraries that wrap an error keep only its message, so the message is matched as well as the code. */
+/** Matches the errors for an untrusted certificate, by code or by message. Libraries that wrap an error keep only its message. */
 const UNTRUSTED = /unable.to.(get.(local.)?issuer.cert|verify.(the.first|leaf))|self.signed.cert|cert(ificate)?.signature.failure/i;
 
 /** No trusted certificate authority has signed the server's certificate. */

@@ -14,16 +14,19 @@ export interface TransportConnection {
   readonly peerSubject?: string | undefined;
   /** Returns how many bytes were taken: 0 if the socket is full or gone. The caller sends the rest after `drained`. */
   write(bytes: Uint8Array): number;
-  /** No `data` until `resume`. */
+  /** Stops reading from the socket. No `data` event occurs until `resume` is called. */
   pause(): void;
   resume(): void;
   /** Returns a chunk of `data` for reuse, once no view of it is needed. Chunks that are not returned are garbage collected. */
   recycle?(chunk: Uint8Array): void;
-  /** Ends the stream after what was taken by `write`. */
+  /** Closes the connection after the bytes that `write` has accepted are sent. */
   close(): void;
-  /** As `close`, and the peer's next write fails. After `close` alone that write succeeds, and only the wait for its response fails. */
+  /**
+   * Like `close`, but also resets the connection, so that the peer's next write fails. After a plain `close` that write succeeds, and the
+   * peer notices only while it waits for the response.
+   */
   closeAndReset?(): void;
-  /** Ends it at once; what was taken may be lost. */
+  /** Closes the connection at once. Bytes that `write` has accepted may be lost. */
   terminate(): void;
   /** Returns undefined if the socket is closed, or if no counters are available. */
   readTcpCounts?(): TcpCounts | undefined;
@@ -92,11 +95,11 @@ export interface ClientTls {
   readonly identity?: { readonly cert: string; readonly key: string } | undefined;
   /** `host`: the certificate must be trusted and name the host. `chain`: it must be trusted. `nothing`: any certificate will do. */
   readonly verify: "host" | "chain" | "nothing";
-  /** The name for SNI and for the check of the certificate, if the connection is made to its address. */
+  /** The host name for SNI and for verifying the server's certificate. It is needed if the connection is made to an IP address. */
   readonly serverName?: string;
   /** The one version that may be used. Undefined: TLS 1.2 or 1.3. */
   readonly version?: TlsVersion;
-  /** As in `TlsSettings`. */
+  /** The TLS 1.2 cipher suites, in OpenSSL's names and separated by colons. */
   readonly ciphers?: string;
 }
 
@@ -115,7 +118,7 @@ export interface ListenOptions {
 /** Why a TLS handshake has failed. */
 export interface HandshakeFailure {
   readonly reason: string;
-  /** Only for failures that have a remedy. */
+  /** The kind of misconfiguration. It is set only for failures that an operator can fix. */
   readonly fault?: HandshakeFault;
 }
 
@@ -151,7 +154,7 @@ export interface TransportListener {
   ignore?(hosts: readonly string[]): number | undefined;
   /** New connections see the new certificate, and open ones continue. Throws for invalid settings, and the old ones then stay. */
   renewTls?(tls: TlsSettings): void;
-  /** Accepts no more; open connections stay. */
+  /** Stops accepting connections. Open connections are not affected. */
   close(): void;
 }
 

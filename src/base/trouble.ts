@@ -12,7 +12,9 @@ export interface TroubleOptions {
   readonly remedy?: string;
   /** Process exit code when this ends a command: 1 failure, 2 bad usage or configuration, 70 fenced. */
   readonly exitCode?: 1 | 2 | 70;
-  /** As in `mayBeLate`. */
+  /**
+   * True if the cause may be a volume or a secret that is not mounted yet. `weir start` then exits with code 1, so that it is restarted.
+   */
   readonly mayBeLate?: boolean;
   readonly cause?: unknown;
 }
@@ -59,14 +61,14 @@ export function nonRetryable(code: string, message: string, remedy?: string): Tr
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false });
 }
 
-/** The command or the configuration is wrong, and would be at each repetition: exit code 2. */
+/** Creates the error for a wrong command or configuration, which would fail again in the same way. The exit code is 2. */
 export function mistake(code: string, message: string, remedy?: string): Trouble {
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false, exitCode: 2 });
 }
 
 /**
- * Marks a mistake that looks the same as something that is only late, such as a volume or a mounted secret after a boot. `weir start`
- * then ends with exit code 1, after which a supervisor starts it again. Other commands keep the trouble's own exit code.
+ * Marks a configuration error that may also be caused by a resource that is not there yet, such as a volume or a mounted secret after a
+ * boot. `weir start` then exits with code 1, so that a supervisor restarts it. Other commands keep the error's own exit code.
  */
 export function mayBeLate({ code, message, remedy, retryable, exitCode, cause }: Trouble): Trouble {
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable, exitCode, cause, mayBeLate: true });
@@ -98,7 +100,7 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? withoutAdvice(error.message) || error.name : String(error);
 }
 
-/** As `messageOf`, with the stack where there is one: for what nobody expected. */
+/** Returns the stack trace of a caught value, or its message if it has none. Use it for unexpected errors. */
 export function stackOf(error: unknown): string {
   return error instanceof Error ? withoutAdvice(error.stack ?? messageOf(error)) : String(error);
 }

@@ -7,7 +7,7 @@
 export type Unit = "ms" | "seconds" | "minutes" | "hours" | "bytes";
 export type Amount = { readonly value: bigint } | { readonly problem: string };
 
-/** The factor, and then its names. The first name is the one that is shown. */
+/** A table of units. Each row has the unit's size in milliseconds or bytes, and then its accepted names. Output uses the first name. */
 type Scale = readonly (readonly [bigint, string, ...string[]])[];
 
 const DURATIONS: Scale = [
@@ -43,7 +43,10 @@ export function findUnit(setting: string): Unit | undefined {
   return /\.(ms|seconds|minutes|hours|bytes)(?:\.per\.second)?$/.exec(setting)?.[1] as Unit | undefined;
 }
 
-/** As a whole number of `unit`. Only a size is rounded, to the byte below. */
+/**
+ * Parses a duration or a size to a whole number of `unit`. A size is rounded down to whole bytes. A duration that is not a whole number of
+ * `unit` is rejected.
+ */
 export function parseAmount(given: string, unit: Unit): Amount {
   const text = given.trim();
   const isSize = unit === "bytes";
@@ -59,7 +62,7 @@ export function parseAmount(given: string, unit: Unit): Amount {
     const factor = findFactor(isSize ? SIZES : [...WEEKS, ...DURATIONS], word);
     if (doubt !== undefined || factor === undefined || factor >= previous) return { problem: doubt ?? form };
     const [scaled, divisor] = [BigInt(whole + fraction) * factor, 10n ** BigInt(fraction.length)];
-    // "1.000 ms" is a thousand in many languages.
+    // // A fraction of the smallest unit is rejected even if it is zero, because "1.000 ms" means 1000 ms in many languages.
     const isPart = (factor === 1n && fraction !== "") || (scaled % divisor !== 0n && (!isSize || scaled < divisor));
     if (isPart) return { problem: `it must be a whole number of ${unit}` };
     [sum, previous] = [sum + scaled / divisor, factor];

@@ -1,4 +1,7 @@
-/** A FIFO queue of waiters for memory. Small ones overtake only while the first large one waits for the share that large ones may use. */
+/**
+ * A FIFO queue of requests that wait for memory. Large requests may use only a share of the memory. While the first large request waits for
+ * room in that share, small requests may overtake it.
+ */
 export interface Waiting {
   readonly isLarge: boolean;
 }

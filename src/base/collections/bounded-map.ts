@@ -13,7 +13,7 @@ export class BoundedMap<Key, Value> extends Map<Key, Value> {
     return super.set(key, value);
   }
 
-  /** The runtime's own two methods would not call `set`. */
+  /** Overrides the built-in method, which would not call `set` and so would ignore `maxSize`. The same holds for `getOrInsert`. */
   override getOrInsertComputed(key: Key, make: (key: Key) => Value): Value {
     if (!this.has(key)) this.set(key, make(key));
     return this.get(key)!;

@@ -47,7 +47,7 @@ export async function groupInSlices<Item, Key>(
   return groups;
 }
 
-/** As `toSorted`. `items` must not change meanwhile. */
+/** Sorts like `toSorted`, but yields to the event loop between time slices. `items` must not change meanwhile. */
 export async function sortInSlices<Item>(
   slices: TimeSlices,
   items: readonly Item[],

@@ -21,7 +21,10 @@ export function* groupBySize<Item>(items: Iterable<Item>, maxBytes: number, size
   if (group.length > 0) yield group;
 }
 
-/** Binary search for the first index in [from, to) at which `holds`, or `to`. From that index on, it must hold at each. */
+/**
+ * Binary search. Returns the first index in [from, to) for which `holds` is true, or `to` if there is none. `holds` must also be true for
+ * all later indexes.
+ */
 export function findFirstIndex(from: number, to: number, holds: (index: number) => boolean): number {
   let low = from;
   let high = to;

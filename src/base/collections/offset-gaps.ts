@@ -1,7 +1,7 @@
 /**
- * Counts records across gaps: the offsets that a partition skips after a restore, a lost WAL or a link's failover. Each count of records
- * and each lag that subtracts offsets does it here. Brokers know the gaps by `partition/offset-gap.ts`, and clients ask them with
- * `client/admin/topics/read-gaps.ts`. Pure.
+ * Pure functions that count the records between two offsets when there are gaps. A gap is a range of offsets that a partition has skipped
+ * after a restore, a lost WAL or the failover of a cluster link. All record counts and lags that subtract offsets must use this file.
+ * Brokers find the gaps with `partition/offset-gap.ts`, and clients request them with `client/admin/topics/read-gaps.ts`.
  */
 
 /** The length of a gap is a multiple of this, which is the number of offsets that one empty batch covers. */
@@ -14,7 +14,10 @@ export const GAP_STEP = 2 ** 31;
 export type Gap = readonly [start: number, end: number];
 export type Gaps = readonly Gap[] | undefined;
 
-/** Removes the gaps from a number of offsets that cannot hold `GAP_STEP` records, such as those of one response. */
+/**
+ * Converts a difference of two offsets to a record count, by removing the skipped offsets. It is correct only for fewer than `GAP_STEP`
+ * records, such as those of one response.
+ */
 export const dropWholeGaps = (offsets: number): number => offsets % GAP_STEP;
 
 function countInGap([start, end]: Gap, from: number, to: number): number {
@@ -32,14 +35,14 @@ export function countRecords(from: number, to: number, gaps: Gaps): number {
   return (gaps ?? []).reduce((left, gap) => left - countInGap(gap, from, to), Math.max(0, to - from));
 }
 
-/** As `countRecords`. Another server's offsets may be above 2^53. */
+/** Like `countRecords`, but with bigints, because the offsets of another Kafka server may be above 2^53. */
 export function countBigRecords(from: bigint, to: bigint, gaps: Gaps): bigint {
   return (gaps ?? []).reduce((left, gap) => left - BigInt(countInGap(gap, Number(from), Number(to))), to > from ? to - from : 0n);
 }
 
 /**
- * Subtracts the gaps from a `lag` that counts from `offset`. A share group's lag already excludes a gap that the group has completed out of
- * order.
+ * Subtracts the skipped offsets after `offset` from a consumer lag that was counted from `offset`. A gap that is larger than the remaining
+ * lag is not subtracted. That happens for a share group that has completed the gap out of order, because its lag already excludes the gap.
  */
 export function subtractGaps(lag: number, offset: number, gaps: Gaps): number {
   return (gaps ?? []).reduce((left, gap) => {

@@ -8,7 +8,7 @@ const PART_BYTES = 1024 * 1024;
 export class RateLimiter {
   readonly #clock: Clock;
   readonly #getBytesPerSecond: () => number;
-  /** The monotonic time at which all bytes so far are within the rate. */
+  /** The monotonic time until which callers must wait, so that the bytes charged so far do not exceed the rate. */
   #paidMs: number;
 
   /** If the rate is a function, it is called for each part. So a new rate also applies to an amount that is still being charged. */
@@ -23,8 +23,9 @@ export class RateLimiter {
   }
 
   /**
-   * Waits until bytes that were just moved are within the rate. Unused time of the last `creditMs` counts for them, such as the time that
-   * moving them took. Rejects with `signal.reason`.
+   * Charges bytes that were just transferred, and waits as long as the rate requires. Up to `creditMs` of unused time is deducted from the
+   * wait, such as the time that the transfer took. For example, 1 MB at 1 MB/s with a credit of 300 ms waits 700 ms. Rejects with
+   * `signal.reason`.
    */
   async spend(bytes: number, creditMs = 0, signal?: AbortSignal): Promise<void> {
     const sinceMs = this.#clock.monotonicMs() - creditMs;

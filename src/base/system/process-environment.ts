@@ -3,7 +3,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const hidden: Record<string, string | undefined> = {};
 
-/** The runtime and its libraries do not see the variable afterwards. `readProcessEnvironment` still reports it. */
+/** Removes an environment variable, so that the runtime and its libraries do not see it. `readProcessEnvironment` still reports it. */
 export function hideVariable(name: string): void {
   if (process.env[name] === undefined) return;
   hidden[name] = process.env[name];

@@ -1,4 +1,4 @@
-/** The variables for proxies that the runtime's `fetch` obeys. */
+/** Interprets `http_proxy`, `https_proxy` and `no_proxy` as the runtime's `fetch` does. */
 import type { Environment } from "./process-environment.ts";
 
 /** The host of the proxy that requests to the URL go through. */

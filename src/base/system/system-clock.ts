@@ -1,7 +1,7 @@
 /**
- * The real implementation of Clock: the only file that touches `Date.now`, `performance.now` and the runtime's timers. Timers are unref'd:
- * what keeps a broker alive is its sockets, never a pending wait. A command that waits between two tries has no socket then, and asks for
- * timers that hold the process.
+ * The real implementation of Clock. It is the only file that uses `Date.now`, `performance.now` and the runtime's timers. By default a
+ * timer does not keep the process alive, because a broker's sockets do that. A CLI command has no open socket while it waits to retry, so
+ * it sets `holdsProcess`.
  */
 
 import type { Clock, TimerHandle } from "../clock.ts";

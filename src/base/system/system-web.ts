@@ -5,7 +5,7 @@ import { type AskWeb, describeLongAnswer, type SendHttp, WEB_TIMEOUT_MS } from "
 
 export const askWeb: AskWeb = async ({ url, form, headers = {}, ca }) => {
   const answer = await fetch(url, {
-    // A redirect could lead from https to http.
+    // // Redirects are not followed, because one could lead from https to http.
     redirect: "manual",
     signal: AbortSignal.timeout(WEB_TIMEOUT_MS),
     headers: { Accept: "application/json", ...headers },

@@ -14,8 +14,8 @@ const [CONGESTION_STATE_AT, RTT_AT] = [1, 68] as const;
 /** TCP_CA_Open: no segment is lost or out of order. */
 const UNDISTURBED = 0;
 /**
- * The round-trip time from which a delay is attributed to the network. A receiver that does not read delays its acknowledgements by about
- * 40 ms.
+ * The round-trip time from which a delay is attributed to the network, and not to the receiver. It is above the 40 ms or so by which a
+ * receiver that does not read delays its acknowledgements.
  */
 const QUEUED_RTT_MICROSECONDS = 100_000;
 
@@ -50,7 +50,10 @@ export function readTcpMovement(descriptor: number): TcpMovement | undefined {
   };
 }
 
-/** A process that is short of CPU reads its socket late. Its kernel then delays acknowledgements, and in the end closes its window. */
+/**
+ * Returns whether sending is held up by the receiving process, and not by the network. A process that is short of CPU reads its socket
+ * late. Its kernel then delays acknowledgements, and finally closes the TCP receive window.
+ */
 function waitsForReceiver(): boolean {
   if (info.getUint8(CONGESTION_STATE_AT) !== UNDISTURBED) return false;
   if (info.getUint32(UNSENT_AT, true) > 0) return info.getUint32(UNACKED_AT, true) === 0;

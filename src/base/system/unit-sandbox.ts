@@ -1,4 +1,7 @@
-/** The sandbox of a systemd unit denies paths whose permissions are right. An error that blames the permissions would mislead. */
+/**
+ * Explains file errors that the sandbox of a systemd unit causes. The sandbox denies access even to paths with correct permissions, so a
+ * message that blames the permissions would mislead.
+ */
 import { readProcessEnvironment } from "./process-environment.ts";
 import { tryReadFile } from "./try-read-file.ts";
 
@@ -6,7 +9,7 @@ import { tryReadFile } from "./try-read-file.ts";
 const OTHER_UNIT = "UNIT";
 const HOMES = /^\/(?:home|root|run\/user)(?:\/|$)/;
 
-/** Undefined: this process is not part of a unit. */
+/** Returns the name of the systemd unit that this process runs in, or undefined if there is none. */
 function findUnit(): string | undefined {
   if (readProcessEnvironment().INVOCATION_ID === undefined) return undefined;
   return /\/(weir[^/\n]*)\.service$/m.exec(tryReadFile("/proc/self/cgroup") ?? "")?.[1] ?? OTHER_UNIT;
@@ -20,7 +23,7 @@ export function explainSandbox(errno: string | undefined, path: string, unit = f
   // Wrong permissions are the usual cause of EACCES, unless the unit is known to be ours.
   if (unit === undefined || (errno === "EACCES" && unit === OTHER_UNIT)) return undefined;
   const edit = `with \`systemctl edit ${unit}\``;
-  // A unit splits a list at spaces, and replaces what follows a percent sign.
+  // // The path is escaped for a unit file, where systemd splits lists at spaces and expands "%" specifiers.
   const word = (/[\s"'\\]/.test(path) ? JSON.stringify(path) : path).replaceAll("%", "%%");
   if (path.startsWith("/dev/")) {
     if (errno === "EPERM")

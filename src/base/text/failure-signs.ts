@@ -19,8 +19,9 @@ export function findFailureSigns(text: string): string[] {
 }
 
 /**
- * For Weir's own sentences, which quote others only after a colon, a bracket or a quotation mark.
- * "the object store is unavailable: HTTP 503 busy" gives "the object store is unavailable … (HTTP 503)".
+ * Cuts one of Weir's own error messages where it begins to quote foreign text, which always follows a colon, a bracket or a quotation mark.
+ * Only well-known error codes of the rest are kept. "the object store is unavailable: HTTP 503 busy" gives "the object store is unavailable
+ * … (HTTP 503)".
  */
 export function cutBeforeQuote(text: string): string {
   const own = /^[\w ,.'%/-]*/.exec(text)![0];

@@ -41,7 +41,10 @@ function* listParts(value: unknown): Generator<string> {
   } else yield JSON.stringify(value);
 }
 
-/** As `JSON.parse`. The text around the arrays is parsed last. In it each array is replaced by its number, as in `{"a":[0],"b":[1]}`. */
+/**
+ * Parses like `JSON.parse`, but yields to the event loop. The outermost arrays are parsed first, piece by piece. The text around them is
+ * parsed last, with each array replaced by its index, as in `{"a":[0],"b":[1]}`.
+ */
 export async function parseJsonInSlices(slices: TimeSlices, data: Uint8Array): Promise<unknown> {
   // The memory of a response may be reused during a pause, so this is a copy.
   const bytes = Buffer.from(data);

@@ -5,7 +5,7 @@
 
 export interface NameDoubt {
   readonly kind: "space" | "invisible" | "list";
-  /** It continues a sentence that begins with the name. */
+  /** The warning, to be printed after the name, such as "ends with a space, which is part of the name". */
   readonly text: string;
 }
 
@@ -20,7 +20,7 @@ export function findNameDoubt(name: string): NameDoubt | undefined {
   const own = name.replace(/^User:/, "");
   if (own !== own.trim())
     return { kind: "space", text: `${own === own.trimEnd() ? "begins" : "ends"} with a space, which is part of the name` };
-  // The subject of a certificate has commas.
+  // // A name with "=" is exempt, because a certificate's subject such as "CN=a,O=b" has commas and is one name.
   if (/[,;]/.test(name) && !name.includes("=")) return { kind: "list", text: "is taken as one name, not as a list" };
   return undefined;
 }

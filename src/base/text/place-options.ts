@@ -10,7 +10,7 @@ export function splitOptions(text: string): Place {
   return { path: text.slice(0, mark), options: new Map(new URLSearchParams(text.slice(mark + 1))) };
 }
 
-/** `text` as it was written before the option `name` was added. The rest keeps its spelling. */
+/** Removes the option `name` from a text of the form `PATH?a=1&b=2`. The rest keeps its spelling. */
 export function removeOption(text: string, name: string): string {
   const { path, options } = splitOptions(text);
   if (!options.has(name)) return text;

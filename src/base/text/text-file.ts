@@ -1,7 +1,4 @@
-/**
- * The text of a file as editors save it. A byte-order mark says UTF-8 or UTF-16 and is no part of the text. Without one, bytes that are not
- * valid UTF-8 are ISO-8859-1, as in Java.
- */
+/** Decodes text files in the encodings that editors save. */
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Undefined: it is not valid UTF-8. A byte-order mark stays in the text. */
@@ -14,8 +11,8 @@ export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
 }
 
 /**
- * The text of a file as editors save it. A byte-order mark says UTF-8 or UTF-16 and is no part of the text. Without one, bytes that are not
- * valid UTF-8 are ISO-8859-1, as in Java.
+ * Decodes a text file. A byte-order mark selects UTF-8 or UTF-16, and is removed. Without one the file is read as UTF-8. A file that is not
+ * valid in its encoding is read as ISO-8859-1, as in Java.
  */
 export function decodeTextFile(bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";

@@ -1,6 +1,7 @@
 /**
- * A wait that the caller can give up. `begin` starts it, and returns what undoes it, such as leaving a queue. An abort does that, and
- * rejects with `signal.reason`. `begin` is not called if the signal has aborted already. No listener stays on the signal.
+ * Creates a promise that `signal` can abort. `begin` starts the wait, and returns a function that undoes it, for example by leaving a
+ * queue. An abort calls that function, and rejects the promise with `signal.reason`. `begin` is not called if the signal has aborted
+ * already. No listener stays on the signal.
  */
 export function abortableWait<Value = void>(
   signal: AbortSignal | undefined,

@@ -9,7 +9,10 @@ const CHECK_EVERY_MS = 1_000;
 export interface LastingConditionOptions {
   readonly clock: Clock;
   readonly isPresent: () => boolean;
-  /** The condition begins when all checks during this time have found it. It ends when none during this time has. */
+  /**
+   * How long a change must last before it is reported. `onBegun` is called when all checks for this long have found the condition.
+   * `onEnded` is called when no check for this long has found it.
+   */
   readonly afterMs: number;
   readonly onBegun: () => void;
   readonly onEnded: () => void;

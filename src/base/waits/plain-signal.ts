@@ -3,7 +3,7 @@
  * stands still, so thousands of connections must not have one each.
  */
 
-/** An AbortSignal is one too. */
+/** The interface that both `PlainSignal` and AbortSignal satisfy. */
 export interface Signal {
   readonly aborted: boolean;
   addEventListener(type: "abort", listener: () => void): void;

@@ -14,20 +14,20 @@ export interface Movement {
   readonly agoMs: number;
   /** Several segments wait to be sent or acknowledged. */
   readonly isSending?: boolean;
-  /** Those segments wait for the process that receives them, and not for the network. */
+  /** True if the unsent or unacknowledged TCP segments are held up by the receiving process, and not by the network. */
   readonly waitsForReceiver?: boolean;
 }
 
 /**
- * Returns undefined if the connection is closed or not open yet. It is called only on demand, so a request that completes in time costs
- * nothing.
+ * Reads the transfer progress of a connection. Returns undefined if the connection is closed or not open yet. It is called only on demand,
+ * so it costs nothing for a request that completes in time.
  */
 export type ReadMovement = () => Movement | undefined;
 
 export interface GracePeriods {
   /** Returns the time that is allowed for sending the request's bytes. `isWatched` says whether their progress can be observed. */
   getSendingMs(isWatched: boolean): number;
-  /** Returns the length of a pause that does not currently count as silence. */
+  /** Returns how long the transfer may currently pause before that time begins to count towards a timeout. */
   getPauseMs(): number;
 }
 
@@ -83,12 +83,15 @@ export class Progress {
     return Math.max(0, nowMs - sinceMs - this.#grace.getPauseMs());
   }
 
-  /** Some of its bytes are not acknowledged yet, and they have moved within `pauseMs`. Otherwise it waits for the server, or hangs. */
+  /**
+   * Returns whether the request is still being sent: some of its bytes are unacknowledged, and bytes were transferred within the last
+   * `pauseMs`. Otherwise the request is waiting for the server, or hangs.
+   */
   isSending(pauseMs: number): boolean {
     return this.#sources.some((read) => isMoving(read(), pauseMs));
   }
 
-  /** As `isSending`, and it is the network that holds the bytes up. */
+  /** Returns whether the request is still being sent (`isSending`), and is held up by the network and not by the receiving process. */
   isQueued(pauseMs: number): boolean {
     return this.#sources.map((read) => read()).some((movement) => isMoving(movement, pauseMs) && movement?.waitsForReceiver !== true);
   }

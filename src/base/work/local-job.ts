@@ -17,7 +17,7 @@ export class LocalJob {
     this.#begin = begin;
   }
 
-  /** As in `RunningJob`. */
+  /** Calls the job's method `name`, with the contract of `RunningJob.step`. */
   async step(name: string, input: unknown, signal = NEVER_ABORTED): Promise<unknown> {
     if (this.#isClosed) throw closedJob();
     this.#runningSteps += 1;

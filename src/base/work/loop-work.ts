@@ -1,6 +1,7 @@
 /**
- * Names the work that the event loop begins, so that a long pause has a cause (`telemetry/loop-pauses.ts`). A name holds until the next
- * one. It only serves the log, so it is no part of a broker's world. Without a listener, naming does nothing.
+ * Records which work the event loop is running, so that the log can name the cause of a long pause (`telemetry/loop-pauses.ts`). A name
+ * applies until the next one is recorded. This state is global to the process, and not injected into each broker, because only the log
+ * depends on it. Without a listener nothing is recorded.
  */
 
 let listener: ((work: string) => void) | undefined;

@@ -24,7 +24,10 @@ export interface StepOptions {
   readonly onTime?: (usedMs: number) => void;
 }
 
-/** Work that runs within a step of other work reports no time, because the outer work reports it. */
+/**
+ * The number of steps that are on the call stack now. Work that is nested in another step does not call `onTime`, because the outer work
+ * reports that time.
+ */
 let openStepCount = 0;
 
 function takeStep<Result>(steps: Steps<Result>): ReturnType<Steps<Result>["next"]> {
@@ -36,7 +39,10 @@ function takeStep<Result>(steps: Steps<Result>): ReturnType<Steps<Result>["next"
   }
 }
 
-/** `work` is as in `noteWork`. */
+/**
+ * Runs the generator to its end, synchronously if it is short and otherwise in time slices. `work` is the name that the log reports if it
+ * blocks the event loop (`noteWork`).
+ */
 export function runSteps<Result>(clock: Clock, work: string, steps: Steps<Result>, options: StepOptions = {}): Result | Promise<Result> {
   const startedMs = clock.monotonicMs();
   let step = takeStep(steps);
@@ -70,7 +76,7 @@ async function runRest<Result>(
   return step.value;
 }
 
-/** Goes on synchronously if the value is there already. */
+/** Calls `use` with the value: synchronously for a plain value, and after it resolves for a promise. */
 export function whenDone<Value, Result>(
   value: Value | Promise<Value>,
   use: (value: Value) => Result | Promise<Result>,

@@ -17,7 +17,7 @@ export class TaskQueue<Task> {
   #tasks: Task[] = [];
   #isRunning = false;
 
-  /** `work` is as in `noteWork`. */
+  /** `work` is the name that the log reports if these tasks block the event loop (`noteWork`). */
   constructor(clock: Clock, work: string, run: (task: Task) => void) {
     this.#clock = clock;
     this.#work = work;
