@@ -1,10 +1,10 @@
 /**
- * What the Rust addon offers to TypeScript. The addon holds no Kafka logic. `load-addon.ts` brings it into the process from
- * inside the executable (memfd, no file extracted). Hot, tiny calls (crc32c) go through bun:ffi on addresses that the
- * same addon exports; all else through N-API.
+ * The TypeScript interface of the Rust addon. The addon holds no Kafka logic. `load-addon.ts` loads it from inside the executable, through
+ * a memfd and without extracting a file. Frequent small calls (crc32c) use bun:ffi, with function addresses that the addon exports. All
+ * other calls use N-API.
  *
- * Memory: buffers handed to asynchronous calls must not change, move or be freed until the call settles. Ring memory is mapped once
- * and lives as long as the process.
+ * A buffer that is passed to an asynchronous call must not change, move or be freed until the call has completed. The memory of the WAL's
+ * ring buffer is mapped once, and lives as long as the process.
  */
 import type { BlockJobs } from "../base/jobs.ts";
 
@@ -46,11 +46,12 @@ export interface Addon extends BlockJobs {
   /** Compresses with lz4's high-compression levels, in the same frame format. `level` is 1 to 17, and levels above 12 act as 12. */
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
 
-  /** Gives the calling thread the priority of the addon's background threads. It cannot be raised again. */
+  /** Lowers the calling thread's scheduling priority to that of the addon's background threads. It cannot be raised again. */
   giveWay(): void;
 
   /**
-   * Favours the calling thread, which serves clients. The background threads leave it a core, and the kernel gives it its core back sooner.
+   * Gives scheduling preference to the calling thread, which serves clients. The addon's background threads leave one CPU core free for it,
+   * and the kernel reschedules it sooner after it was preempted.
    */
   favourThisThread(): void;
 
@@ -63,11 +64,13 @@ export interface Addon extends BlockJobs {
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
 
   /**
-   * This method and the next two serve log compaction. `table` is zeroed at first, and has 24 bytes for each slot. `secret` has 16 bytes,
-   * and is always the same for a table. `records` are a batch's uncompressed records. All three methods return null for damaged records.
+   * This method and the next two serve log compaction. `table` is a hash table of record keys, with 24 bytes for each entry, and is zeroed
+   * at first. `secret` has 16 bytes, and is always the same for a table. `records` are a batch's uncompressed records. All three methods
+   * return null for damaged records.
    *
-   * `noteKeys` stores the newest offset of each key, and returns the number of new keys. It returns -1 if there are more than `room`, and
-   * then only some are stored. It also returns null if an offset is lower than the key's last one. `room` must leave an empty slot.
+   * `noteKeys` stores the newest offset of each key in `table`, and returns the number of new keys. If there are more than `room` new keys,
+   * it stores only some and returns -1. It returns null if an offset is lower than the one stored for its key. `room` must leave at least
+   * one entry of the table empty.
    */
   noteKeys(table: Uint8Array, secret: Uint8Array, records: Uint8Array, count: number, baseOffset: number, room: number): number | null;
   /** Removes the records that have no key or whose key has a newer record, and also tombstones if `dropsTombstones` is set. */

@@ -1,4 +1,7 @@
-/** Limits how many blocking Kerberos calls run at a time. A call that hangs keeps its slot, but its caller times out. */
+/**
+ * Limits how many blocking Kerberos calls run at a time. The caller of a call that hangs gets a timeout, but the call still counts as
+ * running.
+ */
 import type { Clock } from "../base/clock.ts";
 
 export interface CallQueueOptions {

@@ -1,7 +1,8 @@
 /**
- * Loads the first Rust addon, which every broker needs.
+ * Loads the main Rust addon, which every broker needs. The Parquet addon is loaded separately.
  *
- * Neighbours: `addon.ts` is what others see; `raw-addon.ts` what the library exports; `native-device.ts` turns its queues into promises.
+ * `addon.ts` is the interface for other modules. `raw-addon.ts` declares the library's exports. `native-device.ts` wraps the library's I/O
+ * queues in promises.
  */
 import { FFIType, linkSymbols } from "bun:ffi";
 import { AssertionFailure } from "../base/assert.ts";
@@ -29,13 +30,16 @@ export function getAddonName(): string {
   return getLibraryName("weir.bin");
 }
 
-/** For a further thread of the process, before its first `loadAddon`. It then shares the library and its background threads. */
+/**
+ * Attaches an additional thread to the addon that the process has already loaded, so that both share the library and its background
+ * threads. Call it on that thread before its first `loadAddon`.
+ */
 export function joinAddon(name: string): Addon {
   loadedRaw = joinLibrary(name) as RawAddon;
   return loadAddon();
 }
 
-/** For this module only. */
+/** Returns the library's raw exports. Only files in `native/` may call it. */
 export function loadRawAddon(): RawAddon {
   loadedRaw ??= loadLibrary("weir.bin", findPath) as RawAddon;
   return loadedRaw;

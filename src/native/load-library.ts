@@ -9,13 +9,16 @@ import { assert } from "../base/assert.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 
 /**
- * The flags of memfd_create(2). Kernels with vm.memfd_noexec=2 require the seal. It removes the file's x bits, but not the permission to
- * map it executable.
+ * The flags of memfd_create(2). Kernels with vm.memfd_noexec=2 require MFD_NOEXEC_SEAL. That flag removes the file's execute bits, but the
+ * file can still be mapped as executable.
  */
 const MFD_CLOEXEC = 0x1;
 const MFD_NOEXEC_SEAL = 0x8;
 
-/** For a path that it has seen, dlopen returns the earlier library. Descriptors are reused, so each addon spells the folder differently. */
+/**
+ * The folder through which each addon's memfd is loaded. Both paths name the same folder, but are spelled differently on purpose. The two
+ * addons can get the same descriptor number, and for a path that it has already seen, dlopen would return the earlier library.
+ */
 const DESCRIPTOR_FOLDERS = { "weir.bin": "/proc/self/fd", "parquet.bin": "/proc/self/fd/." } as const;
 
 const loadedNames = new Map<string, string>();
@@ -45,7 +48,9 @@ export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () 
   }
 }
 
-/** The name under which dlopen knows a library that this thread has loaded. No file has it any more. */
+/**
+ * Returns the path from which this thread has loaded a library. The file is closed by now, but dlopen still finds the library by that path.
+ */
 export function getLibraryName(name: keyof typeof DESCRIPTOR_FOLDERS): string {
   const loadedName = loadedNames.get(name);
   assert(loadedName !== undefined, "the library is loaded", name);

@@ -1,12 +1,12 @@
 /**
- * The second Rust addon (native/parquet/src/bindings.rs), which only the workers of tables load. Every call blocks, keeps no reference to
- * its arguments, and throws an Error for wrong input. Row groups and columns are named by their index.
+ * The Rust addon for Parquet files (native/parquet/src/bindings.rs). Only the worker processes that write tables load it. Every call
+ * blocks, keeps no reference to its arguments, and throws an Error for wrong input. Row groups and columns are identified by their index.
  */
 import { loadLibrary } from "./load-library.ts";
 
 export type PhysicalType = "BOOLEAN" | "INT32" | "INT64" | "INT96" | "FLOAT" | "DOUBLE" | "BYTE_ARRAY" | "FIXED_LEN_BYTE_ARRAY";
 
-/** A group has `childCount`, and its children follow it. Any other node has `physical`. */
+/** One node of a Parquet schema, in a flat list. A group node has `childCount`, and its children follow it. A leaf has `physical`. */
 export interface SchemaNode {
   readonly name: string;
   readonly fieldId?: number;
@@ -42,15 +42,18 @@ export interface ChunkPlace {
 export interface ChunkStatistics {
   readonly nullCount?: number;
   readonly nanCount?: number;
-  /** In Parquet's plain encoding. The addon writes none for a chunk with a NaN. */
+  /** The least value, in Parquet's plain encoding like `max`. The addon writes neither for a column chunk that contains a NaN. */
   readonly min?: Buffer;
   readonly max?: Buffer;
 }
 
-/** Unsigned numbers of 32 bits. */
+/** A buffer that contains unsigned 32-bit numbers. `viewNumbers` reads it. */
 export type NumberBytes = Buffer;
 
-/** The arguments that describe a set of keys. The number of positions is a power of two, and at least twice that of the keys. */
+/**
+ * A hash set of keys, as three arrays. `bytes` has the keys one after the other, `ends` has the end of each key in `bytes`, and `positions`
+ * is the hash table. The table's length is a power of two, and at least twice the number of keys.
+ */
 export type KeySet = readonly [bytes: Uint8Array, ends: Uint32Array, positions: Uint32Array];
 
 export interface Footer {
@@ -60,7 +63,10 @@ export interface Footer {
   getStatistics(group: number, column: number): ChunkStatistics;
   /** Returns the rows of the row group whose value is in the set, in ascending order. */
   findKeys(group: number, column: number, chunk: Uint8Array, ...keys: KeySet): NumberBytes;
-  /** The positions of each path, in the order of their rows. */
+  /**
+   * Reads one row group of a file of position deletes. Returns the deleted row positions for each data file's path, in the order of the
+   * rows.
+   */
   groupPositions(
     group: number,
     pathColumn: number,
@@ -70,7 +76,10 @@ export interface Footer {
   ): { path: string; positions: NumberBytes }[];
 }
 
-/** A row group consists either of all its columns in their order, or of parts. After an error the writer is of no use. */
+/**
+ * Writes a Parquet file. Each row group is built either from all its columns in their order, or from existing row groups (`addPart`). After
+ * an error the writer must not be used.
+ */
 export interface Writer {
   addColumn(
     definitionLevels: Int16Array,
@@ -78,11 +87,11 @@ export interface Writer {
     values: Uint8Array,
     ends: Uint32Array | undefined,
   ): void;
-  /** A required column of strings. Each text fills as many rows as its count says. */
+  /** Adds a required string column from runs of equal values. `texts[i]` is repeated for `counts[i]` rows. */
   addRuns(texts: readonly string[], counts: Uint32Array): void;
   /**
-   * Adds a row group from a file with the same schema. `bytes` begin at `start` in that file. `dead` is in ascending order, and counts
-   * within the group.
+   * Copies a row group from a file with the same schema, without its deleted rows. `bytes` begin at position `start` of that file. `dead`
+   * has the indexes of the deleted rows within the row group, in ascending order.
    */
   addPart(footer: Footer, group: number, bytes: Uint8Array, start: number, dead: Uint32Array): void;
   /** Both return the next bytes of the file. */
@@ -100,13 +109,16 @@ export interface ParquetAddon {
     withSchema(nodes: readonly SchemaNode[], boundBytes?: number): Writer;
     withSchemaOf(footer: Footer, boundBytes?: number): Writer;
   };
-  /** Fills the positions. Returns the indexes of the keys that occur again later, in no order. */
+  /** Builds the key set's hash table (`positions`). Returns the indexes of the keys that occur again later, in no order. */
   indexKeys(...keys: KeySet): NumberBytes;
 }
 
 let loaded: ParquetAddon | undefined;
 
-/** A worker calls it before it is confined. Throws Trouble "addon-missing" or "addon-unloadable". */
+/**
+ * Loads the Parquet addon. A worker process must call this before it enters its sandbox. Throws Trouble "addon-missing" or
+ * "addon-unloadable".
+ */
 export function loadParquetAddon(): ParquetAddon {
   loaded ??= loadLibrary("parquet.bin", findPath) as ParquetAddon;
   return loaded;

@@ -5,7 +5,7 @@ import type { Addon, NativeDevice, OpenDeviceOptions } from "./addon.ts";
 
 export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme" | "openDevice"> {
   version(): string;
-  /** In order: crc32c_at (native/src/checksum.rs). */
+  /** Returns the addresses of the functions that are called through bun:ffi. The only one is crc32c_at (native/src/checksum.rs). */
   functionAddresses(): number[];
   crc64Nvme(bytes: Uint8Array, seed: string): string;
   openDevice(options: OpenDeviceOptions, ring: () => void): RawDevice;
@@ -26,8 +26,8 @@ export interface RawGssContext extends GssContext {
 
 export interface RawDevice extends Pick<NativeDevice, "kind" | "capacityBytes" | "strategy" | "logicalBlockBytes"> {
   /**
-   * An eventfd that is readable when completions are waiting that the `ring` callback does not announce. It is null if the callback
-   * announces all.
+   * An eventfd that becomes readable when Linux AIO writes have completed. The callback that was passed to `openDevice` is not called for
+   * those. It is null if that callback reports all completions.
    */
   readonly eventDescriptor?: number | null;
   /** Queues a write. `bytes` must stay alive and unchanged until the completion of `token` is taken. If it throws, nothing was queued. */

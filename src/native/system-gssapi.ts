@@ -145,7 +145,10 @@ function nameCache(source: TicketSource): string | undefined {
   return source.kind === "cache" ? source.cache : `MEMORY:${JSON.stringify([source.principal, source.keytab])}`;
 }
 
-/** As in Java: an address becomes its name, and a short name its full one. An alias is not followed. */
+/**
+ * Returns the host name for a Kerberos service principal, as Java does. An IP address is resolved to its name, and a short name to the
+ * fully qualified one. A DNS alias is not followed.
+ */
 async function findHostName(host: string): Promise<string> {
   const isAddress = isIP(host) !== 0;
   if (!isAddress && (host.includes(".") || host === "localhost")) return host;
