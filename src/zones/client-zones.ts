@@ -27,7 +27,7 @@ const ZONE_PART = /(?:^|[,&])\s*(?:zone|ws_az|warpstream_az|automq_az|diskless_a
 export class ClientZones {
   readonly #ofListeners = new Map<string, string>();
   readonly #subnets: readonly ZoneSubnet[];
-  /** The result of rules 1 to 3 for the last client id of each connection. */
+  /** Caches the zone of each connection, as found from its client id, listener or address. It is found again when the client id changes. */
   readonly #known = new WeakMap<ZoneClient["connection"], { readonly clientId: string | null; readonly zone: string | undefined }>();
 
   constructor(config: Pick<Config, "listeners" | "get" | "getStatic">) {

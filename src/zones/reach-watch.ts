@@ -1,8 +1,9 @@
 /**
- * Records in the metadata log which brokers of other zones this one cannot reach, so that another broker becomes their zone proxy.
+ * Records in the metadata log which brokers of other zones this broker cannot reach, so that another broker becomes their zone proxy.
  *
- * A broker with the mark `unproven` lists all of them, because clients could not reach it as a proxy. All brokers must choose the same
- * proxies, and release 0.2.0 obeys this list but not that mark.
+ * A broker that is cordoned as `unproven`, because clients could not reach it, lists all brokers of other zones. That stops it from being
+ * chosen as a proxy. The list is used for this because all brokers must choose the same proxies, and release 0.2.0 obeys the list but
+ * ignores that cordon.
  */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
@@ -31,14 +32,17 @@ export class ReachWatch {
   readonly #options: ReachWatchOptions;
   /** The time since which each broker's reachability has differed from the stored list, by node id. */
   #differsSinceMs = new Map<number, number>();
-  /** The stored list is the one for the mark `unproven`. */
+  /**
+   * True while the stored list of unreachable brokers names all brokers of other zones, only because this broker is or was cordoned as
+   * `unproven`.
+   */
   #isListForMark = false;
 
   constructor(options: ReachWatchOptions) {
     this.#options = options;
   }
 
-  /** Call it several times a second while topics are relayed. */
+  /** Updates the stored list of brokers that this one cannot reach. Call it several times a second while topics are relayed. */
   async check(): Promise<void> {
     const { config, clock, metadata, peers, isDown } = this.#options;
     const { image } = metadata;

@@ -1,9 +1,10 @@
 /**
  * Chooses, for each leader (owner) and each other availability zone, the broker that is its proxy (relay) there. It is a pure function, so
- * all brokers that know the same agree.
+ * all brokers with the same input get the same result.
  *
- * An owner takes the candidate with the highest hash of the pair (rendezvous hashing) that does not have its share yet. So the relays of a
- * zone serve equal numbers of owners, and a broker that joins or leaves changes few pairs.
+ * A leader gets the candidate with the highest hash of the two node ids (rendezvous hashing), among those that do not yet serve their fair
+ * share of leaders. So the proxies of a zone serve about equal numbers of leaders, and a broker that joins or leaves changes few
+ * assignments.
  */
 
 export interface ZonedBroker {
@@ -14,7 +15,10 @@ export interface ZonedBroker {
   readonly unreached: readonly number[];
 }
 
-/** The relay by owner, and then by zone. A zone is missing if none of its brokers can relay for that owner. */
+/**
+ * The node id of the zone proxy, by the leader's node id and then by zone. A zone is missing if none of its brokers can be that leader's
+ * proxy.
+ */
 export type RelayMap = ReadonlyMap<number, ReadonlyMap<string, number>>;
 
 export function mapRelays(brokers: readonly ZonedBroker[]): RelayMap {

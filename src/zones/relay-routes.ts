@@ -26,11 +26,15 @@ export interface RelayRoutesOptions {
   readonly isDown: (nodeId: number) => boolean;
 }
 
-/** The time for which a replaced relay keeps forwarding, because clients need it to learn of the new relay. */
+/**
+ * How long a broker keeps forwarding requests to a leader after another broker has replaced it as that leader's zone proxy. Clients need
+ * this time to learn of the new proxy.
+ */
 const HAND_OVER_MS = 5_000;
 /**
- * The guard time for first batches after a route has changed. As after a takeover, a lost relay sends no TCP reset, and librdkafka may wait
- * 90 s for it.
+ * How long after a change of route a producer's first batch may still be under way on the old route. During this time,
+ * `api/produce/first-batch-guard.ts` keeps a later batch from overtaking it. A zone proxy whose machine is lost sends no TCP reset, and
+ * librdkafka may wait 90 s for its response.
  */
 export const FIRST_BATCHES_MS = 120_000;
 const NO_RELAYS: ReadonlyMap<string, number> = new Map();
@@ -41,11 +45,13 @@ export class RelayRoutes {
   readonly #modes = new Map<string, RelayMode>();
   /** Topics that were relayed while this process ran, and are not any more. Their consumers may still come here. */
   readonly #formerTopicIds = new Set<string>();
-  /** The format level and the revision of the settings that `#modes` was read with. */
+  /**
+   * The cluster format level and the settings revision from which `#modes` was computed. If either changes, all modes are computed again.
+   */
   #modesBasis = "";
   /** The image that `#modes` was read from. */
   #image: ImageView | undefined;
-  /** By topic id: when its writes began or ceased to be relayed. */
+  /** The time at which relaying of Produce requests was last turned on or off for each topic, by topic id. */
   readonly #modeChangedMs = new Map<string, number>();
   #map: RelayMap = new Map();
   #mapBasis = "";
@@ -69,7 +75,7 @@ export class RelayRoutes {
     return this.#modes.get(topicId) ?? "none";
   }
 
-  /** Consumers may have been sent to a relay for some topic. */
+  /** True if any topic is relayed, or was while this process ran. Consumers may then have been redirected to a zone proxy. */
   get wasInUse(): boolean {
     return this.isInUse || this.#formerTopicIds.size > 0;
   }
@@ -140,7 +146,8 @@ export class RelayRoutes {
     const basis = JSON.stringify(brokers);
     if (basis !== this.#mapBasis) this.#replaceMap(mapRelays(brokers));
     this.#mapBasis = basis;
-    // Another broker may consider a suspected broker down, and redirect its clients, before this one does.
+    // // A suspected zone proxy counts as a change of route. Other brokers may consider it down and redirect its clients before this one
+    // does.
     for (const [owner, relays] of this.#map) {
       if (relays.values().some((relay) => image.getSuspicion(relay) !== undefined)) this.#noteNow(this.#routeChangedMs, owner);
     }

@@ -38,14 +38,19 @@ export interface RelayOptions
   readonly poisonReused?: boolean;
 }
 
-/** How records have reached or left this relay. Only those by `peer` have crossed zones. */
+/**
+ * How relayed records travelled between this zone proxy and the leader: in a temporary object (`parcel`), in a segment object, or directly
+ * over the network (`peer`). Only `peer` causes cross-zone traffic.
+ */
 export type RelayWay = "parcel" | "segment" | "peer";
 
 /** The memory budgets of relaying. Each purpose has its own, because two brokers that relay for each other could otherwise deadlock. */
 export interface RelayBudgets {
   /** Produce requests that this broker forwards, until they are answered. */
   readonly outgoing: MemoryBudget;
-  /** Records that this owner sends to relays, until they are in a parcel. */
+  /**
+   * The memory for fetched records that this leader sends to zone proxies. It is held until they are stored in a temporary object (parcel).
+   */
   readonly shipping: MemoryBudget;
 }
 
@@ -109,12 +114,12 @@ export class Relay {
     });
   }
 
-  /** A broker that stops forwards no more requests that change something. */
+  /** True once this broker is shutting down. It then forwards no more requests that change state, such as Produce. */
   get isDraining(): boolean {
     return this.#isDraining;
   }
 
-  /** From now on other relays can open lanes to this broker. */
+  /** Starts to accept the requests that zone proxies forward to this broker as the leader. */
   serve(openHandler: OpenLaneHandler): void {
     const inbound = new InboundRelays(openHandler, {
       ...this.#options,
@@ -139,7 +144,10 @@ export class Relay {
     return outcome;
   }
 
-  /** Resolves when the forwarded requests are answered, or after `withinMs`. The owners cut this broker off once it has left. */
+  /**
+   * Waits during a shutdown until the forwarded requests are answered, for at most `withinMs`. Leaders disconnect this broker once it has
+   * left the cluster.
+   */
   async drain(withinMs: number): Promise<void> {
     this.#isDraining = true;
     if (this.#forwarded.size > 0) await withDeadline(this.#options.clock, withinMs, Promise.allSettled(this.#forwarded));
@@ -149,7 +157,7 @@ export class Relay {
     return this.writer.getWarnings();
   }
 
-  /** Ends all lanes at once. */
+  /** Stops relaying, and ends all relayed client connections at once. */
   close(): void {
     this.#tasks.close();
     this.channels.close();

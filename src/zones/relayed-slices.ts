@@ -14,7 +14,10 @@ import type { LentBytes, RelayBuffers } from "./relay-buffers.ts";
 export interface RelayedRecords extends Pick<RecordsSlice, "firstOffset" | "nextOffset" | "sizeBytes"> {
   /** Fills `target`. False: the records cannot be read. */
   read(target: Uint8Array): Promise<boolean>;
-  /** False if the records came over the connection. Dropping those closes the consumer's connection, so they are kept for longer. */
+  /**
+   * True if the records can be read again from the object store. It is false if the leader sent them directly. Such records are kept in
+   * memory for longer, because dropping them closes the consumer's connection.
+   */
   readonly canReadAgain: boolean;
 }
 

@@ -27,7 +27,7 @@ const RETRY_AFTER_CHECKS = 40;
 
 export class StrandedReaders {
   readonly #options: StrandedReadersOptions;
-  /** The redirected partitions, by the relay's node id. */
+  /** The partitions whose consumers this leader has redirected to a zone proxy, by the proxy's node id. */
   readonly #redirected = new Map<number, Map<StreamKey, Redirected>>();
   #checksToSkip = 0;
 
@@ -46,7 +46,7 @@ export class StrandedReaders {
       .set(streamKey({ topicId, partition }), { topicId, partition, leaderEpoch });
   }
 
-  /** Call it four times a second. */
+  /** Bumps the leader epoch of the partitions whose consumers were redirected to a zone proxy that is gone. Call it four times a second. */
   async check(): Promise<void> {
     const { metadata, logger, isDown, renewLeaderEpochs } = this.#options;
     if (this.#checksToSkip-- > 0) return;
@@ -64,7 +64,7 @@ export class StrandedReaders {
     if (this.#listCurrent(gone).length > 0) this.#checksToSkip = RETRY_AFTER_CHECKS;
   }
 
-  /** Forgets the partitions that have another leader epoch by now. */
+  /** Lists the partitions whose consumers were redirected to these zone proxies. It forgets those whose leader epoch has changed since. */
   #listCurrent(relays: readonly number[]): readonly Redirected[] {
     const { image } = this.#options.metadata;
     const current = new Map<StreamKey, Redirected>();

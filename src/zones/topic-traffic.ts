@@ -45,7 +45,10 @@ export interface TopicTrafficParts {
   exists(topicId: string): boolean;
 }
 
-/** Counts the parcels that a sequence of records fills, if each parcel stays open for one interval. */
+/**
+ * Counts how many temporary objects (parcels) it takes to relay a sequence of records, if each stays open for one interval or until it is
+ * full.
+ */
 class ParcelCount {
   count = 0;
   #closesMs = Number.NEGATIVE_INFINITY;
@@ -110,7 +113,10 @@ export class TopicTraffic {
     else this.#count(request, topic, bytes, true);
   }
 
-  /** The parcels of all topics together. */
+  /**
+   * The number of temporary objects (parcels) that relaying all topics would need. Topics share parcels, so it is not the sum of their
+   * counts.
+   */
   get sharedParcels(): ParcelCountFields {
     return this.#shared.fields;
   }
@@ -124,7 +130,7 @@ export class TopicTraffic {
     for (const [topicId, { produced }] of this.#topics) yield [topicId, produced];
   }
 
-  /** Undefined: nothing was counted. */
+  /** Returns a topic's byte counts within and across zones, or undefined if nothing was counted for it. */
   find(topicId: string): (Omit<TopicZoneFields, "name" | "relay"> & { readonly keyedBytes: number }) | undefined {
     const counts = this.#topics.get(topicId);
     if (counts === undefined) return undefined;
@@ -157,7 +163,8 @@ export class TopicTraffic {
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request);
     counts.shareFetched ??= newPaths();
-    // A relay gets these records from the owner, and not from a parcel.
+    // // A zone proxy gets the records of share groups directly from the leader, and not through the object store, so they still cross
+    // zones.
     counts.shareFetched[path === "relayed" ? "crossed" : path] += bytes;
   }
 

@@ -1,7 +1,7 @@
 /**
- * The bytes of one connection as a network interface counts them. Small messages consist mostly of headers and acknowledgements, which
- * only the kernel sees. So its counts are read now and then. The runtime reports the end of a connection when the socket is gone, and what
- * came after the last reading is then estimated from what was written and read.
+ * Counts the bytes of one connection as a network interface would, including packet headers and acknowledgements. For small messages those
+ * are most of the traffic, and only the kernel sees them. So the kernel's counters are read periodically. They cannot be read when the
+ * connection ends, because the socket is gone by then. The traffic after the last reading is estimated from the bytes written and read.
  */
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
 
@@ -10,8 +10,8 @@ const IPV4_HEADER_BYTES = 14 + 20 + 32;
 const IPV6_HEADER_BYTES = 14 + 40 + 32;
 const ETHERNET_SEGMENT_BYTES = 1448;
 /**
- * The number of socket writes and received chunks between two readings of the kernel's counters. A reading is a system call, as each of
- * those is.
+ * The number of socket writes and received chunks between two readings of the kernel's counters. A reading costs one system call, so it
+ * adds one to every 32.
  */
 const READING_INTERVAL = 32;
 /** The number of segments that closing adds: a FIN, and the acknowledgement of the other side's FIN. */
@@ -60,7 +60,10 @@ export class WireMeter implements ConnectionMeter {
   readonly #headerBytes: number;
   readonly #sent = new Direction();
   readonly #received = new Direction();
-  /** The first reading is taken at once, and includes the TCP and TLS handshakes. */
+  /**
+   * The number of socket writes and received chunks until the kernel's counters are read again. The first one causes a reading, which
+   * includes the TCP and TLS handshakes.
+   */
   #callsToReading = 1;
   #segmentBytes = ETHERNET_SEGMENT_BYTES;
   readonly #onEnded: () => void;

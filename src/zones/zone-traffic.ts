@@ -19,7 +19,7 @@ import { WireMeter } from "./wire-meter.ts";
 
 type Kind = ZonePairFields["kind"];
 
-/** What a client's connection has said so far. */
+/** The facts about a client connection from which its availability zone is determined. `clientId` and `rack` change as requests arrive. */
 export interface MeteredClient {
   readonly listenerName: string;
   readonly host: string;
@@ -37,7 +37,7 @@ export class ZoneTraffic {
   readonly topics: TopicTraffic;
   readonly #zones: KnownZones;
   readonly #open = new Map<WireMeter, OtherEnd>();
-  /** By the zone of the other end. */
+  /** The bytes sent and received, by the kind of connection and then by the zone of its other end. */
   readonly #totals: Record<Kind, Map<string, { sentBytes: number; receivedBytes: number }>> = { clients: new Map(), brokers: new Map() };
   #metadata: { readonly image: ImageView } | undefined;
 

@@ -7,7 +7,7 @@ import { type OpenLaneHandler, OwnerLane, type OwnerLaneOptions } from "./owner-
 export class InboundRelays {
   readonly #options: OwnerLaneOptions;
   readonly #openHandler: OpenLaneHandler;
-  /** By the relay's node id. */
+  /** The open connection from each zone proxy, by the proxy's node id. */
   readonly #streams = new Map<number, LaneStream>();
 
   constructor(openHandler: OpenLaneHandler, options: OwnerLaneOptions) {
@@ -16,7 +16,7 @@ export class InboundRelays {
   }
 
   accept(relay: number, connection: TransportConnection): ConnectionEvents {
-    // The relay has abandoned its previous stream, and has told its clients so.
+    // // A zone proxy that connects again has abandoned its previous connection, and has already failed the requests that were on it.
     this.#streams.get(relay)?.close("the relay has opened another connection");
     const lanes = new Map<number, OwnerLane>();
     const stream: LaneStream = new LaneStream("owner", this.#options.clock, {

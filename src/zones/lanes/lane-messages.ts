@@ -39,7 +39,7 @@ export interface LaneRequest {
   readonly leftMs: number;
   /** The header that the relay adds to the client's request. It never goes into a parcel. */
   readonly head: Uint8Array;
-  /** The client's groups from this request on. If the field is absent, they are unchanged. */
+  /** The authorization groups of the client's user, from this request on. If the field is absent, they are unchanged. */
   readonly groups?: readonly string[];
 }
 

@@ -6,7 +6,10 @@ import type { Clock } from "../../base/clock.ts";
 import { type FramedProtocol, FramedStream, type StreamEvents } from "../../peer/framed-stream.ts";
 import { decodeLaneMessage, encodeLaneMessage, type LaneMessage, STREAM_BYTE } from "./lane-messages.ts";
 
-/** The most writes that a peer may leave unread before its connection is closed. The budgets of both ends limit their bytes. */
+/**
+ * The maximum number of writes that the other broker may leave unread before the connection is closed. Their bytes need no limit here,
+ * because both brokers have memory budgets for relaying.
+ */
 const WAITING_WRITES_MAX = 10_000;
 
 const PROTOCOL: FramedProtocol<LaneMessage> = {

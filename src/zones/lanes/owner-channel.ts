@@ -12,7 +12,7 @@ export interface OwnerChannelOptions {
   readonly onLaneEnded: (why: LaneEnd) => void;
 }
 
-/** The time for which records are sent over the stream after the leader could not read a parcel. */
+/** How long records are sent directly to a leader after it has failed to read a parcel, a temporary object that carries relayed records. */
 const DIRECT_MS = 5_000;
 
 export class OwnerChannel {
@@ -43,7 +43,9 @@ export class OwnerChannel {
     return this.#lanes.size;
   }
 
-  /** The owner has lately failed to read a parcel. */
+  /**
+   * True if records are sent to this leader directly and not through the object store, because it has recently failed to read them there.
+   */
   get sendsDirectly(): boolean {
     return this.#options.clock.monotonicMs() < this.#directUntilMs;
   }

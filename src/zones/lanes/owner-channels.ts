@@ -1,4 +1,7 @@
-/** A zone proxy's connections to all its leaders, and the lane that each client connection has on them. */
+/**
+ * A zone proxy's connections to all leaders in other zones. It also tracks the lanes on them. A lane carries the requests of one client
+ * connection to one leader.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
@@ -24,7 +27,9 @@ export class OwnerChannels {
   readonly #options: OwnerChannelsOptions;
   readonly #ends: Readonly<Record<LaneEnd, Counter>>;
   readonly #channels = new Map<number, OwnerChannel>();
-  /** By connection, and then by owner. */
+  /**
+   * The lanes, by client connection and then by the leader's node id. A lane carries the requests of one client connection to one leader.
+   */
   readonly #lanes = new WeakMap<object, Map<number, RelayLane>>();
   #isClosed = false;
 
@@ -47,7 +52,10 @@ export class OwnerChannels {
     return this.#channels.size === 0;
   }
 
-  /** The connection's open lane to the owner, or a new one. Undefined: the owner cannot be reached. */
+  /**
+   * Returns the lane that carries this client connection's requests to the leader `owner`, and opens it if necessary. Returns undefined if
+   * the leader cannot be reached.
+   */
   getLane({ clientId, connection }: RelayedClient, owner: number): RelayLane | undefined {
     const lanes = this.#getLanes(connection);
     const known = lanes.get(owner);

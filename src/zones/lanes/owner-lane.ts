@@ -1,6 +1,6 @@
 /**
- * Receives, at the leader, the requests that a zone proxy relays for one client connection (a lane). Their temporary objects are read in
- * parallel, but requests are admitted in order. One that cannot be admitted ends the lane, so that no later one takes its place.
+ * Receives, at the leader, the requests that a zone proxy relays for one client connection (a lane). Their bodies are read from the object
+ * store in parallel, but the requests are started in order. If one cannot be started, the lane ends, so that no later request overtakes it.
  */
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -12,19 +12,22 @@ import type { AskMessage, LaneClient, LaneContent, LaneRequest } from "./lane-me
 
 /** Serves the requests of one lane. */
 export interface LaneHandler {
-  /** The next request begins when `admitted` resolves. A rejected `answer` ends the lane. `body` is reused once `answer` has settled. */
+  /**
+   * Starts a request. The connection's next request starts when `admitted` resolves. If `answer` rejects, the relayed connection (lane)
+   * ends. The memory of `body` is reused once `answer` has resolved or rejected.
+   */
   begin(request: LaneRequest, body: Uint8Array): { readonly admitted: Promise<unknown> | undefined; readonly answer: Promise<Uint8Array> };
   endWait(): void;
 }
 
-/** `ended` aborts with the lane. */
+/** Creates the request handler for one relayed client connection (lane). `ended` aborts when that lane ends. */
 export type OpenLaneHandler = (client: LaneClient, ended: AbortSignal) => LaneHandler;
 
 export interface OwnerLaneOptions {
   readonly parcels: Pick<ParcelReader, "read">;
   /**
-   * The memory budget for bodies that were read from parcels, held until their response. It is separate from the relay's budget, because
-   * two brokers could otherwise wait for each other.
+   * The leader's memory budget for request bodies that it has read from the object store. They are held until the response. It is separate
+   * from this broker's budget as a zone proxy, because two brokers that relay to each other could otherwise deadlock.
    */
   readonly incoming: MemoryBudget;
   readonly buffers: RelayBuffers;

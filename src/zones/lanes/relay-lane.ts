@@ -8,27 +8,38 @@ import type { LaneContent, LaneRequest } from "./lane-messages.ts";
 
 export interface Ask extends Omit<LaneRequest, "groups"> {
   readonly body: Uint8Array;
-  /** The place in a parcel where the body will be stored. Without a place, the body is sent over the connection. */
+  /**
+   * Resolves to the body's location in a temporary object (parcel) once that is stored. Without a location, the body is sent directly over
+   * the connection to the leader.
+   */
   readonly place?: Promise<ParcelPlace | undefined> | undefined;
   /** Called just before the request is sent, to check whether it should still be sent. */
   readonly isStillWanted?: () => boolean;
   /** Called if the body was sent over the connection. */
   readonly onSentDirectly?: () => void;
-  /** Called in the event-loop iteration in which the lane ends without a response, before a later request can open another lane. */
+  /**
+   * Called if the relayed connection (lane) ends before this request has a response. `isSent` says whether the request was sent to the
+   * leader. The call is synchronous, so it comes before a later request can open a new lane.
+   */
   readonly onLaneEnded?: (isSent: boolean) => void;
 }
 
-/** "not-sent": the owner has certainly not acted on it. "unknown": it may have, and the lane has ended. */
+/**
+ * The result of a forwarded request: the leader's response, or "not-sent" if the leader has certainly not processed it. "unknown" means
+ * that the relayed connection (lane) ended after the request was sent, so the leader may have processed it.
+ */
 export type AskOutcome = Uint8Array | "not-sent" | "unknown";
 
 export type LaneEnd = "client" | "link" | "owner" | "timeout";
 
-/** What a lane needs of the stream that carries it. */
+/** The connection from a zone proxy to a leader, as one relayed client connection (lane) uses it. */
 export interface LaneCarrier {
   /** Resolves when the stream is open, or when it is known that it will not be. */
   readonly whenSettled: Promise<void>;
   send(content: LaneContent): void;
-  /** `overdueSinceMs` is the send time of the request to which the leader has not responded. */
+  /**
+   * Called when the relayed client connection (lane) ends. After a timeout, `overdueSinceMs` is the send time of the unanswered request.
+   */
   ended(why: LaneEnd, overdueSinceMs?: number): void;
 }
 
@@ -38,11 +49,14 @@ interface Sent {
   readonly timer: TimerHandle;
 }
 
-/** The time to wait for a response beyond the request's own timeout. The leader may wait for a parcel, and then for the bytes. */
+/**
+ * How long a zone proxy waits for a response beyond the request's own timeout. The leader may first wait in vain for the body from the
+ * object store, and then wait for the proxy to send it directly.
+ */
 const ANSWER_MARGIN_MS = 3 * PARCEL_DEADLINE_MS;
 
 export class RelayLane {
-  /** The client's groups. A re-authentication may change them. */
+  /** The authorization groups of the client's user. A re-authentication may change them. */
   groups: readonly string[] | undefined;
   readonly #carrier: LaneCarrier;
   readonly #clock: Clock;

@@ -10,13 +10,13 @@ export interface CallTimes {
   readonly deadlineMs: number;
   /** The time after which a second request is sent. If it is undefined, none is sent. */
   readonly hedgeAfterMs: number | undefined;
-  /** The maximum fraction of calls that get a second request. */
+  /** The maximum fraction of calls for which a second, hedged request is sent. */
   readonly hedgedShare: number;
 }
 
 /**
- * The result of a call. A Trouble is returned, not thrown. `settled` resolves when no request of the call uses the caller's memory any
- * more.
+ * The result of a hedged call to the object store. A Trouble is returned in `answer`, and not thrown. `settled` resolves when all requests
+ * of the call have ended, so that the caller may reuse their memory.
  */
 export interface HedgedOutcome<Answer> {
   readonly answer: Answer | Trouble;

@@ -31,7 +31,10 @@ export class ParcelBin {
   readonly #deletions: PeriodicTask;
   /** The time at which each key is deleted, in ascending order. */
   readonly #dueMs = new BoundedMap<string, number>(KEYS_MAX);
-  /** The folder of this broker's parcels, while it may have some that were forgotten. */
+  /**
+   * The folder of this broker's temporary objects (parcels). It is set after keys were dropped from the full deletion queue, until a
+   * listing of the folder has found and deleted those objects.
+   */
   #forgottenFolder: string | undefined;
 
   constructor(options: ParcelBinOptions) {

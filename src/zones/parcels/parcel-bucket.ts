@@ -1,6 +1,6 @@
 /**
- * A bucket for the temporary objects that relay records between zones (parcels). After a failure it is not used until an empty parcel has
- * been stored in time.
+ * A bucket for the temporary objects that relay records between zones (parcels). After a failure it is not used until a probe, the PUT of
+ * an empty parcel, has succeeded without being slow.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -78,7 +78,7 @@ export class ParcelBucket {
   }
 
   #noteSlow(): void {
-    // With a saturated network, another bucket would be just as slow.
+    // // A slow PUT does not count while this broker's network is saturated, because another bucket would be just as slow.
     if (this.#options.bandwidth.isFull) return;
     const nowMs = this.#options.clock.monotonicMs();
     this.#slow ??= { count: 0, sinceMs: nowMs };

@@ -13,7 +13,10 @@ export const PARCEL_MAGIC = "WEIRPCL1";
 const IN_ZONE_BUCKET = 0;
 
 export interface ParcelPlace {
-  /** Whether the parcel is in the zone bucket that the metadata log records for `brokerEpoch`. Otherwise it is in the cluster's bucket. */
+  /**
+   * True if the temporary object (parcel) is in the zone bucket of the broker that wrote it. The metadata log records that bucket under
+   * `brokerEpoch`. False if it is in the cluster's bucket.
+   */
   readonly isInZoneBucket: boolean;
   /** `brokerEpoch` and `number` form the parcel's key. */
   readonly brokerEpoch: number;

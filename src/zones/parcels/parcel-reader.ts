@@ -1,4 +1,7 @@
-/** Reads the temporary objects (parcels) in which other zones relay records. A section is read once, and cached for later requests. */
+/**
+ * Reads the temporary objects (parcels) through which brokers in other zones relay records. The part of a parcel that is meant for this
+ * broker (a section) is read with one GET, and is cached for later requests.
+ */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -93,7 +96,7 @@ export class ParcelReader {
       return bucket.get(key, range, { ...call, ...(isSecond ? {} : { into }) });
     };
     const { answer, settled } = await this.#calls[isInZoneBucket ? "zone" : "cluster"].call(sectionBytes, get);
-    // The first request may write to `into` until it has settled.
+    // // The first GET may still write to `into` after the second has won, so wait until both have ended.
     await settled;
     if (answer instanceof Trouble) return this.#fail(key, answer.message);
     if (answer === undefined) return this.#fail(key, "it does not exist");

@@ -25,7 +25,10 @@ export const CLUSTER_TIMING: ParcelTiming = {
   slowMs: Number.POSITIVE_INFINITY,
 };
 
-/** The hedge comes a little after a zone bucket's p99. The deadline leaves room for a first connection and its session. */
+/**
+ * The timing of requests to a zone bucket. A second, hedged request is sent a little after such a bucket's p99 latency. The deadline leaves
+ * time to open the first connection and to create a session.
+ */
 const ZONE_CALLS: CallTimes = { deadlineMs: PARCEL_DEADLINE_MS / 2, hedgeAfterMs: 12, hedgedShare: 0.1 };
 
 export const ZONE_TIMING: ParcelTiming = {
@@ -37,8 +40,9 @@ export const ZONE_TIMING: ParcelTiming = {
 };
 
 /**
- * Chooses the parcel intervals. `zone.parcel.ms` is meant for the bucket that the broker prefers. It never shortens the interval of the
- * cluster's bucket while that is the fallback.
+ * Chooses how often temporary objects (parcels) are written to the cluster's bucket and to the zone bucket. `zone.parcel.ms` applies to the
+ * zone bucket if the broker has one, and otherwise to the cluster's bucket. With a zone bucket the cluster's bucket is only the fallback,
+ * and the setting can lengthen its interval but not shorten it.
  */
 export function chooseTimings(
   config: Pick<Config, "getNumber" | "isSet">,

@@ -1,9 +1,9 @@
 /**
  * Batches records for other zones into temporary objects (parcels, `parcel-place.ts`) and stores them. A parcel is closed a fixed time
- * after the one before it, or when it is full. So a busy broker pays for a fixed number of requests, and a quiet one does not wait.
+ * after the one before it, or when it is full. So a busy broker pays for a fixed number of PUTs, and on an idle broker records do not wait.
  *
- * Parcels go to the bucket of this broker's zone if it has one that works, and else to the cluster's bucket, each with its own interval. If
- * neither works, no item waits. Callers bound the bytes that they add.
+ * Parcels go to the bucket of this broker's zone if it has one that works, and otherwise to the cluster's bucket. Each bucket has its own
+ * interval. If neither works, `add` reports at once that the bytes were not stored. Callers must limit the bytes that they add.
  */
 
 import type { TimerHandle } from "../../base/clock.ts";
@@ -28,7 +28,10 @@ export interface ParcelWriterOptions extends ParcelBinOptions {
   readonly metrics: Metrics;
 }
 
-/** The section of records for the relays of all zones. The other sections are named by the node id of their reader. */
+/**
+ * The id of the section of a temporary object (parcel) that holds fetched records, which the zone proxies of all zones read. Every other
+ * section is for one broker, and has that broker's node id as its id.
+ */
 export const READERS_SECTION = -1;
 
 interface Item {
@@ -132,15 +135,16 @@ export class ParcelWriter {
   }
 
   /**
-   * Resolves when the open parcel is due. Items that are added in that event-loop iteration still get in. Returns undefined if an item of
-   * this size would not wait, or is worth a parcel of its own.
+   * Resolves when the open temporary object (parcel) is about to be stored. Bytes that are added in that event-loop iteration are still
+   * included. Returns undefined if the caller should not wait: the parcel is due now, the bucket is failing, the writer is stopped, or
+   * `sizeBytes` would fill half a parcel.
    */
   whenClosing(sizeBytes: number): Promise<void> | undefined {
     const { isFailing, timing } = this.#getBucket();
     return isFailing || this.#isStopped || sizeBytes >= timing.fullBytes / 2 || this.#getWaitMs() === 0 ? undefined : this.#planClosing();
   }
 
-  /** Nothing more is stored or deleted. */
+  /** Stops storing temporary objects (parcels), and stops their periodic deletion. */
   stop(): void {
     this.#isStopped = true;
     this.#cluster.bin.stop();

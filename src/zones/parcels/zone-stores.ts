@@ -1,6 +1,7 @@
 /**
- * Opens the per-zone buckets that store the temporary objects (parcels) for relaying records. Only the metadata log says which bucket that
- * is for a broker epoch. So brokers may disagree about `zone.buckets`, and no message of a peer makes this broker open a URL.
+ * Opens the per-zone buckets that store the temporary objects (parcels) for relaying records. Each broker records in the metadata log which
+ * bucket it writes to, under its broker epoch, and readers look the bucket up only there. So brokers may have different values of
+ * `zone.buckets`, and a message from a peer cannot make this broker open an arbitrary URL.
  */
 import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
@@ -17,7 +18,7 @@ export interface ZoneStoresOptions {
   readonly config: Pick<Config, "rack" | "zoneBuckets">;
   readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs" | "readOn">;
   readonly brokerEpoch: number;
-  /** As in `World`. */
+  /** Opens the bucket with the given URL. It is the function of the same name in `World`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
