@@ -11,7 +11,7 @@ import { hostOf } from "../base/ip-address.ts";
 import { RateMeter } from "../base/rates/rate-meter.ts";
 import type { AcceptLimits, ListenerAcceptLimits } from "../config/accept-limits.ts";
 
-/** A limit that is reached. */
+/** Describes a connection limit that has been reached. `connections` is the number of open connections that count against it. */
 export interface FullLimit {
   readonly connections: number;
   /** The listener whose limit is reached, or undefined for the limit of the whole broker. */
@@ -106,7 +106,7 @@ export class AcceptControl {
     return held === "full" ? { connections, listener } : undefined;
   }
 
-  /** Stops pausing and resuming listeners. */
+  /** Stops enforcing the limits. No listener is paused or resumed after this call. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();

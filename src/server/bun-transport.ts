@@ -39,13 +39,16 @@ import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 const RESERVED_DESCRIPTORS_MAX = 320;
 const KEEP_ALIVE_DELAY_MS = 60_000;
 /**
- * The maximum time for which the kernel defers a TLS connection until its first message arrives. Otherwise the late first messages of many
- * connections would start their handshakes together.
+ * The maximum time for which the kernel delays accepting a TLS connection until its ClientHello has arrived (TCP_DEFER_ACCEPT). Without
+ * that delay, many connections could be accepted before their ClientHello, and their handshakes would then start all at once.
  */
 const FIRST_BYTES_S = 3;
-/** The number of chunks in an authentication: ApiVersions, SaslHandshake and the two messages of SCRAM. */
+/** The number of socket reads that an authentication takes: ApiVersions, SaslHandshake and the two messages of SCRAM. */
 const LOGIN_CHUNKS = 4;
-/** The time in the listen backlog from which a client that has disconnected counts as timed out. Its handshake would be wasted. */
+/**
+ * A TLS client that has waited this long in the listen backlog, and has already disconnected, counts as timed out. Its socket is closed
+ * without a handshake.
+ */
 const GIVEN_UP_AFTER_MS = 5_000;
 
 interface SocketState {
@@ -92,7 +95,9 @@ export class BunTransport implements Transport {
     }
   }
 
-  /** `guard` for the most frequent event, without a closure. */
+  /**
+   * Passes received bytes to the handler, and reports an exception as a bug. It does not use `guard`, to avoid a closure for each chunk.
+   */
   deliver(events: ConnectionEvents | undefined, chunk: Uint8Array): void {
     try {
       events?.data(chunk);
@@ -165,7 +170,10 @@ export class BunTransport implements Transport {
     return connected.promise;
   }
 
-  /** The reason to pause accepting when a new connection has got this descriptor, or undefined. */
+  /**
+   * Returns the reason to pause accepting if a new connection's file descriptor is close to the process's limit. Otherwise returns
+   * undefined.
+   */
   findShortage(descriptor: number): string | undefined {
     return descriptor >= this.#highestDescriptor ? `descriptor ${descriptor} of ${this.#limit} is in use` : undefined;
   }
@@ -222,7 +230,8 @@ class BunListener implements TransportListener {
     return Bun.listen<SocketState | undefined>({
       ...place,
       data: undefined,
-      // Otherwise the runtime would close a connection as soon as its client has.
+      // // Without this option the runtime would close each connection as soon as its client has, and `CloseLimiter` could not spread the
+      // closes.
       allowHalfOpen: true,
       ...(this.#tls === undefined ? {} : { tls: toServerOptions(this.#tls) }),
       socket: {
@@ -292,7 +301,7 @@ class BunListener implements TransportListener {
       state.handshake.timer.cancel();
       const { connection } = state.handshake;
       state.handshake = undefined;
-      // Else the runtime reports a timeout after two idle minutes.
+      // // Disables the socket's timeout, which the runtime would otherwise report after two idle minutes.
       socket.timeout(0);
       connection.secured(certificate === undefined ? undefined : distinguishedName(certificate));
       state.events.secured?.();

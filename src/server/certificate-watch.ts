@@ -1,6 +1,6 @@
 /**
- * Reloads the TLS certificates of listeners. The files are read every few seconds, and a change applies to new connections. Invalid files
- * leave the old certificate in use, with a metric and one error line for each content.
+ * Reloads the TLS certificates of listeners. The files are read every few seconds, and a change applies to new connections. If the new
+ * files are invalid, the old certificate stays in use. A metric shows that, and an error is logged once for each version of the files.
  */
 
 import { readFileSync } from "node:fs";
@@ -47,7 +47,10 @@ export interface CertificateWatchOptions {
 export class CertificateWatch {
   private readonly options: CertificateWatchOptions;
   private readonly watched: Watched[] = [];
-  /** A cache by TLS config, kept until the first poll. A start needs the same files several times, and a PKCS12 file is slow to read. */
+  /**
+   * The loaded certificates by TLS config, cached until the files are first polled. Startup needs the same files several times, and a
+   * PKCS12 file is slow to read.
+   */
   private readonly loaded = new Map<string, LoadedTls>();
   /** The task that polls the files. It is idle while no listener is watched. */
   readonly #checks: PeriodicTask;
@@ -106,7 +109,8 @@ export class CertificateWatch {
   }
 
   /**
-   * Lists expired certificates for /readyz. Brokers mostly share a certificate, and some clients do not check it, so brokers stay ready.
+   * Lists expired certificates as warnings for /readyz. They do not make the broker unready, because brokers mostly share one certificate,
+   * and some clients do not check it.
    */
   listWarnings(): readonly string[] {
     const expired = this.watched.filter(({ dates }) => dates.expiresMs <= this.options.clock.wallMs());

@@ -1,8 +1,9 @@
 /**
- * Reused memory for the small chunks of producers and consumers. The first view of a chunk from the runtime gives it an ArrayBuffer, and a collection
- * stops the event loop while it frees those one by one. A chunk that was only copied has none.
+ * A memory pool for the small chunks that are read from the sockets of producers and consumers. Creating a view of a chunk makes the
+ * runtime allocate an ArrayBuffer for it. Garbage collection frees those one by one, and blocks the event loop meanwhile. Copying the chunk
+ * into pooled memory avoids that ArrayBuffer.
  *
- * Invariant: memory is given back only when nobody uses a view of it. Memory that is never given back is ordinary garbage.
+ * Invariant: memory is returned to the pool only when nobody uses a view of it. Memory that is never returned is garbage collected.
  */
 import { assert } from "../base/assert.ts";
 import { allocateUnfilled, POISON_BYTE } from "../base/buffer-pool.ts";

@@ -4,12 +4,12 @@
  * The connection stops reading while it waits for request memory, has too many unanswered requests or too much unsent output, is above a
  * client quota, or is closing.
  *
- * Above a quota only the socket is paused. Requests that have arrived are served, and a request that is being gathered from several chunks
- * may complete. Less than a chunk remains then. It is the beginning of a request, and is kept outside the request memory, so that throttled
- * clients take no memory from other clients. The requests of a tenant with limits are all gathered, each when the tenant's rate limiter
- * admits it, so the rest of their chunk waits there too.
+ * Above a quota only the socket is paused. Requests that have arrived are served, and a request that is being assembled from several chunks
+ * may complete. What remains is less than one chunk, the beginning of the next request. It does not count against the request memory, so
+ * that throttled clients take no memory from other clients. For a tenant with limits, each request is copied out of its chunk only when the
+ * tenant's rate limiter admits it. The rest of that chunk also waits without counting against the request memory.
  *
- * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
+ * Related files: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
  * (bytes to send).
  */
 
@@ -55,7 +55,7 @@ export interface ListenerIdentity {
   readonly login?: ListenerLogin;
   readonly toName?: PrincipalMapping;
   readonly isTls?: boolean;
-  /** Set for a user of the HTTP API, whose bytes do not cross the network here. */
+  /** The principal of a user who has already authenticated at the HTTP API. It is set only for such a user's in-process connection. */
   readonly principal?: string;
   readonly groups?: readonly string[] | undefined;
 }
@@ -79,7 +79,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   rack: string | undefined;
   usesStoredNames: boolean;
 
-  /** The prefix of the user's tenant. It cannot get stale, because the connections of a tenant end when it is created or closed. */
+  /**
+   * The prefix that the user's tenant adds to names such as those of topics. It cannot get stale, because the connections of a tenant's
+   * users end when the tenant is created or closed.
+   */
   private tenantPrefix = "";
   private readonly transport: TransportConnection;
   private readonly isHttpUser: boolean;
@@ -93,8 +96,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly queue: RequestQueue;
   private readonly output: OutputQueue;
   /**
-   * The controller of the signal `closed`. It is created on first use, because most connections never need it
-   * (`base/waits/plain-signal.ts`).
+   * The controller of the signal `closed`. It is created on first use, because most connections never need it, and each AbortSignal slows
+   * down garbage collection (`base/waits/plain-signal.ts`).
    */
   private closing: AbortController | undefined;
   /**
@@ -103,11 +106,14 @@ export class Connection implements ConnectionEvents, ConnectionView {
    */
   private readonly chunks: Uint8Array[] = [];
   private chunkLease: MemoryLease | undefined;
-  /** True if a frame of the first chunk may still be referenced after its response. */
+  /** True if a request in the first chunk may still be referenced after its response, so the chunk's memory must not be reused. */
   private isChunkKept = false;
-  /** Pooled memory, if the first chunk is a copy. */
+  /** The pooled buffer that holds the first chunk, if that chunk was copied into the pool. */
   private chunkMemory: Uint8Array | undefined;
-  /** True if the last request keeps no reference to its frame. The next chunk will then probably return to the pool too. */
+  /**
+   * True if the last request's memory can be reused after its response, as for Produce and Fetch. The next request is probably of the same
+   * kind, so the next chunk is copied into pooled memory.
+   */
   private isRecycling = false;
   private gatheringLease: MemoryLease | undefined;
   private budgetWait: BudgetWait | undefined;
@@ -158,7 +164,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
               this.loggedIn(principal);
               shared.admit?.(this);
             },
-            // Weir's commands are told the cause. Other clients are only disconnected, because they give up after a failed authentication.
+            // // If the tenant has too many connections, Weir's CLI gets an authentication error with that cause. Other clients are only
+            // disconnected, because they would give up after a failed authentication.
             findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
             setGroups: (groups) => (this.groups = groups),
             failed: ({ reason, fault, user, advice }) => {
@@ -192,7 +199,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Begins to serve requests, because the broker is ready. */
   startServing(): void {
-    // The client may have shown its certificate before the broker knew the tenants.
+    // // Resolves the principal's tenant again, because the client may have sent its certificate before the broker knew the tenants.
     this.setPrincipal(this.principal);
     this.servedSinceMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_STARTING, false);
@@ -281,9 +288,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Accepts no more requests, and resets the connection after the last response is delivered. franz-go does not watch an idle connection,
-   * and uses it again when this node id returns. It reconnects at once if its write fails, and backs off for up to a second if its read
-   * does.
+   * Accepts no more requests, and sends a TCP reset after the last response is delivered. The reset is for franz-go, which does not notice
+   * that an idle connection was closed, and uses it again when this broker returns. After a reset its write fails, and it reconnects at
+   * once. After a plain close only its read fails, and it backs off for up to a second.
    */
   drain(): void {
     this.isDrained = true;
@@ -370,7 +377,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.cutter.beginGathering();
   };
 
-  /** Frames of one chunk share one lease over the whole chunk, because each of them keeps all of it in memory. */
+  /**
+   * Queues a request that lies wholly within `chunk`. All such requests share one memory reservation (lease) for the whole chunk, because
+   * each of them keeps the whole chunk in memory.
+   */
   private takeInPlace(chunk: Uint8Array, frame: Uint8Array): boolean {
     const { budget } = this.gate;
     if (this.chunkLease === undefined && budget.tryClaim(chunk.length)) this.chunkLease = new MemoryLease(budget, chunk.length);
@@ -446,9 +456,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private mayTakeMore(): boolean {
-    // Only the outcome of a bare token says whether the next frame is another token or a request.
+    // // After SaslHandshake version 0 the client sends raw SASL tokens. Only the result of one token shows whether the next frame is
+    // another token or a request.
     if (this.login?.takesBareTokens === true && this.queue.length > 0) return false;
-    // Further requests would only hold memory that other clients need.
+    // // While a Produce waits to be admitted, further requests would only hold memory that other clients need.
     if (this.queue.isHeldUp) return false;
     return this.queue.length < this.shared.limits.maxPendingRequests && this.output.privateBytes < OUTPUT_HIGH_WATER_BYTES;
   }
@@ -477,8 +488,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly recycleFrame = (buffer: Uint8Array): void => this.shared.frameBuffers.give(buffer);
 
   /**
-   * Pauses the socket while the connection is parked, which means that it holds chunks that cannot be split now. Chunks without a lease
-   * count as held memory, except for the beginning of a throttled client's request.
+   * Pauses the socket while the connection holds received chunks that it cannot split into requests yet ("parked"), and resumes it
+   * afterwards. It reports the size of chunks without reserved request memory to the `MemoryGate`, unless the client is throttled.
    */
   private settleParking(): void {
     if (this.isClosed) return;

@@ -1,5 +1,6 @@
 /**
- * Finds the handler for a request frame, and encodes its response. For a member of a tenant, the codecs add and remove its prefix.
+ * Finds the handler for a request frame, and encodes its response. If the user belongs to a tenant, decoding adds the tenant's prefix to
+ * names such as those of topics, and encoding removes it.
  *
  * An unsupported API key or version closes the connection, as in Kafka. ApiVersions is the exception: an unknown version of it is answered
  * in version 0, so that a newer client can retry with an older version (KIP-511).

@@ -16,7 +16,9 @@ export type CutStep =
   | { readonly kind: "frame"; readonly frame: Uint8Array; readonly gatheredIn: Uint8Array | undefined }
   /** The chunk is used up. */
   | { readonly kind: "more" }
-  /** The frame spans chunks: claim `bytes`, call `beginGathering`, then step again. */
+  /**
+   * The frame spans several chunks. The caller must reserve `bytes` of request memory, call `beginGathering`, and then call `step` again.
+   */
   | { readonly kind: "claim"; readonly bytes: number }
   /** The frame length is invalid, so the stream cannot be parsed any further. */
   | { readonly kind: "bad"; readonly sizeBytes: number };
@@ -50,7 +52,11 @@ export class FrameCutter {
     return Math.max(this.#frameBytes, 0);
   }
 
-  /** With `gathersAll`, a frame that lies within the chunk is gathered too. Its "claim" step comes when its first byte has arrived. */
+  /**
+   * Parses `chunk` from `position` until a frame is complete or the caller must act. With `gathersAll`, every frame is copied into its own
+   * buffer, even one that lies within the chunk. The result "claim" then comes only when the first byte after the frame's length has
+   * arrived.
+   */
   step(chunk: Uint8Array, gathersAll = false): CutStep {
     if (this.#gathered !== undefined) return this.#gather(chunk);
     if (this.#frameBytes < 0) {
@@ -66,7 +72,7 @@ export class FrameCutter {
     return { kind: "frame", frame: chunk.subarray(start, start + size), gatheredIn: undefined };
   }
 
-  /** The caller has claimed the bytes of the frame that the last step named. */
+  /** Starts to copy the current frame into its own buffer. Call it after `step` has returned "claim" and the memory is reserved. */
   beginGathering(): void {
     assert(this.#frameBytes >= 0 && this.#gathered === undefined, "no frame waits to be gathered");
     this.#gathered = this.#buffers.take(Math.min(this.#frameBytes, WHOLE_BUFFER_BYTES));

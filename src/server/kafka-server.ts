@@ -79,7 +79,7 @@ const MAX_REFUSAL_DELAY_MS = 1000;
 /** The maximum size of the free frame buffers, and the idle time after which they are released. */
 const RETAINED_FRAME_BYTES = 32 * 1024 * 1024;
 const FRAME_BUFFERS_IDLE_MS = 2_000;
-/** The maximum request memory of all unauthenticated connections. They also get at most a quarter of the memory of the others. */
+/** The maximum request memory of all unauthenticated connections together. It is also limited to a quarter of `request.memory.bytes`. */
 const STRANGERS_MEMORY_BYTES = 16 * 1024 * 1024;
 
 export class KafkaServer {
@@ -284,7 +284,8 @@ export class KafkaServer {
   }
 
   /**
-   * `catchUp` resolves when this broker has read the other brokers' metadata changes. After a pause of this process, requests wait for it.
+   * Starts to serve requests. After a pause of this process, the server calls `catchUp` and holds requests until it resolves. It must
+   * resolve when this broker has read the latest changes from the metadata log.
    */
   startServing(handlers: readonly ApiHandler[], catchUp?: () => Promise<void>): void {
     this.dispatcher.setHandlers(handlers);
@@ -493,7 +494,10 @@ export class KafkaServer {
     if (isBrief) this.pauseCount.add(1);
   }
 
-  /** Logs when a listener pauses accepting for one kind of reason, and when it resumes. */
+  /**
+   * Logs that a listener has paused accepting, or that it has resumed if `reason` is undefined. `what` identifies the listener and the
+   * cause: missing file descriptors or a connection limit.
+   */
   private noteAccepting(what: string, listener: string, reason: string | undefined): void {
     const { logger } = this.options;
     const connections = this.connections.size;
@@ -533,8 +537,8 @@ export class KafkaServer {
   }
 
   /**
-   * Checks all connections against the time at which the sweep began. So a pause of the process between two event-loop iterations closes
-   * none.
+   * Closes idle and stalled connections. All are compared with `nowMs`, the time at which the check began. So if the process is paused in
+   * the middle of the check, no connection is closed because of that pause.
    */
   async #checkDeadlines(nowMs: number): Promise<void> {
     this.#isCheckingDeadlines = true;

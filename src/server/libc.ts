@@ -62,7 +62,7 @@ const SOL_SOCKET = 1;
 const SO_ATTACH_FILTER = 26;
 const SO_DETACH_FILTER = 27;
 const SO_MEMINFO = 55;
-/** SK_MEMINFO_DROPS */
+/** The index of the count of dropped packets in the result of SO_MEMINFO (SK_MEMINFO_DROPS). */
 const DROPS_INDEX = 8;
 
 /**

@@ -2,13 +2,15 @@
  * Logs failed authentications and TLS handshakes, once a minute for each address and reason. An address that fails often is banned for a
  * short time, because each attempt costs a handshake.
  *
- * A client that opens a thousand connections a second would have hundreds of handshakes and password checks begun before twenty of them
- * have failed. So authentications that are under way count too, once the address has more failures than successes. All clients of an
- * address can reconnect at once, even with a broken one among them.
+ * A client that opens a thousand connections a second would begin hundreds of handshakes and password checks before twenty of them have
+ * failed. So authentications in progress count as failures too, once the address has more failures than successes. All clients of an
+ * address can still reconnect at once, even with a broken one among them.
  *
- * After a ban the address is a suspect for a while: a few failures are enough for the next ban, and only a few of its clients authenticate
- * at the same time. Each success makes room for another one. Bans never grow. Many clients may share an address (NAT, a proxy) with one
- * broken client. They share the few attempts of each second with it, and would wait for half a minute if a ban lasted that long.
+ * After a ban the address is a suspect for a while. A few failures then cause the next ban, and only a few of its clients may authenticate
+ * at the same time. Each success allows one more failure.
+ *
+ * Repeated bans do not get longer. Working clients may share an address (NAT, a proxy) with a broken one. They compete with it for the few
+ * attempts between two bans, so long bans would lock them out.
  */
 import type { Clock } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
@@ -20,12 +22,16 @@ const MAX_FAILURES = 20;
 /** The time after a ban in which an address is a suspect, and gets fewer attempts. */
 const SUSPECT_MS = 10_000;
 /**
- * For a suspect address, the number of failures in a second that causes the next ban. It is also the limit on concurrent authentications.
+ * The number of failures in a second that bans a recently banned (suspect) address again. It is also that address's limit on concurrent
+ * authentications.
  */
 const SUSPECT_ATTEMPTS = 3;
 /** The duration of the short ban that delays new clients of a suspect address while it is at its limit of concurrent authentications. */
 const QUEUE_MS = 100;
-/** The number of failures from which authentications in progress count as further failures. */
+/**
+ * Once an address has this many failed authentications in a second, and more failures than successes, its authentications in progress count
+ * as failures too.
+ */
 const TELLING_FAILURES = 3;
 /** The maximum number of addresses that are tracked. Further addresses are not banned. */
 const MAX_REMEMBERED = 10_000;
@@ -102,7 +108,7 @@ export class LoginFailures {
     const recent = this.#recent.get(host);
     if (recent === undefined) return;
     recent.successes++;
-    // Most clients of this address are honest, so it is no longer a suspect.
+    // // Most clients of this address authenticate successfully, so the stricter limits that follow a ban are lifted.
     if (recent.successes - recent.count >= SUSPECT_ATTEMPTS) recent.bannedUntilMs = Number.NEGATIVE_INFINITY;
   }
 

@@ -48,9 +48,14 @@ interface FailedLogin extends LoginRefusal {
 export interface LoginEvents {
   /** Called after the connection's first successful authentication. */
   done(principal: string): void;
-  /** Returns why this connection is rejected although its user may log in. It is called only for the first authentication. */
+  /**
+   * Returns a reason to reject this connection although its credentials are valid, such as its tenant's connection limit. It is called only
+   * for the first authentication.
+   */
   findObjection?(principal: string): LoginRefusal | undefined;
-  /** Called after each authentication, before `done`. A new token may have other groups. */
+  /**
+   * Sets the user's authorization groups. It is called after each authentication, before `done`, because a new token may have other groups.
+   */
   setGroups(groups: readonly string[] | undefined): void;
   failed(failure: FailedLogin): void;
 }
@@ -101,7 +106,7 @@ export class Login implements LoginPort {
     return this.#session?.isByToken === true;
   }
 
-  /** True if the failure has been reported already, whatever the client does next. */
+  /** True if a failed authentication of this connection has been reported, so that it is not reported again when the connection closes. */
   get isFailureTold(): boolean {
     return this.#isTold;
   }

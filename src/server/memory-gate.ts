@@ -1,6 +1,7 @@
 /**
- * Limits the request memory of all connections. A frame is charged to the budget before it is decoded. If the chunks that wait for the
- * budget grow large, sockets are read only for frames that are charged already.
+ * Limits the request memory of all connections. Memory for a request is reserved before the request is decoded. Received bytes that wait
+ * for such a reservation take memory too. If they exceed half of the budget, connections stop reading, except to complete a request whose
+ * memory is already reserved.
  */
 import { ByteBudget } from "../base/byte-budget.ts";
 import type { Clock } from "../base/clock.ts";
@@ -8,13 +9,18 @@ import { LastingCondition } from "../base/waits/lasting-condition.ts";
 import { LARGE_BATCH_BYTES } from "../config/limits.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
-/** The share of the budget that frames with a large batch may use together. Small frames are done in milliseconds, and always find room. */
+/**
+ * The share of the request memory that large requests may use together. The rest is kept for small requests, which complete in milliseconds
+ * and so always find room.
+ */
 const LARGE_FRAMES_SHARE = 3 / 4;
 const REPORTED_AFTER_MS = 5_000;
 
 export const MEMORY_WARNING = "requests wait for memory, because request.memory.bytes is used up";
 
-/** What a connection does about memory pressure. */
+/**
+ * A connection, which must stop reading new requests while `isPressing` is true, because too many received bytes wait for request memory.
+ */
 export interface PressureListener {
   setPressure(isPressing: boolean): void;
 }

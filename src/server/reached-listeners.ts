@@ -16,7 +16,7 @@ export class ReachedListeners {
     this.#clock = clock;
   }
 
-  /** Hot path. */
+  /** Records that a client has used this listener. It is called for every request, so it must be cheap. */
   note(listenerName: string, apiKey: number, nowMs: number): void {
     if (API_KEYS.has(apiKey)) this.#reachedMs.set(listenerName, nowMs);
   }

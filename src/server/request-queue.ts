@@ -44,7 +44,7 @@ export interface RequestQueueEvents {
   rejected(rejection: Rejection): void;
   /** Ends the connection because a handler has failed. */
   failed(request: RoutedRequest, error: unknown): void;
-  /** Called when the request queue has become shorter, or is no longer blocked. */
+  /** Called when a request has left the queue, or no longer blocks later ones, so that the connection may read more requests. */
   shortened(): void;
 }
 
@@ -55,7 +55,10 @@ export class RequestQueue {
   readonly #entries: Entry[] = [];
   /** The index of the first queued request that has not begun. */
   #nextToBegin = 0;
-  /** The serial request that has begun, and is neither applied nor answered. Nothing begins behind it. */
+  /**
+   * The running request that has not taken effect yet and has no response. No later request begins while it is set. It is never a Produce,
+   * for which `#isAdmissionPending` is used.
+   */
   #unapplied: Entry | undefined;
   #isAdmissionPending = false;
   #isClosed = false;
@@ -73,7 +76,7 @@ export class RequestQueue {
     return this.#entries.length;
   }
 
-  /** True if a request waits for its admission, and the next one has already arrived. */
+  /** True if a Produce waits to be admitted, for example for room in the WAL, and a later request is queued behind it. */
   get isHeldUp(): boolean {
     return this.#isAdmissionPending && this.#entries.length > this.#nextToBegin;
   }
@@ -168,7 +171,10 @@ export class RequestQueue {
     return true;
   }
 
-  /** A large request is serial, so no later one begins while it is decoded. */
+  /**
+   * Decodes a large request in time slices, and then begins it. Only requests with a serial handler are decoded like this, so no later
+   * request begins meanwhile.
+   */
   async #beginLarge(entry: Entry, request: RoutedRequest, context: RequestContext): Promise<void> {
     const rejection = await this.#dispatcher.decodeInSlices(request, context);
     if (this.#isClosed) entry.lease.release();
@@ -202,7 +208,10 @@ export class RequestQueue {
     }
   }
 
-  /** Notes that a request is applied. Its handler is still in a synchronous step, so the next request begins after that step. */
+  /**
+   * Notes that a request has taken effect, so that the next one may begin. The next one begins in a microtask, because the handler that
+   * calls this is still running.
+   */
   #applied(entry: Entry): void {
     if (this.#unapplied !== entry) return;
     this.#unapplied = undefined;

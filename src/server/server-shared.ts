@@ -58,7 +58,10 @@ export interface CloseCause {
   readonly api?: string;
 }
 
-/** `Connection` is a parameter, because `connection.ts` imports this file. */
+/**
+ * The state that all Kafka connections of a broker share. `Connection` is a type parameter, because importing `connection.ts` would be a
+ * cycle.
+ */
 export interface ServerShared<Connection> {
   /** False while the broker starts, or catches up after a pause of its process. Connections are accepted then, and wait. */
   readonly isServing: boolean;
@@ -74,7 +77,7 @@ export interface ServerShared<Connection> {
   readonly limits: ConnectionLimits;
   readonly logins: LoginRules;
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
-  /** Undefined until the broker has read the metadata log. */
+  /** The rate limiters of the tenants. It is undefined until the broker has read the metadata log. */
   tenants?: Pick<TenantQuotas, "findLimiter"> | undefined;
   /** The prefix of the user's tenant, or empty. Undefined until the broker has read the metadata log. */
   findNamePrefix?: ((user: User) => string) | undefined;
@@ -91,11 +94,11 @@ export interface ServerShared<Connection> {
   };
   /** Applies the tenants' connection limits once the principal is known. This may close this connection or another one. */
   admit?(connection: Connection): void;
-  /** Why `admit` would close a connection of this principal. */
+  /** Returns why a tenant's connection limit would reject a new connection of this principal, or undefined if it would not. */
   findCrowding?(principal: string, listener: string): LoginRefusal | undefined;
   /** Logs the closing of a connection, and counts it in the metric. */
   logClosed(connection: Connection, cause: CloseCause): void;
-  /** Logs, or ends the process when the error is a bug. */
+  /** Reports an exception from a request handler. A failed assertion ends the process, and any other error is logged. */
   handlerFailed(connection: Connection, request: RoutedRequest, error: unknown): void;
   forget(connection: Connection): void;
 }

@@ -8,8 +8,8 @@
 import type { Clock } from "../base/clock.ts";
 
 /**
- * The delay of an event-loop iteration that counts as a pause of the process. On a heavily overloaded machine, some iterations are a second
- * late. Requests should not have to wait for the object store too in that case.
+ * The delay of an event-loop iteration that counts as a pause of the process. It is above one second, because a heavily overloaded machine
+ * delays some iterations that long. Treating those as pauses would also make requests wait for a read of the metadata log.
  */
 const LATE_MS = 2_000;
 

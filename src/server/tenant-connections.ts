@@ -1,9 +1,10 @@
 /**
- * Limits the connections of each tenant on this broker. A connection counts from its authentication, which tells the tenant.
+ * Limits the connections of each tenant on this broker. A connection counts once it has authenticated, because only then is its tenant
+ * known.
  *
- * Without a limit, a tenant loses connections only while the broker is full, and only if it has more than half of them. With
- * `max.connections=1000`, its 999 connections stay, and the next one is closed. If another client takes that last place, the tenant's
- * connection that has been idle for longest is closed. So a place is always free for others.
+ * A tenant without a limit of its own loses connections only while the broker is at its connection limit, and only if the tenant has more
+ * than half of them. With `max.connections=1000`, a tenant keeps 999 connections, and its next one is closed. If another client opens the
+ * 1000th, the tenant's connection that has been idle for longest is closed. So other clients can always connect.
  */
 
 import type { Tenant } from "../metadata/maps/tenants.ts";
@@ -11,7 +12,7 @@ import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { FullLimit } from "./accept-control.ts";
 
 interface Counted {
-  /** As in `User`. */
+  /** The tenant of the connection's user, or "" if the user has none. */
   readonly tenantName: string;
   readonly listenerName: string;
   readonly lastActiveMs: number;

@@ -41,7 +41,7 @@ export class Throttle {
     return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findLimiter(user) !== undefined;
   }
 
-  /** A longer pause replaces a shorter one. */
+  /** Throttles the connection for `delayMs`. If it is already throttled, the later end applies. */
   pause(delayMs: number): void {
     const { clock } = this.#shared;
     const untilMs = clock.monotonicMs() + delayMs;
@@ -59,7 +59,8 @@ export class Throttle {
     if (this.isWaiting) return false;
     const limiter = this.#hasTurn ? undefined : this.#shared.tenants?.findLimiter(user);
     this.#hasTurn = false;
-    // The first byte of every served key is 0. If the chunk ends after it, the request counts as Produce.
+    // // The API key has two bytes, and the first is 0 for every supported API. If the second has not arrived, the request counts as
+    // Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);
     if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn)) return true;
     this.#waitsAt = limiter;

@@ -1,7 +1,7 @@
 /**
- * Makes the kernel drop connection attempts of banned addresses, because accepting and closing one costs more than many requests do. A
- * change costs about 0.2 ms for each listener. So the number of addresses is bounded, and bans that end at about the same time end
- * together. Connections of further addresses are accepted and closed.
+ * Makes the kernel drop connection attempts of banned addresses, because accepting and closing a connection costs more than many requests
+ * do. Changing the kernel's filter costs about 0.2 ms for each listener. So the filter holds a limited number of addresses, and bans that
+ * expire at about the same time are removed together. Connections from banned addresses beyond that limit are accepted and then closed.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { TransportListener } from "../../base/transport.ts";

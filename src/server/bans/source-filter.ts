@@ -11,7 +11,7 @@
  */
 import { canonicalAddress, tryParseAddress } from "../../base/ip-address.ts";
 
-/** Load 4 bytes, load 1 byte, and, jump, jump if equal, return: linux/bpf_common.h. */
+/** The classic BPF opcodes (linux/bpf_common.h): load 4 bytes, load 1 byte, bitwise AND, jump, jump if equal, and return. */
 const [LD_W, LD_B, AND, JA, JEQ, RET] = [0x20, 0x30, 0x54, 0x05, 0x15, 0x06] as const;
 /** SKF_NET_OFF: offsets from here on count from the IP header, all others from the TCP header. */
 const IP_HEADER = -0x100000;

@@ -7,8 +7,8 @@ import type { Clock } from "../../base/clock.ts";
 const WINDOW_MS = 1000;
 const BAN_MS = 1000;
 /**
- * The number of such connections in a second that causes a ban. It is far above what honest clients with the wrong port make, even many
- * behind one address.
+ * The number of connections without a valid Kafka request, from one address in one second, that causes a ban. It is far above what honest
+ * clients with the wrong port make, even many behind one address.
  */
 const MAX_STRANGERS = 100;
 /** The maximum number of addresses that are tracked. Further addresses are not banned. */

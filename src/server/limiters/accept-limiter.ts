@@ -2,10 +2,10 @@
  * Limits how many connections a listener accepts in one event-loop iteration. The others wait in the kernel's backlog, where they cost
  * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
  *
- * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to a listening socket that
- * never has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the listener for about 10 ms. A
- * duplicate keeps the real socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS
- * session tickets.
+ * The runtime accepts until accept(2) fails. So when the limit is reached, the listener's file descriptor is redirected to a dummy
+ * listening socket that never has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the
+ * listener for about 10 ms. A duplicate descriptor keeps the real socket open and in the runtime's epoll set. Stopping the listener instead
+ * would discard the keys of its TLS session tickets.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -14,20 +14,21 @@ import { closeDescriptor, duplicateDescriptor, openEmptyListener, replaceDescrip
 import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
 /**
- * The maximum length of an idle event-loop iteration, and the waits for one. A TLS connection costs about 1 ms, so the next one is accepted
- * after an idle iteration. The first wait outlasts a garbage collection. If it times out, the loop is busy, and the following waits are
- * short.
+ * A TLS connection costs about 1 ms, so the next one is accepted only after an idle event-loop iteration. An iteration is idle if it is
+ * shorter than `iterationMs`. The listener waits up to `awaitedMs` for one, which outlasts a garbage collection. If that wait times out,
+ * the event loop is busy, and the following waits last only `awaitedAgainMs`.
  */
 const IDLE = { iterationMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
 /**
- * The iteration time for which a plaintext listener's limit grows by one step. A TLS listener's limit grows only after a long iteration.
+ * A plaintext listener may accept more connections after a longer event-loop iteration. Its limit grows by one step for each 4 ms of the
+ * iteration, up to `MAX_GROWTH` steps in all. A TLS listener's limit grows only after an iteration that is long enough for all steps.
  */
 const ITERATION_MS_FOR_ONE_MORE = 4;
 const MAX_GROWTH = 5;
 /**
  * The maximum number of new TLS connections in an event-loop iteration. The runtime reads five handshake messages in an iteration, the
- * newest first, and a handshake has two. With more new connections, some handshakes would wait until they time out. Those of other brokers
- * share that queue.
+ * newest first, and a handshake has two. With more new connections, some handshakes would wait until they time out. That would include the
+ * handshakes of connections from other brokers.
  */
 const MAX_HANDSHAKES = 2;
 /** The number of plaintext connections that cost as much as one TLS connection. */
@@ -52,7 +53,8 @@ export class AcceptLimiter {
   readonly #clock: Clock;
   readonly #isTls: boolean;
   /**
-   * The descriptor of the listening socket without connections. It is -1 if that could not be opened, and then accepting is not limited.
+   * The file descriptor of the dummy listening socket, which never has a connection. It is -1 if that could not be opened, and then
+   * accepting is not limited.
    */
   readonly #empty = openEmptyListener();
   /** The number of connections accepted in this event-loop iteration. */

@@ -6,13 +6,13 @@ import { TaskQueue } from "../../base/work/task-queue.ts";
 
 const PERIOD_MS = 10;
 /**
- * The number of disconnects in a period that counts as a burst, and the maximum delay of closing during one. Just noticing these
- * disconnects takes a good part of the period.
+ * At least `fromCount` disconnects within `PERIOD_MS` are a burst. During a burst, closing the sockets is postponed for up to `maxMs`,
+ * because just noticing the disconnects takes much of the event loop's time.
  */
 const BURST = { fromCount: 50, maxMs: 500 } as const;
 /**
- * The number of connections that are closed without delay in each period. If such a client reconnects, its former connection no longer
- * counts against the limits.
+ * The number of sockets that are closed without delay in each `PERIOD_MS`, after their clients have disconnected. If such a client
+ * reconnects, its former connection no longer counts against the connection limits.
  */
 const CLOSED_AT_ONCE = 8;
 
@@ -25,7 +25,10 @@ export class CloseLimiter {
   readonly #clock: Clock;
   readonly #isTls: boolean;
   readonly #later: TaskQueue<Closable>;
-  /** The sockets that are moved to `#later` at the end of a period. */
+  /**
+   * The sockets whose closing is postponed. They are moved to the task queue `#later` when a period ends without a burst of disconnects, or
+   * after `BURST.maxMs`.
+   */
   readonly #left: Closable[] = [];
   /** The number of disconnects in this period. */
   #count = 0;

@@ -1,20 +1,26 @@
 /**
- * Keeps event-loop iterations short while new TLS connections wait for a saturated broker (decision 0059). The runtime completes
- * about two handshakes in an iteration, however long it is. With iterations of 100 ms, the 2,000 clients of a stopped broker would need 100
- * s to connect here, and their groups would expire them.
+ * Keeps event-loop iterations short while new TLS connections wait for a saturated broker (decision 0059). The runtime completes about two
+ * handshakes in an iteration, however long it is. With iterations of 100 ms, the 2,000 clients of a stopped broker would need 100 s to
+ * connect here, and their consumer groups would expire them.
  *
- * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each iteration. A connection has at most one
- * chunk here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are
- * lost.
+ * While such connections wait, small chunks from the sockets are queued. They are handled in their order of arrival, for a few milliseconds
+ * in each iteration. A connection has at most one queued chunk. If a second one arrives or the connection ends, the first is delivered at
+ * once. So its bytes stay in order, and none are lost.
  *
- * The first chunks of a TLS connection always wait here. They are its login, and a busy client sends those of hundreds of connections at
- * once.
+ * The first chunks of a TLS connection are always queued. They carry its authentication, and a busy client sends those of hundreds of
+ * connections at once.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** The time for queued chunks in each event-loop iteration. It is about twice the time of an iteration's handshakes. */
+/**
+ * The time that each event-loop iteration spends on queued socket reads while TLS connections wait to be accepted. It is about twice the
+ * time that the iteration spends on TLS handshakes.
+ */
 const SLICE_MS = 4;
-/** The same time limit while only authentications wait. An iteration's new connection needs about half of it. */
+/**
+ * The time that each event-loop iteration spends on queued socket reads while only authentication messages are queued. Authenticating the
+ * one connection that an iteration accepts takes about half of it.
+ */
 const LOGINS_SLICE_MS = 1;
 /** The size of the largest chunk that is queued. Larger chunks have records, and are not delayed. */
 const MAX_CHUNK_BYTES = 1024;
