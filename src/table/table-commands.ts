@@ -10,7 +10,10 @@ export interface StoredTable {
   readonly name: string;
   readonly mode: string;
   readonly isOutside: boolean;
-  /** As in `DroppedTable`. */
+  /**
+   * Whether the table has typed columns, and some schema was deleted permanently after its creation. A rebuilt table might then be unable
+   * to decode all records.
+   */
   readonly mayLackSchemas?: boolean;
 }
 

@@ -40,7 +40,10 @@ interface Reservation {
   readonly notedMs: number;
 }
 
-/** How long a reservation may be reused. This is far less than the day after which an unfinished folder is emptied. */
+/**
+ * How long a folder that was reserved for a new table may be reused by another attempt to create the table. This is far less than the day
+ * after which the controller empties the folder of an unfinished table.
+ */
 export const RESERVED_MS = 3_600_000;
 const MAX_RESERVATIONS = 10_000;
 /** The maximum number of attempts of one operation. An attempt is repeated only after another change of the same table. */
@@ -52,7 +55,9 @@ export class BuiltInCatalog implements Catalog {
   readonly #options: BuiltInCatalogOptions;
   readonly #files: MetadataFiles;
   /**
-   * The reservations kept after a failed write, by table name. Otherwise each attempt during a store outage would record another folder.
+   * Maps the name of a table to the folder that was reserved for it, after the write of its first metadata file has failed. The next
+   * attempt reuses that folder. Otherwise each attempt during an outage of the object store would record another folder in the metadata
+   * log.
    */
   readonly #reservations = new BoundedMap<string, Reservation>(MAX_RESERVATIONS);
 
@@ -61,7 +66,10 @@ export class BuiltInCatalog implements Catalog {
     this.#files = new MetadataFiles(options);
   }
 
-  /** Loads a table. The version may be older than the one that another broker has. A commit based on it then conflicts. */
+  /**
+   * Loads a table. The loaded version may be older than the one that another broker has. An Iceberg commit based on an outdated version
+   * returns "conflict".
+   */
   async load(name: string): Promise<LoadedTable | undefined> {
     const { metadata } = this.#options;
     if (this.#getLive(name) === undefined) await readToEnd(metadata);
@@ -71,7 +79,7 @@ export class BuiltInCatalog implements Catalog {
       try {
         return toLoaded(name, await this.#read(pointer));
       } catch (error) {
-        // The metadata file of an outdated pointer may have been deleted by the sweep.
+        // This broker's pointer may be outdated, and the periodic deletion of unused files may have deleted the file that it names.
         if (keepTrouble(error).code !== "table-file-missing" || attempt === MAX_ATTEMPTS) throw error;
         await readToEnd(metadata);
         if (this.#getLive(name)?.metadataFile === pointer.metadataFile) throw error;
@@ -118,13 +126,17 @@ export class BuiltInCatalog implements Catalog {
   }
 
   /**
-   * Returns the JSON of the pointer's metadata file. It has been checked, so it may become a part of other JSON. Rejects with a Trouble.
+   * Returns the text of the Iceberg metadata file that the pointer names. The text is known to be valid JSON, so the caller may embed it in
+   * other JSON. Rejects with a Trouble.
    */
   async readMetadataText(pointer: TablePointer): Promise<string> {
     return (await this.#read(pointer)).text;
   }
 
-  /** Returns the `config` of the REST API for a reader who may read that table. Rejects with a Trouble. */
+  /**
+   * Returns the storage settings and credentials with which `principal` can read the table at `location`. They become the `config` member
+   * of a response of Iceberg's REST API. The caller must have authorized the principal. Rejects with a Trouble.
+   */
   async vendAccess(location: string, principal: string): Promise<StorageAccess> {
     const { home, readerAccess } = this.#options;
     const folder = home.findFolder(location);
@@ -143,7 +155,7 @@ export class BuiltInCatalog implements Catalog {
     return true;
   }
 
-  /** Whether the location is in the folder of a table, or in one that will be emptied. */
+  /** Whether the location is inside the folder of an existing table, or inside the folder of a dropped or unfinished table. */
   hasFolderOf(location: string): boolean {
     const { image } = this.#options.metadata;
     const holds = (folder: string | undefined): boolean => folder !== undefined && `${location}/`.startsWith(`${folder}/`);
@@ -214,7 +226,10 @@ export class BuiltInCatalog implements Catalog {
     return pointer !== undefined && this.#isLive(pointer) ? pointer : undefined;
   }
 
-  /** A topic is created before its table. So an image that has the pointer and lacks the topic has seen its deletion. */
+  /**
+   * Whether the table's topic still exists. A topic is created before its table. So if the metadata image has the table's pointer and lacks
+   * the topic, the topic was deleted.
+   */
   #isLive({ topicId }: TablePointer): boolean {
     return this.#options.metadata.image.getTopicById(topicId) !== undefined;
   }

@@ -8,8 +8,9 @@ export type CatalogLog = Pick<ClusterMetadata, "image" | "readOn" | "alterConfig
 const CHANGE_DEADLINE_MS = 30_000;
 
 /**
- * Changes one entry by compare-and-swap. Returns false, and changes nothing, if the entry no longer matches the image at the time of the
- * call. In both cases the image then shows the outcome. After a rejection the change may have happened or may still happen.
+ * Changes one entry of a map in the cluster metadata by compare-and-swap. The expected value is the one that this broker's metadata image
+ * has at the time of the call. Returns false, and changes nothing, if the entry was changed meanwhile. After both true and false, the image
+ * shows the outcome. If the promise rejects, the change may have happened or may still happen.
  */
 export async function swapEntry<Value>(log: CatalogLog, table: MetadataMap<string, Value>, key: string, value: Value | undefined) {
   const [outcome] = await log.alterConfigs([table.change(log.image, key, [[key, value]])], CHANGE_DEADLINE_MS);

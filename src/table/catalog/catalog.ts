@@ -11,20 +11,23 @@ export interface LoadedTable {
   readonly metadata: TableMetadata;
   readonly metadataLocation: string | undefined;
   readonly access: StorageAccess;
-  /** From this wall time on, `access` must not be handed to a job. */
+  /** The wall time at which the storage credentials in `access` are due for renewal. From then on they must not be handed to a job. */
   readonly renewAtMs: number | undefined;
 }
 
 export interface Catalog {
   /** Identifies the catalog without any secret. It is "built-in", or the URI with warehouse and namespace. */
   readonly identity: string;
-  /** Whether the catalog merges and deletes files itself. */
+  /** Whether the catalog service itself merges the small data files of its tables and deletes their unused files. */
   readonly maintains: boolean;
   /** Returns undefined only if the table certainly does not exist. */
   load(name: string): Promise<LoadedTable | undefined>;
-  /** The catalog may renumber the fields. */
+  /** Creates a table, or returns "exists" if the name is taken. The catalog may assign other field ids than those in `table`. */
   create(name: string, topicId: string, table: NewTable): Promise<LoadedTable | "exists">;
-  /** Returns "conflict" if the table is gone, or its UUID, main snapshot or schema is no longer that of `base`. Nothing was changed. */
+  /**
+   * Applies `updates` to the table as one Iceberg commit. Returns "conflict", and changes nothing, if the table is gone, or if its UUID,
+   * main snapshot or schema is no longer that of `base`.
+   */
   commit(base: LoadedTable, updates: readonly TableUpdate[]): Promise<LoadedTable | "conflict">;
   /** Returns true if the table is known, without a request, to have been changed or dropped. */
   isStale(table: LoadedTable): boolean;
@@ -36,5 +39,5 @@ export function makeTableUuid(random: Random): string {
   return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
-/** The table's name is cut, because a file system allows names of 255 bytes. */
+/** Returns the name of a table's folder. The table's name is truncated, because a file system limits a name to 255 bytes. */
 export const toFolderName = (name: string, uuid: string): string => `${name.slice(0, 100)}-${uuid}`;

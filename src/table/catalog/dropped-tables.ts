@@ -1,19 +1,21 @@
 /**
- * Records the folders of dropped Iceberg tables, which the controller empties after a day (`folder-sweep.ts`). A folder is recorded before
- * its pointer is removed, and before its first file is written. So a crash leaves no folder that has neither. While a pointer names the
- * folder, its record has no effect.
+ * Records the folders of dropped and unfinished Iceberg tables in the metadata log. The controller empties them after a day
+ * (`folder-sweep.ts`).
+ *
+ * A folder is recorded before its table's pointer is removed from the catalog. The folder of a new table is recorded before its first file
+ * is written. So after a crash every folder has a pointer or a record. While a pointer names the folder, the record has no effect.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { MetadataMap } from "../../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 
-/** Stored as JSON. */
+/** The record of a folder that is to be emptied. It is stored as JSON in the metadata log. */
 export interface DroppedTable {
   /** The cause is "dropped", or "unfinished" while the table is being created. */
   readonly cause: string;
   /** When the folder was recorded, by `latestWallMs`. */
   readonly notedAtMs: number;
-  /** As in `TablePointer`. */
+  /** The location of the cluster that created the table, as in `TablePointer.home`. See `table-home.ts`. */
   readonly home?: string | undefined;
 }
 

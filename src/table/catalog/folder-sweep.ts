@@ -1,9 +1,9 @@
 /**
- * The controller's cleanup for the built-in Iceberg catalog. It drops the tables of topics that cannot be undeleted, and empties the
- * folders of `dropped-tables.ts`.
+ * The controller's cleanup for the built-in Iceberg catalog. It drops the tables of deleted topics that can no longer be undeleted. It also
+ * empties the folders that are recorded in `dropped-tables.ts`, a day after they were recorded.
  *
- * No table returns to a folder, so the clock decides only how long the files stay. A broker whose clock is ahead stamps a time in the
- * future, so a folder is also due when this process has known its note for the whole time.
+ * A folder is never reused for a table, so a wrong clock changes only how long the files stay. A broker whose clock is ahead records a time
+ * in the future. So a folder is also emptied when this process has seen its record for a whole day.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -43,9 +43,11 @@ export const EMPTY_EVERY_MS = 60_000;
 export class FolderSweep {
   readonly #options: FolderSweepOptions;
   readonly #tasks: PeriodicTasks;
-  /** Maps a location to the monotonic time of the first pass that saw its record. */
+  /**
+   * Maps the location of a dropped table to the timestamp in its record, and to the monotonic time when this broker first saw that record.
+   */
   #firstSeen = new Map<string, { readonly notedAtMs: number; readonly seenMs: number }>();
-  /** This is false if no topic was deleted since a pass found no table to drop. */
+  /** Whether a deleted topic may still have a table. It is false from a check that found no such table until the next relevant change. */
   #mayHaveOrphans = true;
 
   /** The constructor schedules the periodic cleanup. */
@@ -68,9 +70,9 @@ export class FolderSweep {
     metadata.onChange((topicIds) => {
       if (topicIds.values().some((topicId) => metadata.image.getTopicById(topicId) === undefined)) lookForOrphans();
     });
-    // A committer may create a table before it learns of the deletion.
+    // A broker may create a table before it learns that the topic was deleted.
     TABLE_POINTERS.onChange(metadata, lookForOrphans);
-    // A hidden fork ends together with its binding.
+    // A deleted topic is kept for an undo as a hidden fork. When that fork ends, the topic's table binding is removed too.
     TABLE_BINDINGS.onChange(metadata, lookForOrphans);
     DROPPED_TABLES.onChange(metadata, () => passes.wake());
   }
@@ -106,7 +108,7 @@ export class FolderSweep {
       if (!this.#isInCharge) return;
       if (note?.notedAtMs !== notedAtMs || ageMs < DROPPED_KEPT_MS) continue;
       if (!(await this.#clear(location, note, signal))) continue;
-      // A drop may have renewed the note meanwhile.
+      // Dropping the table may have written a newer record of the folder meanwhile. That record must stay.
       if (DROPPED_TABLES.get(metadata.image, location)?.notedAtMs !== notedAtMs) continue;
       await swapEntry(metadata, DROPPED_TABLES, location, undefined).catch(ignoreTrouble);
     }
@@ -116,7 +118,8 @@ export class FolderSweep {
   async #clear(location: string, note: DroppedTable, signal: AbortSignal): Promise<boolean> {
     const { metadata, home, clock, logger } = this.#options;
     const { image } = metadata;
-    // The raw text is searched, so that a pointer which this release cannot parse protects its folder too.
+    // A folder that a table's pointer still names is not emptied. The raw text of the pointers is searched, so that a pointer which this
+    // release cannot parse protects its folder too.
     const folder = location.slice(location.lastIndexOf("/") + 1);
     if (TABLE_POINTERS.resources(image).some((name) => TABLE_POINTERS.getText(image, name)?.includes(folder) === true)) return true;
     const foreign = home.findTrouble({ location, home: note.home });

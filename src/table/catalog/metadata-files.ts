@@ -9,7 +9,7 @@ import type { TableMetadata } from "../iceberg/table-metadata.ts";
 import { damaged } from "../iceberg/troubles.ts";
 
 export interface MetadataFile {
-  /** As in `TablePointer`. */
+  /** The path of the file relative to the table's location, as in `TablePointer.metadataFile`. */
   readonly name: string;
   readonly text: string;
   readonly metadata: TableMetadata;
@@ -22,7 +22,10 @@ const CACHE_BYTES = 16 * 1024 ** 2;
 
 export const toMetadataLocation = ({ location, metadataFile }: FilePointer): string => `${location}/${metadataFile}`;
 
-/** The version rises with each commit, also with one that adds no snapshot. `sequenceNumber` belongs to the previous version. */
+/**
+ * Returns the path for a table's next Iceberg metadata file. The name has a version number, which rises with each Iceberg commit, even one
+ * that adds no snapshot. `sequenceNumber` is the table's last sequence number before this commit.
+ */
 export function nameMetadata(metadata: TableMetadata, sequenceNumber: number, random: Random): string {
   const { location, "table-uuid": uuid, "metadata-log": log } = metadata;
   const version = Math.max(0, ...log.map((entry) => (findMetadataVersion(location, entry["metadata-file"]) ?? sequenceNumber) + 1));
@@ -49,7 +52,7 @@ export class MetadataFiles {
     return this.#reads.getOrInsertComputed(path, () => this.#fetch(pointer).finally(() => this.#reads.delete(path)));
   }
 
-  /** Writes a new metadata file. `sequenceNumber` belongs to the previous version. */
+  /** Writes a new Iceberg metadata file. `sequenceNumber` is the table's last sequence number before the commit that this file is for. */
   async write(metadata: TableMetadata, sequenceNumber: number): Promise<MetadataFile> {
     const { location } = metadata;
     const path = nameMetadata(metadata, sequenceNumber, this.#random);
@@ -70,7 +73,8 @@ export class MetadataFiles {
     if (bytes.length > 3 * MAX_METADATA_BYTES) throw damaged(path, `it has ${bytes.length} bytes`);
     const text = new TextDecoder().decode(bytes);
     const metadata = parseMetadata(text);
-    // All files are written and swept by the location in the metadata.
+    // The location inside the metadata file decides where the table's files are written and deleted. So it must match the catalog's
+    // pointer.
     if (metadata.location !== location || !location.endsWith(`-${metadata["table-uuid"]}`)) {
       throw damaged(path, `it describes the table ${metadata["table-uuid"]} at ${metadata.location}`);
     }

@@ -12,7 +12,7 @@ export interface ReaderAccessOptions {
   readonly vend: ((request: Omit<VendRequest, "role">) => Promise<VendedCredentials>) | undefined;
 }
 
-/** Times are by the monotonic clock. */
+/** The cached storage credentials of one reader for one table. Times are by the monotonic clock. */
 interface Held {
   readonly access: Promise<StorageAccess>;
   renewAtMs: number;
@@ -24,12 +24,14 @@ const MAX_VENDED = 2_000;
 /** How long before their expiry credentials are renewed. Iceberg's Java library asks for new ones five minutes before the expiry. */
 export const RENEW_BEFORE_MS = 600_000;
 const USABLE_BEFORE_MS = 60_000;
-/** The backoff after a failed request for credentials, so that readers cannot flood the vendor with failing requests. */
+/** The backoff after a failed request for credentials, so that readers cannot flood the service that issues them with failing requests. */
 export const RETRY_AFTER_MS = 5_000;
 
 export class ReaderAccess {
   readonly #options: ReaderAccessOptions;
-  /** The cached credentials. Each principal has its own, so that the vendor's audit log shows who has read. */
+  /**
+   * The cached credentials, by table folder and principal. Each principal has its own, so that the store's audit log shows who has read.
+   */
   readonly #held = new BoundedMap<string, Held>(MAX_VENDED);
 
   constructor(options: ReaderAccessOptions) {

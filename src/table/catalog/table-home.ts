@@ -1,15 +1,16 @@
 /**
- * Decides which tables of the built-in Iceberg catalog belong to this cluster. A cluster in a copied bucket has the pointers of its
- * original. It must not commit to the original's folders, delete files in them or empty them.
+ * Decides which tables of the built-in Iceberg catalog belong to this cluster. A cluster that was started from a copy of another cluster's
+ * bucket has the table pointers of that original cluster. It must not commit to the original's tables, or delete files in their folders.
  *
- * A table must be in `table.store`. That is enough while `table.store` is a part of `object.store`, because a copy then reaches only its
- * own files, even under the same bucket name. Otherwise a copy may have the original's `table.store`, so the cluster's place is recorded too.
+ * The first rule is that a table must be inside `table.store`. That is enough while `table.store` is a part of `object.store`, because a
+ * copy then reaches only its own files, even under the same bucket name. Otherwise a copy may have the same `table.store` as the original.
+ * Then the location of the cluster's `object.store` is recorded with each table as its *home*, and must match too.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import { toFolderName } from "./catalog.ts";
 
-/** The folder of a pointer, or of a dropped table. */
+/** The folder of an existing or dropped table. `home` is the location of the cluster that created the table, if that was recorded. */
 export interface HomedFolder {
   readonly location: string;
   readonly home?: string | undefined;
@@ -18,7 +19,7 @@ export interface HomedFolder {
 const TABLE_FOLDER = /^\w+-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 export class TableHome {
-  /** The cluster location that is recorded with a new table. */
+  /** The location of this cluster's `object.store`, which is recorded with a new table. It is undefined if `table.store` is inside it. */
   readonly home: string | undefined;
   readonly #start: string;
   readonly #isDirectory: boolean;
@@ -26,7 +27,8 @@ export class TableHome {
   constructor(objectStore: StorePlace, tableStore: StorePlace) {
     this.#start = `${tableStore.uri}/`;
     this.#isDirectory = tableStore.keptIn === "directory";
-    // The server's name is left out if both stores share it, because it may change, and may differ between brokers.
+    // The endpoint of the object store is recorded only if `object.store` and `table.store` use different endpoints. An endpoint may
+    // change, and may differ between brokers.
     if (objectStore.server !== tableStore.server) this.home = `${objectStore.uri} at ${objectStore.server ?? "its default endpoint"}`;
     else this.home = this.#start.startsWith(`${objectStore.uri}/`) ? undefined : objectStore.uri;
   }

@@ -1,4 +1,7 @@
-/** Validates the result of an Iceberg job. `draft.ts` relies on this: a valid result cannot be accepted again after its commit. */
+/**
+ * Validates the result of a job that converts records or merges files for an Iceberg table. A valid result cannot be accepted a second time
+ * once it has been committed to the table. `draft.ts` relies on that.
+ */
 import { parseFileName } from "../files/file-names.ts";
 import type { ConvertJob, JobResult, MergeJob, TableJob } from "../jobs/table-job.ts";
 import { getFilePartition } from "./draft.ts";

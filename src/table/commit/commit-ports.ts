@@ -21,7 +21,10 @@ export interface CommitPorts {
   readonly nodeId: number;
   readonly config: Pick<TableConfig, "namespace" | "workers" | "catalog">;
   readonly metadata: Pick<ClusterMetadata, "onChange" | "alterConfigs"> & { readonly image: CommitImage };
-  /** As in `TableOrigin`. The built-in catalog has a check of its own. */
+  /**
+   * The location of this cluster, as in `TableOrigin`, by which it recognizes its tables in an external catalog. The built-in catalog has a
+   * check of its own.
+   */
   readonly home?: string | undefined;
   readonly tables: Tables;
   readonly jobs: JobRunner;
@@ -29,7 +32,7 @@ export interface CommitPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
-  /** As in `World`. */
+  /** Overrides the interval at which a table's unused files are deleted, which is normally an hour. See `World.tableSweepMs`. */
   readonly tableSweepMs?: number | undefined;
 }
 
@@ -40,8 +43,8 @@ const RETRY: Backoff = { firstPauseMs: 500, maxPauseMs: 15_000, shares: [0.5, 1]
 const STOP_PAUSE_MS = 60_000;
 
 /**
- * Returns the retry backoff. A trouble that is not retryable stops the table. It is still tried now and then, because an operator may have
- * removed the cause.
+ * Returns the delay before a failed operation on a table is retried. A failure that is not retryable stops the table. Even then the
+ * operation is retried once a minute, because an operator may have removed the cause.
  */
 export function drawRetryMs(isRetryable: boolean, failures: number, random: Random): number {
   return isRetryable ? drawPauseMs(RETRY, failures, random) : STOP_PAUSE_MS;
@@ -53,7 +56,10 @@ export function readPartitions(image: CommitImage, topicId: string): readonly Pa
   return Array.from({ length }, (_, partition) => image.getPartition(topicId, partition)!);
 }
 
-/** Returns the owner of the topic's lowest online partition. Brokers may disagree about it for a while, because two committers are safe. */
+/**
+ * Returns the node id of the table's committer, the broker that makes its Iceberg commits. That is the leader of the topic's lowest online
+ * partition. Brokers may disagree about it for a while, which is harmless because two committers at once are safe.
+ */
 export function findCommitter(image: CommitImage, topicId: string): number | undefined {
   for (let partition = 0; ; partition++) {
     const ownerNodeId = image.getPartition(topicId, partition)?.ownerNodeId;
@@ -61,7 +67,10 @@ export function findCommitter(image: CommitImage, topicId: string): number | und
   }
 }
 
-/** Returns the first of `timesMs` after `nowMs`. What was due earlier has been done, or waits for an event. */
+/**
+ * Returns the earliest of `timesMs` that is after `nowMs`, or `NEVER`. A time in the past needs no timer, because its work has been done or
+ * waits for an event.
+ */
 export function findNextMs(timesMs: Iterable<number>, nowMs: number): number {
   let nextMs = NEVER;
   for (const timeMs of timesMs) if (timeMs > nowMs && timeMs < nextMs) nextMs = timeMs;

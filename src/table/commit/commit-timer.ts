@@ -1,9 +1,9 @@
 /**
- * Decides when new records are converted and committed to an Iceberg table. Times are by the monotonic clock.
+ * Decides when new records are converted to Parquet and committed to an Iceberg table. Times are by the monotonic clock.
  *
- * A *round* converts all partitions with new offsets. It begins an interval after the former one, or with the first upload after that. Its
- * results are committed when all jobs have ended. They wait only a few seconds for a slow owner. The results of a backlog are committed once
- * an interval.
+ * A *round* converts all partitions that have new records. It begins one commit interval after the previous round began, or with the first
+ * upload of records after that. The results of its jobs are committed to the table when all jobs have ended. Finished results wait only a
+ * few seconds for the job of a slow partition leader. While a backlog is converted, results are committed once per interval.
  */
 import type { Clock } from "../../base/clock.ts";
 import { CLOCK_TOLERANCE_MS } from "../../objectstore/checked-clock.ts";
@@ -11,11 +11,14 @@ import type { TableJob } from "../jobs/table-job.ts";
 import { findNextMs, NEVER } from "./commit-ports.ts";
 import type { EndedJob } from "./draft.ts";
 
-/** How long a result waits for other jobs. */
+/** How long the result of a finished job waits for other jobs, so that they can share one Iceberg commit. */
 const GRACE_MS = 5_000;
-/** A job that ends at least this long after its round began belongs to a backlog, or to a slow leader. */
+/**
+ * How long after the start of a round of conversions a job's result still counts as prompt, and is committed within `GRACE_MS`. A later
+ * result comes from a backlog or from a slow leader, and waits for the end of the commit interval.
+ */
 const PROMPT_MS = 15_000;
-/** The delay until the records of dropped results are converted again. */
+/** The delay until records are converted again after the results of their jobs were discarded. */
 const REPEAT_MS = 1_000;
 
 export class CommitTimer {
@@ -25,10 +28,13 @@ export class CommitTimer {
   #commitMs = -NEVER;
   #repeatMs = NEVER;
   #isRoundOpen = false;
-  /** When each draft is committed, whether or not other jobs still run. */
+  /** For each kind of job, the time at which its finished results are committed to the table even if other jobs still run. */
   readonly #deadlineMs = { convert: NEVER, merge: NEVER };
 
-  /** `committedAtMs` is by another broker's wall clock. A time in the future is ignored, or the table might wait for ever. */
+  /**
+   * `committedAtMs` is the time of the table's last Iceberg commit, possibly by another broker's wall clock. A time in the future is
+   * ignored, because the table might otherwise wait for ever.
+   */
   constructor(clock: Clock, intervalMs: number, committedAtMs: number | undefined) {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
@@ -57,7 +63,7 @@ export class CommitTimer {
     this.#isRoundOpen = true;
   }
 
-  /** Call it when no job is running and no result is waiting. */
+  /** Ends the current round of conversions. Call it when no job is running and no result is waiting to be committed. */
   endRound(): void {
     this.#isRoundOpen = false;
   }
@@ -74,23 +80,26 @@ export class CommitTimer {
     this.#deadlineMs[job.kind] = Math.min(this.#deadlineMs[job.kind], deadlineMs);
   }
 
-  /** Returns whether a draft that has results must be committed now. `isWorking` says that more results are expected. */
+  /**
+   * Returns whether the finished results of that kind of job must be committed to the table now. `isWorking` says that more results are
+   * expected.
+   */
   isDue(kind: TableJob["kind"], isWorking: boolean): boolean {
     return (!isWorking && (kind === "merge" || this.#isRoundOpen)) || this.#clock.monotonicMs() >= this.#deadlineMs[kind];
   }
 
-  /** Results that arrive from now on are for the next commit. */
+  /** Notes that an Iceberg commit of this kind begins. Job results that arrive from now on belong to the next commit. */
   beginCommit(kind: TableJob["kind"]): void {
     this.#deadlineMs[kind] = NEVER;
     if (kind === "convert") this.#commitMs = this.#clock.monotonicMs();
   }
 
-  /** After a failed commit, what is left of the draft is due at once. */
+  /** Notes that an Iceberg commit has failed. The job results that are still valid are due to be committed again at once. */
   failCommit(kind: TableJob["kind"]): void {
     this.#deadlineMs[kind] = -NEVER;
   }
 
-  /** Removes the deadline of a draft that is now empty. */
+  /** Removes the commit deadline of that kind of job, because none of its results is waiting any more. */
   clear(kind: TableJob["kind"]): void {
     this.#deadlineMs[kind] = NEVER;
   }

@@ -22,8 +22,8 @@ import { declareTableMetrics } from "./table-metrics.ts";
 
 const MAX_FORGET_TRIES = 5;
 /**
- * The delay before the bindings of deleted topics are removed. The controller does it first. It may have no tables loaded, so the other
- * brokers do it later.
+ * The delay before the table bindings of deleted topics are removed from the cluster metadata. Normally the controller removes them. But
+ * the controller may not have loaded the code for tables, so the other brokers remove them after a longer delay.
  */
 const CLEANUP_PAUSE_MS = { controller: 1_000, other: 60_000 };
 const MAX_CLEANUPS_AT_ONCE = 500;
@@ -37,7 +37,7 @@ export interface CommittersOptions extends CommitPorts {
 /** A topic whose table is enabled. */
 interface Entry {
   readonly name: string;
-  /** This is undefined if this broker has never been the table's committer. */
+  /** The counters for the table's metrics. They are undefined if this broker has never been the table's committer. */
   counts?: TableCounts;
   committer?: TableCommitter | undefined;
 }
@@ -49,7 +49,7 @@ export class Committers {
   readonly #tasks: PeriodicTasks;
   /** The topics with an enabled table, by topic id. */
   readonly #entries = new Map<string, Entry>();
-  /** The committers that have lost their role, and are committing their last drafts. */
+  /** The committers of tables for which this broker is no longer responsible. They still commit the job results that they hold. */
   #retired: TableCommitter[] = [];
   /** The last metadata image that was processed. It is undefined before `start`. */
   #seen: CommitImage | undefined;
@@ -83,7 +83,7 @@ export class Committers {
     });
   }
 
-  /** The committers commit their drafts. The drain does not wait for that. */
+  /** Retires all committers when the broker begins to drain. They commit their finished job results. The drain does not wait for that. */
   beginDrain(): void {
     this.#isDraining = true;
     for (const entry of this.#entries.values()) this.#retire(entry);
@@ -100,12 +100,12 @@ export class Committers {
     return this.#listing.list(topics, hasDetail);
   }
 
-  /** As `loadOwnTable`. */
+  /** Loads the current version of the topic's Iceberg table from the catalog. See `loadOwnTable`. */
   load(topicId: string): Promise<TableVersion | undefined> {
     return loadOwnTable(this.#options, topicId);
   }
 
-  /** The response to `TABLE_STATUS`. */
+  /** Returns the status of those requested tables that this broker commits to. This is the response to the peer request `TABLE_STATUS`. */
   report({ topicIds, hasDetail }: StatusRequest): TableFields[] {
     return topicIds.flatMap((topicId) => {
       const committer = this.#entries.get(topicId)?.committer;
@@ -114,8 +114,8 @@ export class Committers {
   }
 
   /**
-   * Removes the topic's binding after a drop. If the table is enabled, its committer then starts with the current settings. Rejects with a
-   * Trouble.
+   * Removes the topic's table binding from the cluster metadata after the table was dropped. If the topic still has its table enabled, the
+   * committer then creates a new table with the current settings. Rejects with a Trouble.
    */
   async forget(topicId: string): Promise<void> {
     for (let tries = 0; tries < MAX_FORGET_TRIES; tries++) {
@@ -126,8 +126,8 @@ export class Committers {
   }
 
   /**
-   * Resumes a stopped table. No stop among the records that its topic has now applies any more (`jobs/table-stops.ts`). Rejects with a
-   * Trouble.
+   * Resumes a table whose conversion has stopped. It stores the current end offsets of the topic's partitions in the table binding. The
+   * conditions of `jobs/table-stops.ts` no longer stop the table for records below those offsets. Rejects with a Trouble.
    */
   async resume(topicId: string): Promise<void> {
     const { image } = this.#options.metadata;
@@ -191,7 +191,7 @@ export class Committers {
     entry.committer = undefined;
   }
 
-  /** Returns the ids of topics that have a binding, and cannot be undeleted. */
+  /** Returns the ids of deleted topics that can no longer be undeleted, and still have a table binding in the cluster metadata. */
   #listOrphans(): readonly string[] {
     const { image } = this.#options.metadata;
     const orphans = TABLE_BINDINGS.resources(image).filter((topicId) => image.getTopicOrHidden(topicId) === undefined);
@@ -209,7 +209,10 @@ export class Committers {
   }
 }
 
-/** Summarizes the brokers' states. A partition goes offline and online with its broker, which does not count as a change of its topic. */
+/**
+ * Returns a text that changes whenever a broker's epoch or status changes. A partition goes offline and online with its leader, and the
+ * metadata does not report that as a change of its topic.
+ */
 function describeBrokers(image: CommitImage): string {
   return image
     .brokers()

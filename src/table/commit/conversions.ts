@@ -1,6 +1,6 @@
 /**
- * Decides which partitions are converted to Parquet for one Iceberg table, when, and in which jobs. A partition has one job at a time. It
- * *waits* from the moment that it is wanted until a job has taken it to its end.
+ * Decides which partitions are converted to Parquet for one Iceberg table, when, and in which jobs. A partition has at most one job at a
+ * time. A partition that is due for conversion is queued, and is queued again after each job until it has been converted to its end offset.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -21,7 +21,7 @@ import { BACKLOG_BYTES, JOB_BYTES, splitIntoJobs } from "./split-jobs.ts";
  * earlier if its end offset moves.
  */
 const STALL: Backoff = { firstPauseMs: 1_000, maxPauseMs: 10_000 };
-/** The pause of a partition of an upsert table, as a multiple of the duration of its last scan. */
+/** A job for an upsert table scans the partition's existing files. The next job then waits this multiple of the duration of that scan. */
 const REST_FACTOR = 10;
 
 interface Pause {
@@ -31,7 +31,7 @@ interface Pause {
   readonly stalls?: number;
 }
 
-/** The retry state of the jobs at one broker. */
+/** The backoff for the conversion jobs that one broker runs: the number of consecutive failures, and the time of the next attempt. */
 interface Retry {
   readonly failures: number;
   readonly atMs: number;
@@ -42,12 +42,12 @@ interface Failure {
   readonly trouble: Trouble;
   /** The offset at which the job began. */
   readonly from: number;
-  /** The table was loaded after the failure, and was not past `from`. */
+  /** Whether the table was reloaded after the failure, and had no records of the partition beyond offset `from`. */
   readonly isConfirmed: boolean;
 }
 
 export interface ConversionEvents {
-  /** If this returns a Trouble, the job counts as failed. */
+  /** Receives the result of a job. If the callback returns a Trouble, the job counts as failed. */
   onResult(ended: EndedJob): Trouble | undefined;
   onFailure(trouble: Trouble): void;
 }
@@ -81,7 +81,10 @@ export class Conversions {
     return this.#failed.values().some(({ trouble }) => !trouble.retryable);
   }
 
-  /** A first failure is usual while a partition moves, so it is not reported. */
+  /**
+   * The failure to report in the table's status. The first retryable failure at a leader is not reported, because it is usual while a
+   * partition moves.
+   */
   get trouble(): Trouble | undefined {
     const lasting = this.#failed
       .values()
@@ -102,7 +105,11 @@ export class Conversions {
     );
   }
 
-  /** Another committer may have advanced the table during a job. A stop that the job has found then concerns records that the table has. */
+  /**
+   * Checks the non-retryable failures against a freshly loaded version of the table. Another committer may have advanced the table beyond
+   * the offset at which a failed job began. That failure is then forgotten, because it concerns records that the table already has. The
+   * other failures are confirmed.
+   */
   review({ version }: OpenTable): void {
     for (const [partition, failure] of this.#failed) {
       if (failure.trouble.retryable) continue;
@@ -116,8 +123,8 @@ export class Conversions {
   }
 
   /**
-   * Queues all partitions with new offsets if a round is due, and otherwise those with a backlog. `resumeMs` is the earliest end of a pause
-   * that has kept a partition out of the round.
+   * Queues partitions for conversion. If the periodic round of conversions is due, it queues all partitions with new records. Otherwise it
+   * queues only those with a backlog. Paused partitions are skipped, and `resumeMs` is the earliest time at which such a pause ends.
    */
   want(table: OpenTable, isRoundDue: boolean): { hasWanted: boolean; resumeMs: number } {
     const views = readPartitions(this.#ports.metadata.image, this.#topicId);
@@ -198,7 +205,10 @@ export class Conversions {
     return (countRecords(from, committedEndOffset, gaps) * (first.sizeBytes + last.sizeBytes)) / Math.max(1, offsets);
   }
 
-  /** Partitions that have failed together are tried in halves, so that a damaged one does not hold up the others for ever. */
+  /**
+   * Splits the ready partitions of one leader into jobs. Partitions that have repeatedly failed together are retried in two halves, so that
+   * one damaged partition does not hold up the others for ever.
+   */
   #split(table: OpenTable, nodeId: number, ready: readonly number[], free: number): readonly (readonly number[])[] {
     const isSuspect = (partition: number): boolean => {
       const failed = this.#failed.get(partition);
@@ -281,10 +291,13 @@ export class Conversions {
   }
 }
 
-/** A table that seems to be ahead of its log gets a job too. The owner knows whether it is, and then stops it. */
+/**
+ * Whether the partition needs a conversion job. It does if it has uploaded records that are not converted yet. It also does if the table's
+ * offset seems to be beyond the end of the partition's log. Only the leader knows whether that is true, and its job then stops the table.
+ */
 function hasWork(table: OpenTable, partition: number, view: PartitionView | undefined): boolean {
   if (view === undefined) return false;
-  // After a resync the link may be copying those offsets again.
+  // After a cluster link has resynced the topic, the log can be shorter than the table until the link has copied those offsets again.
   const expectedEnd = table.binding.resynced?.endOffsets[partition] ?? 0;
   const isAhead = (table.version.offsets.get(partition) ?? 0) > Math.max(view.committedEndOffset, view.logStartOffset, expectedEnd);
   return isAhead || view.committedEndOffset > (table.drafts.convert.getOffset(partition) ?? 0);
@@ -300,8 +313,9 @@ function describeKeys({ version, drafts, binding }: OpenTable, partition: number
 }
 
 /**
- * Returns where a partition's next job begins. A job without an offset and a mark accepts whatever log compaction has already removed. But
- * an append table that existed before the compaction should get every record.
+ * Returns where a partition's next job begins. A job that has neither a start offset nor a `mark` of the progress of log compaction accepts
+ * that compaction has already removed records. But an append table that existed before the partition was first compacted should get every
+ * record. So its first job gets the mark of a log that was never compacted.
  */
 function findStart(table: OpenTable, partition: number): PartitionStart {
   const start = table.drafts.convert.getStart(partition);
@@ -310,8 +324,8 @@ function findStart(table: OpenTable, partition: number): PartitionStart {
 }
 
 /**
- * Adds the gaps that a job without an offset cannot report, because it begins at the log start offset. There is a gap if the partition
- * still had all its records when the table was created.
+ * Adds to a job's result the offsets that were deleted before the partition's first job. That job begins at the log start offset, so it
+ * cannot report them itself. They count as a gap in the table only if the partition still had all its records when the table was created.
  */
 function addFirstGaps(result: JobResult, views: ReadonlyMap<number, PartitionView>, wholeFrom: number): JobResult {
   const gaps = result.partitions.flatMap(({ partition, from, to }) => {

@@ -1,14 +1,16 @@
 /**
- * A draft is the next commit to an Iceberg table: the uncommitted results of jobs, on top of one version of the table. A record is in the
- * table exactly once because a draft is committed by compare-and-swap on that version, and takes a result only by these rules:
+ * A draft is the next commit to an Iceberg table. It holds the uncommitted results of jobs, on top of one version of the table. A record is
+ * in the table exactly once, because a draft is committed by compare-and-swap on that version, and accepts a result only by these rules:
  *
- * - A1. The result is for this table, and each of its partitions begins at the draft's offset.
- * - A2. The files that it replaces are live. Unless the table only appends, its partition has exactly the files that the job has read.
- * - A3. Its files are not below the floor, where the sweep may have deleted them.
- * - A4. If it changes what the table knows of its keys, no other result has changed that in another way since its job began.
+ * - A1. The result is for this table, and each of its partitions begins at the offset that the draft has reached.
+ * - A2. The files that the result replaces are still in the table. In an upsert table, the partition has exactly the files that the job has
+ *   read.
+ * - A3. The sequence numbers in the names of the new files are not below the table's floor. Below the floor, the periodic deletion of
+ *   unused files may already have deleted them.
+ * - A4. If the result changes the table's `KeyHistory`, no other result has changed that history in another way since the job began.
  *
- * Each new version gets a new draft, which is offered the results of the former one in their order. So the rules also drop a result that has
- * been committed, by whomever, and every result that builds on a dropped one.
+ * Each new version of the table gets a new draft, which is offered the results of the former draft in their order. So the rules also drop a
+ * result that any broker has already committed, and every result that builds on a dropped one.
  */
 import { assert } from "../../base/assert.ts";
 import type { DataFile } from "../files/data-file.ts";
@@ -17,10 +19,10 @@ import type { TableChange, TableVersion } from "../iceberg/tables.ts";
 import type { JobFile, JobResult, PartitionProgress, PartitionStart, TableJob } from "../jobs/table-job.ts";
 import type { KeyHistory } from "../rows/key-history.ts";
 
-/** The `_kafka_partition` of files. Undefined for all files of an append table. */
+/** The Kafka partition whose rows a table file holds (its `_kafka_partition`). It is undefined for all files of an append table. */
 export type FilePartition = number | undefined;
 
-/** Why a result was dropped under the rules A1 to A4. */
+/** Why a job's result was rejected. The causes correspond, in order, to the rules A1 to A4 at the top of this file. */
 export type DropCause = "offsets" | "files" | "floor" | "keys";
 
 export interface EndedJob {
@@ -39,12 +41,12 @@ export class Draft {
   readonly #version: TableVersion;
   readonly #committedFiles: ReadonlyMap<FilePartition, readonly JobFile[]>;
   readonly #accepted: EndedJob[] = [];
-  /** These three have only what the accepted results have changed. */
+  /** The next three fields hold only the changes that the accepted job results make on top of the table's version. */
   readonly #progress = new Map<number, PartitionProgress>();
   readonly #files = new Map<FilePartition, readonly JobFile[]>();
   #keys: KeyHistory | undefined;
 
-  /** `files` are the open files of `version`. */
+  /** `files` are those files of `version` that a job may replace, by partition. */
   constructor(version: TableVersion, files: ReadonlyMap<FilePartition, readonly JobFile[]>) {
     this.#version = version;
     this.#committedFiles = files;
@@ -76,7 +78,7 @@ export class Draft {
     return this.#files.has(partition);
   }
 
-  /** If the result is dropped, the draft is as before. */
+  /** Adds a job's result to this draft if it passes the rules A1 to A4. Otherwise it returns the reason, and the draft stays unchanged. */
   offer(ended: EndedJob): "accepted" | DropCause {
     if (!this.#continuesOffsets(ended)) return "offsets";
     if (!this.#fitsFiles(ended)) return "files";
@@ -95,7 +97,10 @@ export class Draft {
     return "accepted";
   }
 
-  /** A file that one result has added and a later one has replaced is left to the sweep. */
+  /**
+   * Combines the accepted job results into one change of the table. A file that one result has added and a later one has replaced does not
+   * appear in it. The periodic deletion of unused files removes such a file.
+   */
   toChange(): TableChange {
     const results = this.#accepted.map(({ result }) => result);
     const added = new Map<string, DataFile>(results.flatMap((result) => result.added.map((file) => [file.path, file])));
@@ -115,25 +120,25 @@ export class Draft {
     };
   }
 
-  /** Checks rule A1. */
+  /** Checks rule A1: the result is for this table, and continues each partition at the offset that the draft has reached. */
   #continuesOffsets({ job, result }: EndedJob): boolean {
     if (job.table.uuid !== this.#version.uuid || job.table.topicId !== this.#version.origin?.topicId) return false;
     return result.partitions.every(({ partition, from }) => from === this.getOffset(partition));
   }
 
-  /** Checks rule A2. */
+  /** Checks rule A2: the replaced files are still in the table, and an upsert job has read exactly its partition's current files. */
   #fitsFiles({ job, result }: EndedJob): boolean {
     const live = new Set(this.listFiles(getFilePartition(job)).map(({ path }) => path));
     if (!result.removed.every((path) => live.has(path))) return false;
     return job.table.mode === "append" || (job.files.length === live.size && job.files.every(({ path }) => live.has(path)));
   }
 
-  /** Checks rule A4. */
+  /** Checks rule A4: the result does not overwrite a change that another result has made to the table's `KeyHistory`. */
   #fitsKeys({ job, result }: EndedJob): boolean {
     return job.kind === "merge" || result.keys === undefined || [job.keys, result.keys].some((keys) => Bun.deepEquals(keys, this.keys));
   }
 
-  /** Checks rule A3. */
+  /** Checks rule A3: no new file has a sequence number below the table's floor, where it may have been deleted as unused. */
   #isAboveFloor({ result }: EndedJob): boolean {
     const { location, floor } = this.#version;
     return result.added.every(({ path }) => (parseFileName(location, path)?.sequenceNumber ?? -1) >= floor);

@@ -1,4 +1,7 @@
-/** Finds or creates the Iceberg table of a topic, and records which one it is. It stops a table that is not the topic's original one. */
+/**
+ * Finds or creates the Iceberg table of a topic, and records in the cluster metadata which table that is (the topic's *binding*). It
+ * returns an error that stops all writes if the configured table is not the one that the topic has been writing to.
+ */
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { TopicTable } from "../../config/tables/table-config.ts";
@@ -18,10 +21,13 @@ export type WantedTable = Pick<TopicTable, "name" | "mode">;
 
 export type FoundTable =
   | { readonly version: TableVersion; readonly binding: TableBinding }
-  /** `version` is the topic's own table, if it has one. */
+  /** `blocker` says why the table must not be written. `version` is the table that belongs to the topic, if there is one. */
   | { readonly version: TableVersion | undefined; readonly blocker: Trouble };
 
-/** Rejects with a Trouble. After `signal` has aborted it changes nothing, because the settings may be different by then. */
+/**
+ * Loads or creates the topic's Iceberg table. Rejects with a Trouble. After `signal` has aborted, it makes no more changes, because the
+ * topic's table settings may be different by then.
+ */
 export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable, signal: AbortSignal): Promise<FoundTable> {
   const { tables, metadata, logger, config, home } = ports;
   const { topicId } = topic;
@@ -32,7 +38,7 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
     const former = await tables.load(bound.name);
     if (isTableOf(ports, topicId, former) && former?.origin?.home === home) return { version: former, blocker: stops.changedName(bound) };
   }
-  // The tenant may have been created after the table name was set.
+  // The table's name may be reserved for a tenant that was created after the name was configured, so it is checked again here.
   const foreign = bound?.name === wanted.name ? undefined : findForeignTableName(metadata.image, topic.name, wanted.name);
   if (foreign !== undefined) return { version: undefined, blocker: nonRetryable("table-name-taken", foreign.cause, foreign.remedy) };
 
@@ -59,8 +65,8 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
 }
 
 /**
- * Loads a topic's table on any broker, even while the table is disabled. The result names the topic. Returns undefined if the topic has no
- * table. Rejects with a Trouble.
+ * Loads a topic's Iceberg table on any broker, even while the table is disabled. A table that the topic has inherited through an undeletion
+ * or a resync is first updated to name this topic. Returns undefined if the topic has no table. Rejects with a Trouble.
  */
 export async function loadOwnTable(ports: CommitPorts, topicId: string): Promise<TableVersion | undefined> {
   const { tables, metadata, home } = ports;
@@ -84,7 +90,8 @@ async function adoptIfInherited(ports: CommitPorts, topicId: string, version: Ta
 }
 
 /**
- * Whether the table belongs to the topic. It also does if it still names the topic that an undeletion or a resync has replaced by this one.
+ * Whether the table belongs to the topic. A table stores the id of its topic. An undeletion, or the resync of a cluster link, replaces a
+ * topic by one with a new id. A table that still has the former id belongs to the new topic too.
  */
 export function isTableOf(ports: CommitPorts, topicId: string, version: TableVersion | undefined): boolean {
   return version !== undefined && (version.origin?.topicId === topicId || findInheritedEnds(ports, topicId, version) !== undefined);
@@ -101,14 +108,15 @@ function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string
   const at = sources.findIndex((source) => source.topicId === version.origin?.topicId);
   if (at === -1 || image.getTopicById(sources[at]!.topicId) !== undefined) return undefined;
   const [binding, pointer] = [TABLE_BINDINGS.get(image, topicId), TABLE_POINTERS.get(image, version.name)];
-  // A broker of an earlier release may have removed the binding.
+  // The table's pointer in the built-in catalog also proves the inheritance, because a broker of an earlier release may have removed the
+  // topic's binding.
   const hasPointer = pointer?.topicId === topicId && pointer.location === version.location;
   if (!hasPointer && !(binding?.isInherited === true && binding.name === version.name)) return undefined;
   const later = sources.slice(at);
   return sources[at]!.endOffsets.map((_, partition) => Math.min(...later.map(({ endOffsets }) => endOffsets[partition]!)));
 }
 
-/** Creates the error that stops a table which `Tables.markAhead` has marked. */
+/** Creates the error that stops a table which has records beyond the end of its topic's log, as recorded by `Tables.markAhead`. */
 export function toAheadStop(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable, finding: string): Trouble {
   return new Stops(ports, topic, wanted).ahead(finding);
 }
@@ -121,7 +129,7 @@ class Binder {
   readonly #ports: CommitPorts;
   readonly #topicId: string;
   readonly #signal: AbortSignal;
-  /** The binding on which the decisions so far are based. */
+  /** The topic's table binding as it was last read or written here. A write fails if the cluster metadata has another one by then. */
   #bound: TableBinding | undefined;
 
   constructor(ports: CommitPorts, topicId: string, bound: TableBinding | undefined, signal: AbortSignal) {
@@ -183,7 +191,9 @@ export async function writeBinding(
   return outcome === "done";
 }
 
-/** The maximum length of a name before its suffix. It leaves room for the suffix within the limit for names. */
+/**
+ * The length to which a table name is cut before `_2` is appended for a suggested new name. The result stays within the limit for names.
+ */
 const MAX_STEM_LENGTH = 190;
 const MAX_PROPERTY_LENGTH = 600;
 

@@ -1,9 +1,9 @@
 /**
- * Starts the merges of small Parquet files in one Iceberg table. They read only committed files. Those of an append table go to the brokers
- * that have the fewest of its jobs.
+ * Starts the merges of small Parquet files in one Iceberg table. A merge reads only files that are committed to the table. A merge for an
+ * append table goes to the broker that runs the fewest jobs of that table.
  *
- * In an upsert table, a merge and a conversion of one partition would drop each other's result (rule A2), so they take turns. Both go to the
- * partition's owner, so that a slow broker delays only its own partitions.
+ * In an upsert table, a merge and a conversion of the same partition would invalidate each other's result (rule A2 of `draft.ts`). So they
+ * never run at the same time. Both go to the partition's leader, so that a slow broker delays only its own partitions.
  */
 import { assert } from "../../base/assert.ts";
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -20,15 +20,18 @@ import { type DeadCounts, planMerge } from "./plan-merge.ts";
 import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
 
 const RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 300_000, shares: [0.5, 1] };
-/** After this number of consecutive failures, the files of a merge are left alone until the next review. */
+/** After this number of consecutive failed merges, the files of the last one are not merged again until the hourly check of all files. */
 const MAX_FAILURES = 3;
 /** How long an unreachable broker gets no merge. */
 const ABSENCE_MS = 30_000;
-/** The most intervals for which a merge waits while conversions follow each other without a break. */
+/**
+ * How long a merge waits for a break in the conversions of its partition, in commit intervals. After that the conversions are paused for
+ * it.
+ */
 const MAX_WAIT_INTERVALS = 10;
 
 export interface MergeEvents {
-  /** Returns false if the result was dropped. */
+  /** Receives the result of a merge. Returns false if the result was rejected because the table has changed. */
   onResult(ended: EndedJob): boolean;
   onFailure(trouble: Trouble): void;
 }
@@ -42,7 +45,10 @@ export class Merges {
   readonly #jobs = new Set<MergeJob>();
   /** Partitions that get no conversion, so that their merge can begin. */
   readonly #reserved = new Set<FilePartition>();
-  /** The cached counts of deleted rows. They are valid as long as the partition has these delete files. */
+  /**
+   * For each partition, the cached number of deleted rows in each data file. The counts are valid while the partition's Iceberg delete
+   * files are those listed in `deletes`.
+   */
   readonly #deadRows = new Map<FilePartition, { readonly deletes: string; readonly counts: DeadCounts }>();
   readonly #shunnedPaths = new Set<string>();
   readonly #absentUntilMs = new Map<number, number>();
@@ -69,7 +75,10 @@ export class Merges {
     return !table.isAppend && (this.#reserved.has(partition) || this.#isMerging(table, partition));
   }
 
-  /** Without `before`, all files are reviewed, because they also become due by their age. */
+  /**
+   * Notes which partitions may need a merge. With `before`, the previous version of the table, those are the partitions whose files or
+   * schema have changed. Without it they are all partitions, because files also become due for a merge by their age.
+   */
   review(table: OpenTable, before?: OpenTable): void {
     if (this.#ports.tables.maintains) return;
     if (before === undefined) this.#shunnedPaths.clear();
@@ -113,7 +122,10 @@ export class Merges {
     }
   }
 
-  /** Call it while no merge may begin, so that no conversion waits for one. A stopped table would otherwise never be retried. */
+  /**
+   * Lets conversions run again in the partitions that were held for a merge. Call it while no merge may begin. Otherwise the failed
+   * conversion of a stopped table would wait for that merge, and never be retried.
+   */
   releaseReserved(): void {
     this.#reserved.clear();
   }
@@ -140,7 +152,7 @@ export class Merges {
     }
     const fewest = Math.min(...free.map((nodeId) => this.#running.countAt(nodeId)));
     const best = free.filter((nodeId) => this.#running.countAt(nodeId) === fewest);
-    // Each table starts its round robin at a position given by its own committer.
+    // Ties are broken by round robin. It starts at this broker's node id, so that different committers begin with different brokers.
     return best[(this.#ports.nodeId + this.#turn) % best.length];
   }
 

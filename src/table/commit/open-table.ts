@@ -1,5 +1,6 @@
 /**
- * One version of an Iceberg table, with its replaceable files and two pending commits. Merges need a separate commit, which is a `replace`.
+ * One version of an Iceberg table, with the files that jobs may replace and the uncommitted results of jobs. Results of conversions and of
+ * merges are collected apart, because merges need their own Iceberg commit, with the operation `replace`.
  */
 
 import type { TableBinding } from "../../metadata/maps/table-bindings.ts";
@@ -14,7 +15,7 @@ export class OpenTable {
   readonly drafts: Readonly<Record<TableJob["kind"], Draft>>;
   readonly jobTable: JobTable;
 
-  /** `version` has an origin. */
+  /** `version` must be of a table that Weir has created, so that its `origin` is defined. */
   constructor(version: TableVersion, binding: TableBinding, files: readonly OpenFile[]) {
     const { location, access, uuid, schema, sequenceNumber, origin } = version;
     this.version = version;

@@ -1,9 +1,11 @@
 /**
  * Chooses the next Parquet files to merge in one partition of an Iceberg table.
  *
- * Small files fall into four tiers, a factor of ten apart, and ten neighbours of a tier become one file. So a row is rewritten about once for
- * each tier, and at most 36 files wait. Only files of one schema are merged. With a retention, their newest rows also lie in one fixed window
- * of time, so that no series of merges keeps a row for longer than a quarter more.
+ * Small files fall into four size tiers, a factor of ten apart. Ten files of one tier are merged into one file. So a row is rewritten about
+ * once for each tier, and at most 36 files wait for a merge. Only files with the same schema are merged.
+ *
+ * If the table has a retention, time is divided into windows of a quarter of the retention. Files are merged only if their newest rows lie
+ * in the same window. So with a retention of 4 days, merges prolong the life of a row by at most 1 day.
  */
 import { FULL_FILE_BYTES, TARGET_FILE_BYTES } from "../files/data-file.ts";
 import { parseFileName } from "../files/file-names.ts";
@@ -13,7 +15,7 @@ const FILES_PER_MERGE = 10;
 const TIER_LIMITS = [1_000, 100, 10].map((divisor) => FULL_FILE_BYTES / divisor);
 const MAX_MERGED_FILES = 100;
 const WINDOWS_PER_RETENTION = 4;
-/** Files that have had no new neighbour for this long are merged even if they are fewer than ten. */
+/** How long a group of small files must have received no new file before it is merged even though no size tier has ten files. */
 const QUIET_MS = 3_600_000;
 const DEAD_SHARE = 0.3;
 const DEAD_AGE_MS = 7 * 86_400_000;
@@ -32,8 +34,8 @@ export interface MergeRules {
 export type DeadCounts = Readonly<Record<string, number>>;
 
 /**
- * `files` is sorted oldest first. `deadRows` is undefined if they are not known. Returns the files to merge, none if the dead rows must be
- * counted first, or undefined if there is nothing to do.
+ * `files` is sorted oldest first. `deadRows` has the number of deleted rows in each file, or is undefined if those are not known. Returns
+ * the files to merge. Returns an empty array if a job must first count the deleted rows, and undefined if there is nothing to do.
  */
 export function planMerge(
   files: readonly OpenFile[],
@@ -70,22 +72,28 @@ function groupFiles(files: readonly OpenFile[], rules: MergeRules) {
   return [...groups.values()];
 }
 
-/** Timestamps far in the future share one window, because scattered ones would keep each file alone. */
+/**
+ * Returns the time window of the file's newest row. Only files of one window are merged. All timestamps far in the future share one window,
+ * because scattered timestamps would otherwise give each file its own.
+ */
 function findWindow({ newestRowMs }: OpenFile, { retentionMs, nowMs }: MergeRules): number | undefined {
   if (retentionMs === -1 || newestRowMs === undefined) return undefined;
   return newestRowMs > nowMs + retentionMs ? Number.POSITIVE_INFINITY : Math.floor((newestRowMs * WINDOWS_PER_RETENTION) / retentionMs);
 }
 
 /**
- * Returns a tier that has enough files for a merge. A tier with more files, as with many partitions or after an outage, is merged in fewer
- * jobs.
+ * Returns all files of a size tier that has at least ten. A tier can have many more, as with many partitions or after an outage. Taking
+ * them all at once needs fewer jobs.
  */
 function findFullTier(small: readonly OpenFile[]): readonly OpenFile[] | undefined {
   const tiers = Map.groupBy(small, ({ sizeBytes }) => TIER_LIMITS.findIndex((limit) => sizeBytes < limit));
   return tiers.values().find(({ length }) => length >= FILES_PER_MERGE);
 }
 
-/** A file is left out if it would grow by less than half. Otherwise a slow table would rewrite its largest file for each new one. */
+/**
+ * Returns the small files to merge once no new file has arrived for a while. The largest file is left out if the merge would make it grow
+ * by less than half. Otherwise a table with little traffic would rewrite its largest file for each new file.
+ */
 function findLeftovers(small: readonly OpenFile[], { nowMs, retentionMs }: MergeRules): readonly OpenFile[] {
   const quietMs = retentionMs === -1 ? QUIET_MS : Math.min(QUIET_MS, retentionMs / WINDOWS_PER_RETENTION);
   if (small.some(({ addedAtMs }) => nowMs - addedAtMs < quietMs)) return [];

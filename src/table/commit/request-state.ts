@@ -1,10 +1,10 @@
 /**
- * The state machine of the catalog requests that load and commit an Iceberg table. Pure. `table-committer.ts` makes the requests, and
- * reports what happens as events.
+ * The state machine of the catalog requests that load and commit to an Iceberg table. It does no I/O. `table-committer.ts` makes the
+ * requests, and reports what happens as events.
  *
- * - One series of requests runs at a time: idle, requesting, perhaps loading and requesting again, idle.
- * - After a conflict or a failure the version is stale, so the next series begins with a load.
- * - What makes the version stale during a load leads to another load.
+ * - One series of requests runs at a time. Its phases are idle, requesting, optionally loading and requesting again, and idle.
+ * - After a conflict or a failure, the loaded version of the table counts as stale. So the next series begins with a load.
+ * - If an event marks the version as stale during a load, another load follows.
  */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -14,15 +14,20 @@ export type RequestOutcome = "done" | "conflict" | Trouble;
 
 export interface RequestState {
   readonly phase: "idle" | "requesting" | "loading";
-  /** "unchecked": the catalog has changed some table since this one was known to be current. "stale": it must be loaded. */
+  /**
+   * Whether the loaded version of the table is up to date. "unchecked" means that the catalog has changed some table since this version was
+   * last known to be current. "stale" means that the table must be loaded again.
+   */
   readonly version: "current" | "unchecked" | "stale";
-  /** Why the last series has failed. A conflict counts as a failure, and is no trouble. */
+  /**
+   * Why the last series of catalog requests has failed. After a commit conflict this is undefined, although `failures` counts the conflict.
+   */
   readonly trouble: Trouble | undefined;
   /** The number of consecutive failures. */
   readonly failures: number;
   /** The monotonic time before which no series of requests begins. */
   readonly retryAtMs: number;
-  /** A commit whose outcome is not known yet. */
+  /** The change of an Iceberg commit that ended with an error, and that the catalog may have applied all the same. */
   readonly unsettled: TableChange | undefined;
 }
 
@@ -32,7 +37,7 @@ export type RequestEvent =
   | { readonly type: "reexamined" | "retired" }
   | { readonly type: "requests-begun" | "load-begun" | "load-ended" | "commit-settled" }
   | { readonly type: "commit-unanswered"; readonly change: TableChange }
-  /** `pauseMs` applies after a failure. */
+  /** `pauseMs` is the backoff before the next series of requests, if this one has failed. */
   | { readonly type: "requests-ended"; readonly outcome: RequestOutcome; readonly nowMs: number; readonly pauseMs: number };
 
 export const FIRST_REQUEST_STATE: RequestState = {
@@ -79,13 +84,14 @@ export function advance(state: RequestState, event: RequestEvent): RequestState 
 
 function endRequests(state: RequestState, { outcome, nowMs, pauseMs }: Extract<RequestEvent, { type: "requests-ended" }>): RequestState {
   if (outcome === "done") return { ...state, phase: "idle", trouble: undefined, failures: 0 };
-  // If a load was asked for meanwhile, the cause may be gone. A first conflict only needs the new version.
+  // The first failure is retried without a backoff in two cases. A conflict only needs the new version of the table. And if a reload was
+  // requested meanwhile, the cause of the failure may be gone.
   const isAtOnce = state.failures === 0 && (outcome === "conflict" || state.version === "stale");
   const trouble = outcome instanceof Trouble ? outcome : undefined;
   return { ...state, phase: "idle", version: "stale", trouble, failures: state.failures + 1, retryAtMs: nowMs + (isAtOnce ? 0 : pauseMs) };
 }
 
-/** A job is based on the current version, so no job starts while that version may be replaced. */
+/** Whether jobs may start. A job is based on the loaded version of the table, so none starts while that version may be replaced. */
 export function mayStartJobs({ phase, version, trouble }: RequestState): boolean {
   return phase !== "loading" && version !== "stale" && trouble === undefined;
 }

@@ -48,7 +48,7 @@ export class RunningJobs {
     return this.#permits.jobsPerTable[kind] - this.countAt(nodeId, kind);
   }
 
-  /** `end` is called later, unless the job is given up by `abandonAll`. */
+  /** Starts a job on a broker. `end` is called asynchronously with its outcome, unless `abandonAll` is called first. */
   start(nodeId: number, job: TableJob, end: (outcome: EndedJob | Trouble) => void): void {
     const { clock, metadata, onBug } = this.#ports;
     const [startedMs, controller] = [clock.monotonicMs(), new AbortController()];
@@ -56,7 +56,8 @@ export class RunningJobs {
     assert(this.countFree(nodeId, job.kind) > 0, "a broker gets no more jobs of a table than its share", nodeId);
     this.#running.add(running);
     const run = () => this.#run(nodeId, job, controller.signal);
-    // The merge of an upsert table must not wait in the queue, because its partition is not converted meanwhile.
+    // Only the merges of append tables queue for a permit. The merge of an upsert table must not wait, because its partition is not
+    // converted meanwhile.
     const work =
       job.kind === "merge" && job.table.mode === "append" ? withPermit(this.#permits.getMerges(nodeId), controller.signal, run) : run();
     work

@@ -1,4 +1,7 @@
-/** The new Iceberg schema that a conversion needs, to be committed next. If new schemas never help a partition, the table stops. */
+/**
+ * Remembers the new Iceberg schema that a conversion job has asked for, until it is committed to the table. If a partition asks for one
+ * schema after another without converting a record, the table stops.
+ */
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findEvolutionError } from "../../schema/columns/check-evolution.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
@@ -6,7 +9,10 @@ import type { TableVersion } from "../iceberg/tables.ts";
 import { hasAdvanced } from "./check-result.ts";
 import type { EndedJob } from "./draft.ts";
 
-/** The maximum number of schema changes without progress. One record needs one new schema, unless the registry changes meanwhile. */
+/**
+ * The maximum number of schema changes for a partition that converts no record in between. One record needs only one new table schema,
+ * unless the schema registry changes meanwhile.
+ */
 const MAX_FRUITLESS = 4;
 
 export class SchemaRequests {
@@ -14,7 +20,10 @@ export class SchemaRequests {
   /** For each partition, the number of schemas that were committed for it since it last advanced. */
   readonly #fruitless = new Map<number, number>();
 
-  /** A request that derives from an earlier schema is ignored. Its job is repeated with the current one. */
+  /**
+   * Records the schema that a finished job asks for. Returns a Trouble if the table cannot get that schema. The request is ignored if the
+   * job was based on an earlier schema of the table, because the job is then repeated with the current one.
+   */
   note(ended: EndedJob, version: TableVersion): Trouble | undefined {
     const { partitions, wantedSchema } = ended.result;
     if (hasAdvanced(ended.result)) for (const { partition } of partitions) this.#fruitless.delete(partition);
@@ -48,7 +57,10 @@ export class SchemaRequests {
   }
 }
 
-/** The partitions of one job may each need other columns for their next record. */
+/**
+ * Returns the partitions that asked for the job's new schema. The job names one if it can, because its partitions may each need different
+ * columns for their next record.
+ */
 function listAskers({ result: { partitions, wantedBy } }: EndedJob): readonly number[] {
   return wantedBy === undefined ? partitions.map(({ partition }) => partition) : [wantedBy];
 }

@@ -1,15 +1,21 @@
-/** Limits what all Iceberg tables of one broker do at once. Conversions have no limit here, because tables take turns in `JobRunner`. */
+/**
+ * Limits the concurrency of all Iceberg tables of one broker together. Conversions have no such limit here, because `JobRunner` already
+ * shares the workers fairly among the tables.
+ */
 import { Semaphore } from "../../objectstore/semaphore.ts";
 import type { TableJob } from "../jobs/table-job.ts";
 
-/** The maximum number of concurrent loads and commits. */
+/** The maximum number of concurrent table loads and Iceberg commits of one broker. */
 const CATALOG_CALLS = 16;
 const SWEEPS = 2;
 
 export class SharedLimits {
   readonly catalog = new Semaphore(CATALOG_CALLS);
   readonly sweeps = new Semaphore(SWEEPS);
-  /** How many jobs one table may have at one broker. One conversion more than workers hides the time between jobs. */
+  /**
+   * How many jobs of each kind one table may have at one broker. It may have one conversion more than the broker has workers, so that a
+   * worker does not idle between two jobs.
+   */
   readonly jobsPerTable: Readonly<Record<TableJob["kind"], number>>;
   readonly #merges = new Map<number, Semaphore>();
 
@@ -18,13 +24,15 @@ export class SharedLimits {
     this.jobsPerTable = { convert: workers + 1, merge: Math.ceil(workers / 2) };
   }
 
-  /** The merges of all append tables together leave half of the workers to conversions. */
+  /**
+   * Returns the semaphore for the merges that all append tables run on that broker. It leaves half of the broker's workers to conversions.
+   */
   getMerges(nodeId: number): Semaphore {
     return this.#merges.getOrInsertComputed(nodeId, () => new Semaphore(this.jobsPerTable.merge));
   }
 }
 
-/** If `signal` aborts during the wait, it rejects with the reason. */
+/** Runs `work` while holding a permit of the semaphore. If `signal` aborts during the wait, it rejects with the signal's reason. */
 export async function withPermit<Result>(permits: Semaphore, signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
   await permits.take(signal);
   try {

@@ -2,12 +2,15 @@
 
 /** The target size of a job, in bytes of record batches. Less data is not worth a separate job. */
 export const JOB_BYTES = 64 * 1024 ** 2;
-/** A backlog of this size is converted at once, without waiting for the next round. */
+/** The size of unconverted records at which a backlog is converted at once, without waiting for the table's commit interval. */
 export const BACKLOG_BYTES = 4 * JOB_BYTES;
 /** The maximum number of partitions in a job. It keeps the messages for the job and its result small. */
 const MAX_JOB_PARTITIONS = 5_000;
 
-/** Returns at most `maxJobs` jobs of similar size. Each keeps the order of `partitions`. Those that do not fit are left out. */
+/**
+ * Splits the partitions into at most `maxJobs` jobs of similar size. Each job keeps the order of `partitions`. Partitions beyond
+ * `MAX_JOB_PARTITIONS` for each job are left out.
+ */
 export function splitIntoJobs(partitions: readonly number[], estimateBytes: (partition: number) => number, maxJobs: number): number[][] {
   const sizes = new Map(partitions.slice(0, Math.max(0, maxJobs) * MAX_JOB_PARTITIONS).map((each) => [each, estimateBytes(each)]));
   const totalBytes = sizes.values().reduce((sum, bytes) => sum + bytes, 0);

@@ -1,7 +1,7 @@
 /**
- * Commits the records of one topic to its Iceberg table. Each event leads to `step`, which checks for new offsets, starts jobs, and begins
- * the requests to the catalog that are due. Those run one after the other, while jobs go on. `request-state.ts` says when the table must be
- * loaded again.
+ * Commits the records of one topic to its Iceberg table. Each event leads to a call of `#step`, which checks for new offsets, starts jobs,
+ * and begins the catalog requests that are due. The catalog requests run one after the other, while jobs go on. `request-state.ts` says
+ * when the table must be loaded again.
  */
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
@@ -21,20 +21,23 @@ import { TableLag } from "./table-lag.ts";
 import { JOB_KINDS, TableRun } from "./table-run.ts";
 import { TableSweeper } from "./table-sweeper.ts";
 
-/** The minimum interval between two scans of all partitions, however often the topic changes. */
+/** The minimum interval between two checks of all partitions for new offsets, however often the topic's metadata changes. */
 const SCAN_PAUSE_MS = 250;
-/** The scan interval for each partition. A scan takes about 2 µs for each partition, so it stays below 1 % of the event loop's time. */
+/**
+ * The minimum interval between two checks for new offsets, per partition of the topic. With 10,000 partitions it is 3 s. A check takes
+ * about 2 µs per partition, so it stays below 1 % of the event loop's time.
+ */
 const SCAN_PAUSE_MS_PER_PARTITION = 0.3;
-/** The minimum interval between two loads, however often the version is marked stale. */
+/** How long a newly loaded version of the table is not checked for staleness. This limits the rate of reloads. */
 const FRESH_MS = 250;
-/** A committer that has lost its role abandons its draft after this number of failures. */
+/** A broker that is no longer the table's committer gives up its uncommitted job results after this number of failed catalog requests. */
 const MAX_LAST_FAILURES = 3;
-/** A commit is logged if the remaining lag exceeds the commit interval by more than this time. */
+/** An Iceberg commit logs that the table is catching up if the remaining lag exceeds the commit interval by more than this time. */
 const LONG_BACKLOG_MS = 30_000;
 
 const ENDED = new Trouble({ code: "table-committer-ended", message: "this broker no longer commits the table", retryable: true });
 
-/** What status and metrics show. */
+/** The state of a table's committer, as the table's status and metrics show it. */
 export interface CommitterState {
   readonly settings: TopicTable;
   readonly version: TableVersion | undefined;
@@ -52,7 +55,7 @@ export class TableCommitter {
   readonly #permits: SharedLimits;
   readonly #journal: TableJournal;
   readonly #startedMs: number;
-  /** The first aborts when the role is lost, and the second when nothing may be written any more. */
+  /** `#role` aborts when this broker is no longer the table's committer. `#life` aborts when not even the last results may be committed. */
   readonly #role = new AbortController();
   readonly #life = new AbortController();
   #settings: TopicTable;
@@ -126,7 +129,10 @@ export class TableCommitter {
     this.#wakeAfter(0);
   }
 
-  /** Loads the table and tries again at once, also if it has stopped. `settings` has the same name and mode as before. */
+  /**
+   * Reloads the table and retries failed work at once, even if the table has stopped. `settings` must have the same name and mode as
+   * before.
+   */
   reexamine(settings = this.#settings): void {
     assert(settings.name === this.#settings.name && settings.mode === this.#settings.mode, "another name or mode gets another committer");
     this.#settings = settings;
@@ -138,7 +144,7 @@ export class TableCommitter {
     this.#wakeAfter(0);
   }
 
-  /** Abandons the running jobs, commits the drafts, and closes. The caller does not wait for that. */
+  /** Abandons the running jobs, commits the results of finished jobs to the table, and closes. The caller does not wait for that. */
   retire(): void {
     this.#role.abort(ENDED);
     this.#run?.jobs.abandonAll(ENDED);
@@ -189,7 +195,10 @@ export class TableCommitter {
     this.#wakeAfter(findNextMs(timesMs, nowMs) - nowMs);
   }
 
-  /** Returns the time of the next round, unless it was already due at the last scan. Dropped results bring it forward. */
+  /**
+   * Returns when the next periodic round of conversions begins, or `NEVER` if that round was already due at the last check for new offsets.
+   * The round begins earlier if job results were discarded.
+   */
   #findRoundMs(): number {
     const roundMs = this.#run?.timer.nextRoundMs ?? NEVER;
     return roundMs > this.#scannedMs ? roundMs : NEVER;
@@ -214,7 +223,7 @@ export class TableCommitter {
     return this.#lag.findSinceMs(getOffset, completeAtMs ?? binding?.boundAtMs);
   }
 
-  /** An idle table is not reloaded merely because its credentials expire. */
+  /** Checks whether the table must be reloaded. An idle table is not reloaded merely because its storage credentials expire. */
   #checkStaleness(): void {
     const isUsed = this.#requests.version === "unchecked" || this.#run?.hasWork === true;
     const isStale = isUsed && this.#version !== undefined && this.#ports.tables.isStale(this.#version);
@@ -293,7 +302,7 @@ export class TableCommitter {
     this.#advance({ type: "commit-settled" });
   }
 
-  /** `committed` are the results that `version` is known to contain. */
+  /** Continues with a new version of the table. `committed` are the job results that this version is known to contain. */
   async #open(version: TableVersion, binding: TableBinding, committed?: readonly EndedJob[]): Promise<void> {
     const { tables, clock } = this.#ports;
     this.#version = version;
@@ -348,7 +357,10 @@ export class TableCommitter {
     return "done";
   }
 
-  /** The gaps and error rows of a commit must be counted, also if its response was lost. */
+  /**
+   * Checks whether a reloaded table contains the Iceberg commit whose response was lost. If so, the commit's offset gaps and error rows are
+   * logged and counted now.
+   */
   #settle({ offsets }: TableVersion): void {
     const change = this.#requests.unsettled;
     if (!change?.offsets?.entries().every(([partition, to]) => (offsets.get(partition) ?? -1) >= to)) return;

@@ -34,7 +34,7 @@ export class TableJournal {
     this.#counts = counts;
   }
 
-  /** Only a change is logged. */
+  /** Logs the table's state (running, waiting or stopped) if it has changed since the last call. */
   noteState(trouble: Trouble | undefined): void {
     const { logger } = this.#ports;
     const topic = this.#topic;

@@ -1,9 +1,9 @@
 /**
- * The lag of an Iceberg table: how many uploaded offsets it lacks, and since when. A committer notes when it first sees an offset, so no
- * clock of a producer counts.
+ * The lag of an Iceberg table: how many uploaded offsets it lacks, and since when. The table's committer notes when it first sees an
+ * offset, so the clocks of producers do not matter.
  *
- * A new committer has not seen the existing offsets arrive. Their lag counts from their timestamps, but at most from the time up to which
- * the table is known to be complete. A time in the future is wrong, and is ignored.
+ * A new committer has not seen the existing offsets arrive. Their lag counts from their record timestamps, or from the time up to which the
+ * table is known to be complete if that is later. A time in the future is wrong, and is ignored.
  */
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
@@ -26,7 +26,7 @@ export class TableLag {
   readonly #ports: Pick<CommitPorts, "metadata" | "clock">;
   readonly #topicId: string;
   #views: readonly PartitionView[] | undefined;
-  /** Oldest first. */
+  /** The times at which new offsets were seen that the table still lacks, oldest first. */
   #arrivals: Arrival[] = [];
 
   constructor(ports: Pick<CommitPorts, "metadata" | "clock">, topicId: string) {
@@ -46,7 +46,7 @@ export class TableLag {
     if (this.#arrivals.length > MAX_ARRIVALS) this.#joinClosest();
   }
 
-  /** Forgets the arrivals whose offsets are committed to the table. */
+  /** Forgets the arrival times of the offsets that the table now contains. */
   forgetBelow(getOffset: GetOffset): void {
     const first = this.#findFirstMissing(getOffset);
     this.#arrivals = first === undefined ? [] : this.#arrivals.slice(this.#arrivals.indexOf(first));
@@ -79,7 +79,10 @@ export class TableLag {
     return this.#arrivals.find(({ ends }) => ends.entries().some(([partition, end]) => end > (getOffset(partition) ?? 0)));
   }
 
-  /** Joins two neighbouring arrivals under the earlier one's time. It chooses the pair that increases the lag by the smallest fraction. */
+  /**
+   * Limits the number of stored arrival times by merging two consecutive entries, which get the earlier time. That overstates the lag, so
+   * it chooses the pair with the smallest relative error.
+   */
   #joinClosest(): void {
     const arrivals = this.#arrivals;
     const nowMs = this.#ports.clock.monotonicMs();
@@ -90,7 +93,7 @@ export class TableLag {
   }
 }
 
-/** Offsets that the topic has deleted or skipped do not count. */
+/** Counts the uploaded offsets that the table lacks. Offsets that the topic has deleted or skipped do not count. */
 export function countLag(views: readonly PartitionView[], getOffset: GetOffset): number {
   const countMissing = ({ committedEndOffset, logStartOffset, gaps }: PartitionView, partition: number): number =>
     countRecords(Math.max(getOffset(partition) ?? 0, logStartOffset), committedEndOffset, gaps);

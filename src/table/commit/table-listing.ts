@@ -21,7 +21,7 @@ const LOADS_AT_ONCE = 4;
 const LOAD_KEPT_MS = 60_000;
 const MAX_LOADS_KEPT = 1_000;
 
-/** Rejects with a Trouble. `nodeId` may be this broker's. */
+/** Asks a broker for the status of tables that it commits to. `nodeId` may be this broker's own id. Rejects with a Trouble. */
 export type AskCommitter = (nodeId: number, request: StatusRequest) => Promise<readonly TableFields[]>;
 
 interface Load {

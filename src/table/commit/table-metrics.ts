@@ -1,4 +1,7 @@
-/** The metrics of Iceberg tables, by topic. Gauges are at the broker that commits a table. Counters stay at each one that has done so. */
+/**
+ * The metrics of Iceberg tables, by topic. Only a table's current committer reports its gauges. Every broker that has been its committer
+ * keeps reporting its own counters.
+ */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { CommitterState } from "./table-committer.ts";
 import type { TableCounts } from "./table-journal.ts";

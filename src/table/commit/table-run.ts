@@ -1,7 +1,7 @@
 /**
- * The work on one Iceberg table, from the moment that it is found until it is dropped or this broker stops committing it. It starts jobs
- * and takes their results into the pending commits (drafts). `table-committer.ts` makes the requests to the catalog, and gives it each new
- * version.
+ * The work on one Iceberg table, from the moment that it is found until it is dropped or this broker stops committing to it. This class
+ * starts jobs, and collects their results in drafts, which are the table's next commits. `table-committer.ts` makes the requests to the
+ * catalog, and passes each new version of the table to this class.
  */
 import { assert } from "../../base/assert.ts";
 import type { Trouble } from "../../base/trouble.ts";
@@ -22,11 +22,11 @@ import type { SharedLimits } from "./shared-limits.ts";
 import type { TableJournal } from "./table-journal.ts";
 
 export const JOB_KINDS = ["convert", "merge"] as const;
-/** A draft with this number of results is committed at once. With twice as many, no job begins. */
+/** The number of uncommitted job results at which they are committed to the table at once. With twice as many, no new job begins. */
 const FULL_DRAFT = 250;
 /**
- * The extra history that is kept for running jobs. A snapshot's time is taken before it replaces the former one, and a commit may wait
- * before it expires snapshots.
+ * The margin that is added to the age of the oldest job, to get the snapshot history that must be kept for it. It is needed because a
+ * snapshot gets its timestamp before it replaces the former one, and because an Iceberg commit may wait before it expires snapshots.
  */
 const HISTORY_MARGIN_MS = 60_000;
 
@@ -36,7 +36,7 @@ export interface RunOwner {
   readonly journal: TableJournal;
   getSettings(): TopicTable;
   onJobEnd(): void;
-  /** Another program may have changed the table. */
+  /** Called when a job's failure suggests that another program has changed the table, so that the table must be reloaded. */
   onStale(): void;
 }
 
@@ -48,9 +48,12 @@ export class TableRun {
   readonly requests = new SchemaRequests();
   readonly #merges: Merges;
   #table: OpenTable;
-  /** The message of the newest error row. */
+  /** The error message of the newest row whose record could not be decoded. */
   lastError: string | undefined;
-  /** This is set when a leader has found the table ahead of its log. The finding must be stored, because the log keeps growing. */
+  /**
+   * The message of a partition leader that has found the table's offset beyond the end of its log. It must be stored in the table, because
+   * the log keeps growing, and would soon hide the problem.
+   */
   aheadOfLog: string | undefined;
 
   constructor(owner: RunOwner, table: OpenTable) {
@@ -81,12 +84,17 @@ export class TableRun {
     return this.#table.hasResults || this.aheadOfLog !== undefined;
   }
 
-  /** Whether the version is about to be used. */
+  /**
+   * Whether jobs are waiting to start or results are waiting to be committed, so that the loaded version of the table is about to be used.
+   */
   get hasWork(): boolean {
     return this.conversions.hasWaiting || this.#merges.hasUnplanned || this.#table.hasResults;
   }
 
-  /** A short history must not raise the floor above the files of running jobs, or a long job would never be accepted (rule A3). */
+  /**
+   * The table's retention and snapshot history, with the history extended to cover the oldest uncommitted job. With a shorter history, the
+   * files of a long job could be deleted as unused, so its result would never be accepted (rule A3 of `draft.ts`).
+   */
   get lifetimes(): Lifetimes {
     const settings = this.#owner.getSettings();
     const startsMs = JOB_KINDS.flatMap((kind) => this.#table.drafts[kind].accepted.map(({ startedMs }) => startedMs));
@@ -94,7 +102,10 @@ export class TableRun {
     return neededMs > MIN_KEPT_MS ? { ...settings, historyMs: Math.max(settings.historyMs, Math.ceil(neededMs)) } : settings;
   }
 
-  /** Moves the drafts to a later version of the same table. `committed` are the results that this version is known to have. */
+  /**
+   * Carries the uncommitted job results over to a later version of the same table. `committed` are the results that this version is known
+   * to contain.
+   */
   moveTo(next: OpenTable, committed: readonly EndedJob[] = []): void {
     const before = this.#table;
     assert(next.version.uuid === before.version.uuid, "a run stays with its table");
@@ -119,7 +130,7 @@ export class TableRun {
     this.#merges.review(this.#table);
   }
 
-  /** Queues the partitions that are due. Returns the time of the next scan, unless a new offset arrives earlier. */
+  /** Queues the partitions that are due for conversion. Returns when to call this again, if no new offset arrives before that. */
   scan(): number {
     const { timer } = this;
     const isRoundDue = this.#owner.ports.clock.monotonicMs() >= timer.nextRoundMs;
@@ -172,7 +183,7 @@ export class TableRun {
     return false;
   }
 
-  /** Schedules the work of a dropped result again. */
+  /** Schedules a job again after its result was rejected. */
   #repeat({ job, result }: EndedJob): void {
     const draft = this.#table.drafts.convert;
     if (job.kind === "merge") this.#merges.mark(job.partition);

@@ -1,6 +1,7 @@
 /**
- * Expires the snapshots and deletes the unused files of one Iceberg table once an hour (`Tables.maintain`). The minute follows from the
- * topic's id, so tables are spread over the hour, and a new committer keeps the time of the former one without storing it.
+ * Expires the snapshots and deletes the unused files of one Iceberg table once an hour (`Tables.maintain`). The minute within the hour is a
+ * hash of the topic's id. So the tables are spread over the hour, and a new committer keeps the schedule of the former one without storing
+ * it.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
@@ -10,16 +11,16 @@ import { type SharedLimits, withPermit } from "./shared-limits.ts";
 
 const HOUR_MS = 3_600_000;
 /**
- * Both constants are fractions of the hour. If the scheduled time passed less than `CATCH_UP` ago, the former committer may have been
- * interrupted.
+ * Both constants are fractions of the hourly period. If a broker becomes the committer less than `CATCH_UP` after the scheduled time, it
+ * runs the maintenance at once, because the former committer may have been interrupted. `RETRY` is the delay after a retryable failure.
  */
 const CATCH_UP = 1 / 60;
 const RETRY = 1 / 6;
-/** The retry delay for a table that is not open. */
+/** The delay until the maintenance is tried again if the table is not loaded or is stopped. */
 const OPEN_WAIT_MS = 5_000;
 
 export interface SweptTable {
-  /** Returns undefined if the table is not open or is stopped. */
+  /** Returns the loaded version of the table, or undefined if the table is not loaded or is stopped. */
   getVersion(): TableVersion | undefined;
   getLifetimes(): Lifetimes;
   onEnd(trouble: Trouble | undefined): void;
@@ -62,7 +63,7 @@ export class TableSweeper {
     if (this.#signal.aborted) return;
     this.#table.onEnd(trouble);
     const [leftMs, periodMs] = [this.#findLeftMs(), this.#periodMs];
-    // A timer that is early by the wall clock must not repeat the run.
+    // The timer may have fired slightly before the scheduled wall time. The maintenance must not run again when that time comes.
     const nextMs = leftMs < CATCH_UP * periodMs ? leftMs + periodMs : leftMs;
     this.#schedule(trouble?.retryable ? Math.min(RETRY * periodMs, nextMs) : nextMs);
   }

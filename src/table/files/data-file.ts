@@ -1,4 +1,4 @@
-/** A Parquet file as an Iceberg manifest describes it. It crosses between brokers as JSON. */
+/** A Parquet file as an Iceberg manifest describes it. Brokers send this description to each other as JSON. */
 
 export interface ColumnStats {
   readonly fieldId: number;
@@ -7,7 +7,7 @@ export interface ColumnStats {
   readonly valueCount?: number | undefined;
   readonly nullCount?: number | undefined;
   readonly nanCount?: number | undefined;
-  /** Iceberg's binary form of a single value, in base64. */
+  /** The column's lower and upper bound, each in Iceberg's binary serialization of a single value, encoded in base64. */
   readonly lower?: string | undefined;
   readonly upper?: string | undefined;
 }
@@ -27,7 +27,7 @@ export interface DataFile extends FileStats {
   readonly partition?: number | undefined;
 }
 
-/** The file size at which conversions and merges end. */
+/** The size of a Parquet file at which a conversion or a merge finishes the file. */
 export const TARGET_FILE_BYTES = 64 * 1024 ** 2;
 /** A file of at least this size is never merged with others. */
 export const FULL_FILE_BYTES = TARGET_FILE_BYTES / 2;

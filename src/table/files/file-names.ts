@@ -9,8 +9,10 @@
  * | metadata of the built-in catalog | `metadata/VERSION-TAG-RANDOM-SEQUENCE.metadata.json` |
  * | the same, from earlier releases | `metadata/weir-SEQUENCE-RANDOM.metadata.json` |
  *
- * SEQUENCE is the table's sequence number when the work on the file began, in 12 digits. The sweep and the committer judge a file by it.
- * TAG is the CRC-32 of the table's UUID. An outside catalog may give a new table the folder of a renamed one, whose files the sweep must spare.
+ * SEQUENCE is the table's sequence number when the work on the file began, in 12 digits. It decides whether an unused file is old enough
+ * to be deleted, and whether a new file may still be committed.
+ * TAG is the CRC-32 of the table's UUID. An external catalog may give a new table the folder of a renamed table. The tag keeps the renamed
+ * table's files from being deleted as unused.
  *
  * Iceberg's specification names metadata `VERSION-UUID`, and ClickHouse takes the highest VERSION of a folder. It has 10 digits here. The rest
  * is a UUID of version 8, which leaves its layout to the application. Other engines use version 4.
@@ -37,21 +39,21 @@ export interface OwnFileName {
 }
 
 /**
- * Returns the prefix of Weir's files in the folder, except those of `makeMetadataName`. With a sequence number, the prefix sorts just
- * before that number's files.
+ * Returns the common prefix of the names of Weir's files in a table's `data` or `metadata` folder. The names of `makeMetadataName` do not
+ * have it. If `sequenceNumber` is given, the prefix sorts just before the files with that sequence number.
  */
 export function getNamePrefix(location: string, folder: TableFolder, sequenceNumber?: number): string {
   return `${location}/${folder}/weir-${sequenceNumber?.toString().padStart(SEQUENCE_DIGITS, "0") ?? ""}`;
 }
 
-/** `ending` begins with "." or "-". */
+/** Returns a new random URI for a file in the table's folder. `ending` is the end of the name, and must begin with "." or "-". */
 export function makeFileName(location: string, folder: TableFolder, sequenceNumber: number, ending: string, random: Random): string {
   return `${getNamePrefix(location, folder, sequenceNumber)}-${Buffer.from(random.fillBytes(new Uint8Array(12))).toString("hex")}${ending}`;
 }
 
 export const getTableTag = (uuid: string): string => Bun.hash.crc32(uuid).toString(16).padStart(8, "0");
 
-/** `ending` begins with "-". */
+/** Like `makeFileName`, but the name also has the CRC-32 of the table's UUID. `ending` must begin with "-". */
 export function makeTaggedName(table: TableFolderId, folder: TableFolder, sequenceNumber: number, ending: string, random: Random): string {
   return makeFileName(table.location, folder, sequenceNumber, `-${getTableTag(table.uuid)}${ending}`, random);
 }
@@ -66,7 +68,7 @@ export function makeMetadataName({ location, uuid }: TableFolderId, version: num
   return `${location}/metadata/${first}-${getTableTag(uuid)}-${middle}-${last}.metadata.json`;
 }
 
-/** Returns undefined if the name is from an earlier release. */
+/** Returns the version number in the name of a metadata file, or undefined if the name has the format of an earlier release. */
 export function findMetadataVersion(location: string, path: string): number | undefined {
   const version = METADATA_NAME.exec(path.slice(location.length))?.[1];
   return version === undefined ? undefined : Number(version);

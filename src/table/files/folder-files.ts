@@ -1,7 +1,7 @@
 /**
  * Reads and writes the files of an Iceberg table in an object store (`TableFiles`). Paths come from catalogs and manifests, so each is
- * checked here. Nothing outside the table's folder is read, and only Weir's own names are written and deleted. No object of a cluster has
- * such a name.
+ * checked here. Nothing outside the table's folder is read. Only files with the names of `file-names.ts` are written and deleted. The
+ * cluster's other objects never have such a name, so they are safe.
  */
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { isKey, isListPrefix, MAX_LIST_PAGE } from "../../objectstore/keys.ts";
@@ -14,11 +14,11 @@ import type { ListedFile, TableFiles } from "./table-files.ts";
 
 export interface FolderFilesOptions {
   readonly location: string;
-  /** The table's folder may be above the cluster's. */
+  /** The cluster's own objects are in a folder with this name. Paths in it are refused, because the table's folder may contain it. */
   readonly clusterId: string;
-  /** As in `LocatedFolder`. */
+  /** The key prefix of the table's folder in its object store, as in `LocatedFolder`. */
   readonly folder: string;
-  /** Makes one request. */
+  /** Runs `request` with the table's object store, within the limit on concurrent requests. */
   readonly use: <Result>(request: (store: ObjectStore) => Promise<Result>, options: LimiterOptions) => Promise<Result>;
 }
 
@@ -31,7 +31,7 @@ const MAX_LIST_BYTES = 64 * 1024 ** 2;
 export class FolderFiles implements TableFiles {
   readonly #location: string;
   readonly #clusterId: string;
-  /** Both end with "/", or are empty. */
+  /** The prefix of the table's files, as a URI and as an object key. Each ends with "/" or is empty. */
   readonly #uriStart: string;
   readonly #keyStart: string;
   readonly #use: FolderFilesOptions["use"];

@@ -1,6 +1,6 @@
 /**
- * Limits the concurrent requests of all Iceberg tables, to object stores and to an external catalog. The runtime allows a process 256 at
- * once, and the cluster's store and a WAL replica in a bucket take 248 (`objectstore/kinds/s3-kind.ts`).
+ * Limits the concurrent requests of all Iceberg tables, to object stores and to an external catalog. The runtime allows a process 256
+ * concurrent HTTP requests. The cluster's object store and a WAL replica in a bucket take 248 of them (`objectstore/kinds/s3-kind.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -8,7 +8,7 @@ import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { Semaphore } from "../../objectstore/semaphore.ts";
 
 export const MAX_REQUESTS = 8;
-/** The maximum number of concurrent requests for data files. The rest is left for commits, and for readers of the catalog. */
+/** The maximum number of concurrent requests for data files. The rest of `MAX_REQUESTS` is left for Iceberg commits and catalog readers. */
 export const MAX_DATA_REQUESTS = 5;
 export const MAX_WAIT_MS = 120_000;
 
@@ -27,7 +27,10 @@ export class RequestLimiter {
     this.#clock = clock;
   }
 
-  /** If `request` is never called, it rejects with the signal's reason or with the Trouble "table-requests-busy". */
+  /**
+   * Calls `request` when a permit is free. If the wait is aborted or times out, it rejects with the signal's reason or with the Trouble
+   * "table-requests-busy".
+   */
   run<Result>(request: () => Promise<Result>, { isData = false, signal }: LimiterOptions = {}): Promise<Result> {
     const send = () => this.#hold(this.#all, signal, request);
     return isData ? this.#hold(this.#data, signal, send) : send();

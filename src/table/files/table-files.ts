@@ -21,7 +21,7 @@ export interface ListedFile {
 }
 
 export interface TableFiles {
-  /** Names are never used twice, so a write may be repeated. */
+  /** Writes a file. A name is never used for different contents, so a write may safely be retried. */
   write(path: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>;
   /** Reads the whole file, or its bytes [start, end). A file that is not there is the Trouble "table-file-missing". */
   read(path: string, range?: { start: number; end: number }, signal?: AbortSignal): Promise<Uint8Array>;
@@ -30,5 +30,5 @@ export interface TableFiles {
   delete(paths: readonly string[]): Promise<void>;
 }
 
-/** It makes no request, and is cheap enough to call for each use. */
+/** Returns the access to one table's files. It makes no request to the store, and is cheap enough to call for each use. */
 export type OpenTableFiles = (place: TablePlace) => Promise<TableFiles>;

@@ -16,7 +16,7 @@ import type { LimiterOptions, RequestLimiter } from "./request-limiter.ts";
 import type { OpenTableFiles } from "./table-files.ts";
 
 export interface TableStoresOptions {
-  /** `table.store` */
+  /** The object store that the setting `table.store` names. */
   readonly store: StorePlace;
   readonly clusterId: string;
   readonly permits: RequestLimiter;
@@ -31,7 +31,7 @@ interface OpenStore {
 
 /** The maximum number of open stores. An external catalog may give each table its own credentials, and new ones at each load. */
 export const MAX_OPEN_STORES = 128;
-/** The maximum length of a table's folder. It leaves room for the file names. */
+/** The maximum length of the key of a table's folder. It leaves room for the file names. */
 const MAX_FOLDER_LENGTH = 300;
 
 export class TableStores {
@@ -49,7 +49,7 @@ export class TableStores {
     const uri = normalizeUri(location);
     const folder = Object.keys(access).length === 0 ? this.findFolder(uri) : undefined;
     const located = folder === undefined ? locateFolder(uri, access, store) : { place: store, folder, login: "" };
-    // Each bucket that a cluster uses has a folder with its id.
+    // In each bucket that the cluster uses, its own objects are in a folder that is named by the cluster id. A table must not be in there.
     if (uri.split("/").includes(clusterId)) {
       const message = `the catalog has put a table at ${uri}, inside the cluster's own folder`;
       throw mistake("table-location-unusable", message, "Correct the location of the table in its catalog.");
@@ -117,7 +117,10 @@ function drop(open: OpenStore): void {
   open.opening = undefined;
 }
 
-/** A table waits for its store, also for a permission or a bucket that an operator must add. Only a damaged file stops it. */
+/**
+ * Converts an error of the object store into an error of the table. Nearly all become retryable, even a missing permission or bucket, so
+ * that the table continues when an operator has fixed the cause. Only a truncated file stops the table.
+ */
 function toTableTrouble({ code, message, remedy }: Trouble, isOwn: boolean): Trouble {
   const setting = isOwn ? "table.store" : "the catalog's settings";
   const isShort = code === "store-object-short";

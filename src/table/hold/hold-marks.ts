@@ -1,27 +1,32 @@
 /**
- * Tracks how long the deletion of a partition's records has been delayed for its Iceberg table. Their timestamps cannot tell, because a
- * producer may send old records. So the leader records when each part of the log became due for deletion. Pure.
+ * Tracks how long the deletion of a partition's records has been delayed because its Iceberg table lacks them. The record timestamps cannot
+ * tell that, because a producer may send old records. So the leader keeps *hold marks*. Each is an end offset, and the time at which the
+ * records below it became due for deletion. This file does no I/O.
  */
 import type { HoldMark } from "../../metadata/maps/table-holds.ts";
 
 /**
- * The number of marks in one `table.hold.ms`. A mark covers at most an eighth of that time, so a record is held for at least seven eighths.
+ * The number of hold marks (an offset and a time) per `table.hold.ms`. Records that become due for deletion within an eighth of that time
+ * share one mark. So a record is held for at least seven eighths of `table.hold.ms`.
  */
 const MARKS_PER_HOLD = 8;
 
 export interface HoldTimes {
   readonly holdMs: number;
-  /** New marks have this time. */
+  /** The latest possible current wall time. Records that become due for deletion now are stamped with it. */
   readonly latestMs: number;
-  /** The age of a mark is measured against this time. */
+  /** The earliest possible current wall time. The time for which records have been held is measured against it. */
   readonly earliestMs: number;
 }
 
-/** Forgets what the table has, and adds what has become due. There are never more than ten marks. */
+/**
+ * Returns a partition's new hold marks. It drops the marks up to `tableOffset`, whose records the table now has. It covers the records up
+ * to `wantedOffset`, which have become due for deletion. There are never more than ten marks.
+ */
 export function updateMarks(before: readonly HoldMark[], tableOffset: number, wantedOffset: number, times: HoldTimes): readonly HoldMark[] {
   if (wantedOffset <= tableOffset) return [];
   const { holdMs, latestMs } = times;
-  // A mark from a clock that was ahead must not prolong the hold.
+  // A timestamp from a clock that was ahead is lowered to the present, so that it does not delay the deletion for longer.
   const open = before
     .filter(([endOffset]) => endOffset > tableOffset)
     .map(([end, sinceMs]): HoldMark => [end, Math.min(sinceMs, latestMs)]);
@@ -29,7 +34,8 @@ export function updateMarks(before: readonly HoldMark[], tableOffset: number, wa
   const marks = open.slice(Math.max(lastLapsed, 0));
   const [lastOffset = tableOffset, lastMs = latestMs] = marks.at(-1) ?? [];
   if (wantedOffset <= lastOffset) return marks;
-  // The first mark never grows. A table that keeps up then passes it, and its marks stay young.
+  // Newly due records extend the last mark, but never the first one. So a table that keeps up reaches the first mark's offset, and the mark
+  // is dropped before it gets old.
   const grows = marks.length > 1 && (latestMs - lastMs < holdMs / MARKS_PER_HOLD || marks.length >= MARKS_PER_HOLD + 2);
   return grows ? marks.with(-1, [wantedOffset, lastMs]) : [...marks, [wantedOffset, latestMs]];
 }

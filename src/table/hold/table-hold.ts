@@ -1,8 +1,9 @@
 /**
  * Keeps retention and log compaction from removing records that an Iceberg table lacks, for at most `table.hold.ms`. A table that does not
- * exist yet, or cannot be loaded, has the offset 0.
+ * exist yet, or cannot be loaded, counts as having no records.
  *
- * A table is always a little behind, so most waits are short, and leave no trace. A longer one is logged, and its marks go to the metadata log.
+ * A table is always a little behind, so most such delays are short, and are tracked only in memory. A longer delay is logged, and its start
+ * times (`hold-marks.ts`) are written to the metadata log.
  */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -27,15 +28,18 @@ export interface TableHoldOptions extends TableOffsetsOptions {
 
 interface Held {
   readonly marks: readonly HoldMark[];
-  /** The stored marks as last read from the metadata log. If they change, another leader may have written them. */
+  /** The text of the partition's hold marks as last read from the metadata log. If it changes, another leader may have written it. */
   readonly storedText: string | undefined;
-  /** The offset up to which the hold has expired. */
+  /** The offset below which records have been held for all of `table.hold.ms`, and may be removed although the table lacks them. */
   readonly lapsedEnd: number;
 }
 
 const LONG_WAIT_MS = 600_000;
 const NOTE_WITHIN_MS = 30_000;
-/** The maximum number of holds in memory. An evicted one is read from the metadata log again, or was only recent. */
+/**
+ * The maximum number of entries in the cache of delayed deletions. An evicted entry is read from the metadata log again. If it is not
+ * stored there, its delay had begun only recently.
+ */
 const MAX_HELD = 100_000;
 
 export function declareHoldMetrics(metrics: Metrics): Readonly<Record<Removal, { readonly waits: Counter; readonly lapses: Counter }>> {
@@ -80,7 +84,8 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     const isLong = marks.length > 0 && times.earliestMs - marks[0]![1] >= Math.min(LONG_WAIT_MS, times.holdMs / 8);
     const stored = TABLE_HOLDS.get(metadata.image, key) ?? [];
     const wanted = isLong ? marks : [];
-    // The growth of the last mark is not worth a write.
+    // The metadata log is written only if the number of hold marks or the time of the oldest one has changed. A higher offset in the last
+    // mark is not worth a write.
     if (wanted.length !== stored.length || wanted[0]?.[1] !== stored[0]?.[1]) {
       if (stored.length === 0) logger.warn("table.holding", `${removal} keeps a topic's records that ${cause}`, fields);
       this.#store(key, wanted).catch(this.#options.onBug);
@@ -88,7 +93,10 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     return Math.max(offset, lapsedEnd);
   }
 
-  /** A table that was dropped and created again gets the full hold time. */
+  /**
+   * Returns the partition's hold marks from memory or from the metadata log. Marks from before the table's creation are left out, so that a
+   * table that was dropped and created again gets all of `table.hold.ms`.
+   */
   #recall(key: HoldKey): Held {
     const { image } = this.#options.metadata;
     const storedText = TABLE_HOLDS.getText(image, key);
@@ -96,7 +104,7 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     const isCurrent = held !== undefined && (held.storedText === storedText || storedText === undefined);
     const marks = isCurrent ? held.marks : (TABLE_HOLDS.get(image, key) ?? []);
     const boundAtMs = TABLE_BINDINGS.get(image, key[0])?.boundAtMs ?? 0;
-    // A time in the future would remove every new mark.
+    // A creation time in the future is ignored, because every new hold mark would be older than it and be discarded.
     const beganMs = boundAtMs > this.#options.clock.latestWallMs() ? 0 : boundAtMs;
     return { marks: marks.filter(([, sinceMs]) => sinceMs >= beganMs), storedText, lapsedEnd: held?.lapsedEnd ?? 0 };
   }

@@ -1,6 +1,6 @@
 /**
- * Tells partition leaders up to which offsets the Iceberg tables have their records. A table is loaded only if what is known of it does not
- * suffice. Its offsets never fall, so known ones stay true until it is dropped.
+ * Tells partition leaders up to which offsets the Iceberg tables have their records. A table is loaded only if its cached offset is below
+ * the one that the leader asks for. A table's offsets never fall, so cached offsets stay valid until the table is dropped.
  */
 import type { Clock } from "../../base/clock.ts";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -18,7 +18,7 @@ export interface TableOffsetsOptions {
 }
 
 export interface TableOffset {
-  /** The table's offset. It is 0 if the table has none, or if it is not known. */
+  /** The offset below which the table has the partition's records. It is 0 if the table has none, or if the offset is not known. */
   readonly offset: number;
   /** Why the table could not be loaded. */
   readonly problem: string | undefined;
@@ -26,13 +26,16 @@ export interface TableOffset {
 
 interface Load {
   readonly startedMs: number;
-  /** The table's name and the topic's binding at that time. A drop changes the binding. */
+  /**
+   * The table's name and the topic's table binding when the load began. Dropping the table changes the binding, which invalidates this
+   * load.
+   */
   readonly identity: string;
   readonly offsets?: ReadonlyMap<number, number> | undefined;
   readonly problem?: string;
 }
 
-/** The maximum number of concurrent loads. It leaves requests for commits. */
+/** The maximum number of concurrent table loads. It leaves some of the shared request limit for Iceberg commits. */
 const LOADS_AT_ONCE = 4;
 const NEVER = new AbortController().signal;
 /** How long a caller waits for a load. A slower load continues, and serves the next caller. */

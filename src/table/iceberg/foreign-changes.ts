@@ -20,7 +20,7 @@ const MAX_DEPTH = 100;
 
 export const findColumn = (schema: TableSchema, name: string): Field | undefined => schema.fields.find((field) => field.name === name);
 
-/** Checks a column type, and returns it in Weir's spelling. */
+/** Checks that Weir can write a column type. Returns the type with decimals normalized to the form `decimal(9, 2)`. */
 function checkType(type: unknown, path: string, ids: Set<unknown>, depth: number): ColumnType {
   const check = (id: unknown, name: unknown, isRequired: unknown, inner: unknown): ColumnType => {
     if (!isCount(id) || ids.has(id) || typeof name !== "string" || depth > MAX_DEPTH)
@@ -88,7 +88,10 @@ export function checkFormat(metadata: TableMetadata): void {
   if (version !== 2) throw changedOutside(`the table has Iceberg's format ${version}, and Weir writes only format 2`);
 }
 
-/** Detects a rollback. The stored offsets survive a rollback, so the rows in between would be lost without a trace. */
+/**
+ * Throws if another engine has rolled the table back. The Kafka offsets in the table's properties survive a rollback, so the rows that were
+ * rolled back would otherwise be lost unnoticed.
+ */
 export function checkSnapshots(history: History, mode: TableMode): void {
   const { metadata, progress, ancestors } = history;
   const [oldest, head, { last }] = [ancestors[0], ancestors.at(-1), progress];

@@ -1,13 +1,15 @@
 /**
- * Decides which Iceberg snapshots a commit expires, and how far it raises the floor, the sequence number below which unused files may be
- * deleted.
+ * Decides which Iceberg snapshots a commit expires, and how far it raises the table's *floor*. Each file has a sequence number in its name,
+ * and only unused files below the floor may be deleted.
  *
- * The floor is the sequence number of the oldest snapshot of the main branch whose files are still needed. It changes only together with the
- * main snapshot. So every commit that succeeds has checked its files against the floor that is current, and a sweep may use any earlier one.
+ * The floor is the sequence number of the oldest snapshot of the main branch whose files are still needed. It changes only together with
+ * the main snapshot. So every commit that succeeds has checked its files against the current floor, and the deletion of unused files may
+ * use any earlier floor.
  *
- * A snapshot can expire while its files are still needed: by a query if the limit of 1,000 has cut the history short, or by a running job if
- * the history is very short. Some of those snapshots are then *kept* in a property. They hold the floor down, and the sweep spares their files
- * and those that Weir has removed since.
+ * A snapshot can expire while its files are still needed. A query may need them if the limit of 1,000 snapshots has cut the history short.
+ * A running job may need them if the configured history is very short. Some of those snapshots are then *kept*, which means listed in a
+ * table property. The floor does not rise above them. Their files are not deleted, and neither are the files that Weir has removed from the
+ * table since.
  */
 import type { TableFolderId } from "../files/file-names.ts";
 import { isOwnList } from "./manifests/manifest-names.ts";
@@ -21,11 +23,16 @@ export const MAX_SNAPSHOTS = 1_000;
  * interval.
  */
 export const MAX_MAINTAINED_SNAPSHOTS = 10_000;
-/** The maximum number of snapshots that one commit expires in such a catalog, where each expiry is a separate update. */
+/**
+ * The maximum number of snapshots that one commit expires in a catalog that maintains its tables itself. Each expiry is a separate update.
+ */
 const MAX_MAINTAINED_EXPIRIES = 100;
-/** The files of a replaced snapshot stay at least this long. A job that is older may be rejected. */
+/** The minimum time for which the files of a replaced snapshot are kept. The result of a job that has run for longer may be rejected. */
 export const MIN_KEPT_MS = 5 * 60_000;
-/** The number of parts into which the history is divided. One snapshot is kept for each part. */
+/**
+ * The number of time spans into which a table's history is divided. In each span, the files of one expired snapshot are protected from
+ * deletion.
+ */
 const KEPT_PARTS = 8;
 /** The summary key for the latest possible time of the commit. It is set if a suspect clock has given the snapshot another timestamp. */
 export const LATEST_MS_KEY = "weir.latest-ms";
@@ -33,13 +40,13 @@ export const LATEST_MS_KEY = "weir.latest-ms";
 export interface History extends TableFolderId {
   readonly metadata: TableMetadata;
   readonly progress: Progress;
-  /** From `listAncestors`. */
+  /** The main snapshot and its ancestors, oldest first, from `listAncestors`. */
   readonly ancestors: readonly Snapshot[];
 }
 
 export interface Expiry extends Pick<Progress, "floor" | "kept"> {
   readonly expired: readonly bigint[];
-  /** Whether the sweep will probably find a data file or a delete file to remove after this expiry. */
+  /** Whether this expiry probably leaves a data file or a delete file unused, so that the file can be deleted. */
   readonly freesFiles: boolean;
 }
 
@@ -59,8 +66,8 @@ const getCommitMs = (snapshot: Snapshot): number => findStat(snapshot, LATEST_MS
 export const keepAll = ({ floor, kept }: Progress): Expiry => ({ expired: [], floor, kept, freesFiles: false });
 
 /**
- * Plans the expiry for a catalog that deletes files itself, so the floor stays. Its history would otherwise outgrow what Weir reads in one
- * response.
+ * Plans the snapshot expiry for a catalog that deletes unused files itself. The floor for Weir's own deletion of files stays unchanged.
+ * Without this expiry, the table's metadata would outgrow what Weir reads in one response.
  */
 export function planMaintainedExpiry({ metadata, progress, ancestors }: History, historyMs: number, earliestMs: number): Expiry {
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
@@ -78,8 +85,8 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   const { metadata, progress, ancestors } = history;
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
   const onMain = new Set(ancestors);
-  // These snapshots were tagged when their neighbours expired, or another engine has expired a later one. Snapshots of other engines are
-  // left to them.
+  // Finds Weir's own snapshots that are neither ancestors of the main snapshot nor named by a tag or branch. Such a snapshot had a tag when
+  // the snapshots around it expired, or another engine has expired a later one. Snapshots of other engines are left to those engines.
   const isUnreferenced = (each: Snapshot) =>
     !onMain.has(each) && !named.has(each["snapshot-id"]) && isOwnList(history, each["manifest-list"]);
   const areUnreferencedOld = ancestors[0] !== undefined && earliestMs - getCommitMs(ancestors[0]) >= historyMs;
@@ -89,7 +96,7 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   const keptMs = Math.max(historyMs, minKeptMs);
   const partMs = Math.ceil(keptMs / KEPT_PARTS);
   const isNeeded = (replacedMs: number) => earliestMs - replacedMs < keptMs;
-  // A time from a clock that was ahead must not hold the floor for ever.
+  // Times in the future are capped. A time from a clock that was ahead must not prevent the deletion of old files for ever.
   const limit = (timeMs: number) => Math.min(timeMs, latestMs + partMs, Number.MAX_SAFE_INTEGER);
   const kept: KeptSnapshot[] = progress.kept.map((each) => ({ ...each, replacedMs: limit(each.replacedMs) }));
   while (kept.length > 0 && !isNeeded(kept[0]!.replacedMs)) kept.shift();
@@ -107,7 +114,8 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   }
 
   const needed = Math.min(kept[0]?.sequenceNumber ?? Infinity, ancestors[oldest]?.["sequence-number"] ?? 0);
-  // The files of a job that began before the first snapshot have the number 0.
+  // The files of a job that began before the table's first snapshot have the sequence number 0. The floor stays at 0 while such a job may
+  // still run.
   const hasFirstJobs = needed === 1 && (kept.length > 0 || isNeeded(getCommitMs(ancestors[oldest]!)));
   const floor = Math.max(progress.floor, hasFirstJobs ? 0 : needed);
   const isPassed = (sequenceNumber: number) => sequenceNumber > progress.floor && sequenceNumber <= floor;

@@ -30,7 +30,7 @@ export interface IcebergTablesOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** As in `World`. */
+  /** Overrides the minimum time for which the files of a replaced snapshot are kept, which is normally `MIN_KEPT_MS`. */
   readonly tableKeptMs?: number | undefined;
 }
 
@@ -39,7 +39,7 @@ const DIGEST_CACHE_BYTES = 96 * 1024 ** 2;
 const MAX_REMEMBERED_SWEEPS = 100_000;
 /** The maximum number of commits in one call of `maintain`, including those that conflict. */
 const MAX_MAINTENANCE_COMMITS = 8;
-/** The limit for the manifests that retention rewrites in one commit. */
+/** The limit for the total size of the manifests that retention rewrites in one Iceberg commit. */
 const MAX_RETENTION_BYTES = 8 * 1024 ** 2;
 const FIRST_PARTITION_FIELD_ID = 1_000;
 const NO_CHANGE: TableChange = { added: [], removed: [] };
@@ -48,11 +48,14 @@ export class IcebergTables implements Tables {
   readonly #options: IcebergTablesOptions;
   readonly #caches: ManifestCaches = { lists: new LruCache(LIST_CACHE_BYTES), digests: new LruCache(DIGEST_CACHE_BYTES) };
   readonly #openFiles = new WeakMap<TableVersion, readonly OpenFile[]>();
-  /** What the last complete sweep saw, by table UUID. */
+  /**
+   * For each table UUID, the table's state at the last complete deletion of unused files (`mark`), and where the next one continues
+   * (`cursor`).
+   */
   readonly #sweeps = new BoundedMap<string, { readonly mark: string; readonly cursor: number }>(MAX_REMEMBERED_SWEEPS);
   /**
-   * The maintenance commits in progress, by table UUID. Other commits wait for them. With a short commit interval, maintenance would
-   * otherwise lose every conflict.
+   * The Iceberg commits for retention and snapshot expiry that are in progress, by table UUID. Other commits to the table wait for them.
+   * With a short commit interval, these maintenance commits would otherwise lose every conflict.
    */
   readonly #maintaining = new Map<string, Promise<unknown>>();
 
@@ -186,7 +189,10 @@ export class IcebergTables implements Tables {
     return manifests.length === 0 ? undefined : { manifests, beforeMs };
   }
 
-  /** ClickHouse rejects the name that earlier releases gave the metadata file. An idle table gets no other commit that would replace it. */
+  /**
+   * Makes an empty commit if the table's metadata file has the name format of earlier releases, which ClickHouse rejects. An idle table
+   * gets no other commit that would replace the file.
+   */
   async #renameMetadata(version: TableVersion): Promise<TableVersion> {
     const { loaded } = getState(version);
     if (loaded.metadataLocation?.startsWith(getNamePrefix(version.location, "metadata")) !== true) return version;
@@ -194,7 +200,7 @@ export class IcebergTables implements Tables {
     return next === "conflict" ? version : toVersion(next);
   }
 
-  /** Commits the maintenance changes. Returns the newest version that it has seen, or undefined if the table is gone. */
+  /** Commits retention and snapshot expiry to the table. Returns the newest version that it has seen, or undefined if the table is gone. */
   async #commitMaintenance(version: TableVersion, lifetimes: Lifetimes, signal: AbortSignal): Promise<TableVersion | undefined> {
     const { uuid, name } = version;
     const gate = Promise.withResolvers<void>();

@@ -3,7 +3,7 @@ import type { JobKind, JobSteps, Jobs } from "../../base/jobs.ts";
 import { isObject } from "../../base/text/json.ts";
 import { parseLongJson } from "./long-json.ts";
 
-/** The items of an array, which `path` leads to from the top. */
+/** Consecutive items of a long JSON array. `path` has the member names that lead from the root of the response to the array. */
 interface Piece {
   readonly path: readonly string[];
   readonly items: readonly unknown[];
@@ -11,7 +11,7 @@ interface Piece {
 
 /** The size from which a response is parsed in the background. The event loop parses a shorter text in about a millisecond. */
 const JOB_FROM_BYTES = 64 * 1024;
-/** The number of array items in one piece. A snapshot has about 600 bytes. */
+/** The number of JSON array items that the event loop receives at once. A typical item is an Iceberg snapshot of about 600 bytes. */
 const PIECE_ITEMS = 100;
 /** The maximum depth at which arrays are split. The long arrays are members of the response's `metadata`. */
 const MAX_DEPTH = 2;
@@ -19,7 +19,7 @@ const MAX_DEPTH = 2;
 class JsonJob implements JobSteps {
   readonly #pieces: Piece[] = [];
 
-  /** Returns the value with its long arrays empty, and the number of their pieces. */
+  /** Parses the JSON. Returns the value with its long arrays emptied, and the number of pieces in which `getPiece` returns their items. */
   parse(bytes: Uint8Array): { readonly value: unknown; readonly pieceCount: number } {
     const value = parseLongJson(new TextDecoder().decode(bytes));
     this.#takeArrays(value, []);
@@ -43,7 +43,7 @@ class JsonJob implements JobSteps {
 
 export const JSON_JOB: JobKind<undefined, JsonJob, unknown> = { name: "json", begin: () => new JsonJob() };
 
-/** As `parseLongJson`. */
+/** Parses a catalog's response like `parseLongJson`, but on a background thread if it is long. Returns undefined if it is not JSON. */
 export async function parseLongAnswer(bytes: Uint8Array, jobs: Pick<Jobs, "start">): Promise<unknown> {
   if (bytes.length < JOB_FROM_BYTES) return parseLongJson(new TextDecoder().decode(bytes));
   const job = jobs.start(JSON_JOB, undefined);

@@ -17,7 +17,7 @@ export { parseLongJson, printLongJson };
  */
 export const MAX_METADATA_BYTES = 32 * 1024 ** 2;
 export const MAX_METADATA_LOG_ENTRIES = 10;
-/** Partition field ids begin above it. */
+/** The value of `last-partition-id` in a table without partition fields. Iceberg's partition field ids begin at 1,000. */
 const NO_PARTITION_ID = 999;
 
 const SUBJECT = "the table's metadata";
@@ -53,7 +53,7 @@ function getTexts(object: JsonObject, key: string): Record<string, string> {
   return isTexts ? (value as Record<string, string>) : refuse(key, "a map of strings");
 }
 
-/** A table has up to 1,000 snapshots, so this makes only one copy of each. */
+/** Validates one snapshot of a metadata file. A table has up to 1,000 snapshots, so each is copied only once and then changed in place. */
 function toSnapshot(object: JsonObject): Snapshot {
   const snapshot: Record<string, unknown> = { ...object };
   snapshot["snapshot-id"] = getId(object, "snapshot-id");
@@ -89,7 +89,10 @@ function checkLinks(metadata: TableMetadata): void {
     refuse("default-spec-id", "the id of a partition spec");
 }
 
-/** `value` is from `parseLongJson`, such as the `metadata` of a REST answer. Throws the Trouble "table-metadata-damaged". */
+/**
+ * Validates an Iceberg table's metadata. `value` is a result of `parseLongJson`, such as the `metadata` of a REST response. Throws the
+ * Trouble "table-metadata-damaged".
+ */
 export function checkMetadata(value: unknown): TableMetadata {
   if (!isObject(value)) throw damaged(SUBJECT, "it is not a JSON object");
   const { "current-snapshot-id": given, ...others } = value;
@@ -134,7 +137,7 @@ export function parseMetadata(text: string): TableMetadata {
   return checkMetadata(parseLongJson(text));
 }
 
-/** A commit changes few of a table's snapshots and schemas, so each is printed once. */
+/** Caches the JSON text of each snapshot, schema and snapshot log entry. An Iceberg commit changes only a few of them. */
 const printed = new WeakMap<object, string>();
 const printEach = (items: readonly object[]): string => items.map((item) => printed.getOrInsertComputed(item, printLongJson)).join(",");
 
@@ -143,7 +146,7 @@ export function printMetadata({ schemas, snapshots, "snapshot-log": log, ...othe
   return `${printLongJson(others).slice(0, -1)},${lists}}`;
 }
 
-/** `uuid` is in the form with hyphens. The fields keep their ids. */
+/** Creates the first metadata of a new table. `uuid` is in the form with hyphens. The schema's fields keep their ids. */
 export function createMetadata(
   table: NewTable,
   { uuid, location, nowMs }: { uuid: string; location: string; nowMs: number },
@@ -175,7 +178,8 @@ export const findNextSchemaId = (metadata: TableMetadata): number =>
 
 function removeSnapshots(metadata: TableMetadata, ids: ReadonlySet<bigint>): TableMetadata {
   assert(!Object.values(metadata.refs).some((ref) => ids.has(ref["snapshot-id"])), "no branch or tag names a removed snapshot");
-  // With a hole in the log, a query for a time in that hole would get an earlier snapshot.
+  // All entries of the snapshot log up to the last removed snapshot are dropped. If the log had a hole, a time travel query for a time in
+  // that hole would get an earlier snapshot.
   const log = metadata["snapshot-log"];
   return {
     ...metadata,
@@ -217,7 +221,10 @@ function applyUpdate(metadata: TableMetadata, update: TableUpdate): TableMetadat
   }
 }
 
-/** `baseFile` is the URI of the file that holds `base`. No timestamp of the result is below those of `base`, whatever `nowMs` is. */
+/**
+ * Applies the updates of one Iceberg commit to `base`. `baseFile` is the URI of the metadata file that holds `base`. Timestamps never go
+ * backwards, even if `nowMs` is earlier than those of `base`.
+ */
 export function applyUpdates(
   base: TableMetadata,
   updates: readonly TableUpdate[],

@@ -16,7 +16,10 @@ export function listFields(type: ColumnType): Field[] {
   return listChildren(type).flatMap((field) => [field, ...listFields(field.type)]);
 }
 
-/** Gives the fields that `before` lacks the ids after `lastId`. A dropped column's id must not return, because old files still have it. */
+/**
+ * Assigns new ids, from `lastId + 1` on, to the fields that `after` has and `before` lacks. The id of a dropped column must not be reused,
+ * because old data files still have it.
+ */
 export function renumberNewFields(before: TableSchema, after: TableSchema, lastId: number): TableSchema {
   const known = new Set(listFields(before).map((field) => field.id));
   const fresh = listFields(after).flatMap(({ id }) => (known.has(id) ? [] : [id]));

@@ -1,4 +1,7 @@
-/** The summary of an Iceberg snapshot. Other engines validate their commits by its operation, and streaming readers skip a `replace`. */
+/**
+ * The summary of an Iceberg snapshot. Its `operation` matters to other engines. They use it to validate their own commits, and their
+ * streaming readers skip a snapshot whose operation is `replace`.
+ */
 import { Content, countLiveFiles, countLiveRows, type Manifest, type ManifestFile } from "./manifests/manifest-format.ts";
 import type { Snapshot } from "./table-metadata.ts";
 

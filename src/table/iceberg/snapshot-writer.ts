@@ -1,6 +1,7 @@
 /**
- * Writes the manifests and the manifest list of one new Iceberg snapshot, and returns the updates that commit it. Nothing is deleted if
- * that fails, because the outcome of a commit can be unknown. `sweep.ts` finds the files by their sequence number.
+ * Writes the manifests and the manifest list of one new Iceberg snapshot, and returns the updates that commit it. The written files are not
+ * deleted if the commit fails, because the outcome of a commit can be unknown. `sweep.ts` later finds the unused ones by the sequence
+ * number in their names.
  */
 import type { Clock } from "../../base/clock.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -24,7 +25,7 @@ import { readManifests, type TableState } from "./table-state.ts";
 import type { TableChange } from "./tables.ts";
 import { refusedChange } from "./troubles.ts";
 
-/** For one operation on one version of a table. */
+/** What one operation, such as a commit or a deletion of unused files, needs for one version of a table. */
 export interface TableWork {
   readonly state: TableState;
   readonly files: TableFiles;
@@ -113,7 +114,8 @@ export class SnapshotWriter {
   async #pickRewritten(manifests: readonly Manifest[], change: TableChange, retention: Retention | undefined): Promise<void> {
     const { state, reader } = this.#work;
     for (const manifest of retention?.manifests ?? []) this.#rewritten.add(manifest);
-    // Reading the manifest detects equality deletes that the summary has not declared.
+    // Reads the delete manifests of other engines. The read throws if one has equality deletes, which the snapshot's summary may not have
+    // declared.
     for (const manifest of manifests) {
       if (manifest.content === Content.deletes && findLabel(state, manifest.manifest_path) === undefined) await reader.readDigest(manifest);
     }
@@ -142,7 +144,10 @@ export class SnapshotWriter {
     await forEachAtOnce(built, WRITES_AT_ONCE, ({ path, bytes }) => files.write(path, bytes, signal));
   }
 
-  /** Snapshot timestamps must not decrease. So a clock that may be ahead is not trusted, because it would push up all later timestamps. */
+  /**
+   * Builds the new snapshot's entry for the table's metadata. Snapshot timestamps must not decrease, so a clock that is ahead would push up
+   * all later ones. For that reason the timestamp is the earliest possible wall time.
+   */
   #describe(manifestList: string, summary: Snapshot["summary"]): Snapshot {
     const { state, clock } = this.#work;
     const { id, parentId, sequenceNumber } = this.#ids;
@@ -184,7 +189,8 @@ export class SnapshotWriter {
       { action: "add-snapshot", snapshot },
       { action: "set-snapshot-ref", "ref-name": "main", type: "branch", "snapshot-id": id },
       ...(expired.length === 0 ? [] : [{ action: "remove-snapshots", "snapshot-ids": expired } as const]),
-      // An outside catalog does not let a commit conflict with `adopt`. So the offsets are always stored together with their topic.
+      // The topic id is written again with the offsets. `Tables.adopt` may have changed both meanwhile, and an external catalog does not
+      // report that as a conflict. This way the stored offsets always belong to the stored topic.
       { action: "set-properties", updates: { ...properties, [TOPIC_PROPERTY]: metadata.properties[TOPIC_PROPERTY]! } },
     ];
   }

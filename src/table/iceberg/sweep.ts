@@ -1,18 +1,20 @@
 /**
- * Deletes the files of an Iceberg table that no snapshot uses, if Weir wrote them with a sequence number below the table's floor. Nothing
- * else deletes a table's files. Any version of the table is safe to sweep by, because no later commit adds a file below its floor
- * (`history.ts`).
+ * The *sweep* deletes the files of an Iceberg table that no snapshot uses. It deletes only files that Weir wrote, and only if the sequence
+ * number in their name is below the table's *floor* (`history.ts`). Nothing else deletes a table's files. The sweep may use an outdated
+ * version of the table, because no later commit adds a file below that version's floor.
  *
- * In a small table it looks at all files. In a large one its work follows the changes since the last sweep. It looks at these files in `data/`:
+ * In a small table it checks all files. In a large one its work is proportional to the changes since the last sweep. There it checks these
+ * files in `data/`:
  *
- * - those from the oldest manifest list that is left over, up to the floor. The last sweep ended there.
+ * - those from the sequence number of the oldest unused manifest list up to the floor. The last sweep ended at that list.
  * - those that the `removed` manifests below the floor name.
- * - the next part of the older ones. Late uploads and removals by other engines are found here.
+ * - the next portion of the older files. Late uploads, and files that other engines have removed, are found here.
  *
- * A file that an expired snapshot above the floor has removed stays too, because a query may still read the snapshot before that one.
+ * A file also stays if the snapshot that removed it has expired but is above the floor. A query may still read the snapshot before that
+ * one.
  *
- * They are judged in rounds. A round deletes nothing unless all lists, and all manifests that may name one of its files, were read.
- * Left-over metadata is deleted last, so a sweep that fails is repeated.
+ * Files are checked in rounds of about 10,000. A round deletes nothing until it has read all manifest lists, and all manifests that may
+ * name one of its files. Unused metadata files are deleted last, so that the next sweep repeats the work of one that has failed.
  */
 import { findFirstIndex, forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -24,7 +26,7 @@ import { findStat } from "./snapshot-summary.ts";
 import type { TableWork } from "./snapshot-writer.ts";
 import { damaged } from "./troubles.ts";
 
-/** The number of file names in one round. A table with fewer files counts as small. */
+/** The number of files that are checked and deleted in one round. In a table with fewer data files, every sweep checks all files. */
 export const ROUND_FILES = 10_000;
 /** The maximum number of manifests in all snapshots together. */
 const MAX_MANIFESTS = 500_000;
@@ -36,20 +38,23 @@ interface OwnFile {
 
 export interface SweepResult {
   readonly deletedFiles: number;
-  /** The position at which the next sweep continues. */
+  /** The sequence number at which the next sweep continues to check the older files. */
   readonly cursor: number;
 }
 
 export class Sweep {
   readonly #work: TableWork;
   readonly #floor: number;
-  /** The base names of the metadata that is in use. */
+  /** The file names, without their folder, of the metadata files, manifest lists and manifests that are still in use. */
   readonly #used = new Set<string>();
   /** The manifests with live files, by URI. */
   readonly #manifests = new Map<string, Manifest>();
-  /** The `removed` manifests of the expired snapshots above the floor. */
+  /**
+   * The URIs of the manifests that list the files which expired snapshots above the floor have removed. Those files must not be deleted
+   * yet.
+   */
   readonly #removals: string[] = [];
-  /** The files of this round, by base name. */
+  /** The files that the current round deletes unless a manifest names them, by file name. */
   readonly #candidates = new Map<string, OwnFile>();
   #deletedFiles = 0;
 
@@ -91,7 +96,10 @@ export class Sweep {
     });
   }
 
-  /** A file with a name below the floor may have come and gone between two kept snapshots, so that no list leads to it. */
+  /**
+   * Finds the manifests that list files which expired snapshots above the floor have removed. Such a file may have been added and removed
+   * between two of the snapshots in `weir.kept`. Then no remaining manifest list leads to it, although a query may still read it.
+   */
   async #findRemovals(): Promise<void> {
     const { state } = this.#work;
     if (state.progress.kept.length === 0) return;
@@ -119,7 +127,10 @@ export class Sweep {
     return this.#collectListed(cursor ?? Math.floor(random.nextFloat() * from), from, ROUND_FILES);
   }
 
-  /** Collects about `limit` files at most. Returns the sequence number at which to continue, or 0 if it has reached `to`. */
+  /**
+   * Adds data files with a sequence number in [from, to) to the candidates for deletion, about `limit` at most. Returns the sequence number
+   * at which to continue, or 0 if it has reached `to`.
+   */
   async #collectListed(from: number, to: number, limit: number): Promise<number> {
     let [count, last] = [0, from];
     for await (const page of this.#list("data", from, to)) {

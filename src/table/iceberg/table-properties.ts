@@ -31,7 +31,10 @@ type Properties = Readonly<Record<string, string>>;
 
 export interface KeptSnapshot {
   readonly sequenceNumber: number;
-  /** When the snapshot was replaced. The entry also covers the later expired snapshots that were replaced until then. */
+  /**
+   * When the snapshot stopped being the table's current one. This entry also protects the files of later expired snapshots that were
+   * replaced up to this time.
+   */
   readonly replacedMs: number;
   readonly manifestList: string;
 }
@@ -39,7 +42,7 @@ export interface KeptSnapshot {
 export interface OwnSnapshot {
   readonly id: bigint;
   readonly sequenceNumber: number;
-  /** This is undefined if an operator has removed the property. */
+  /** The table's number of rows in this snapshot. It is undefined if an operator has removed the property `weir.rows`. */
   readonly rows: number | undefined;
 }
 
@@ -79,7 +82,7 @@ const DIGIT_ZERO = 0x30;
 
 export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 
-/** Converts a time, which may have a fraction or come from a wrong clock, to a count that can be parsed again. */
+/** Converts a time, which may have a fraction or come from a wrong clock, to a non-negative integer that `parseCount` accepts. */
 const toCount = (value: number): number => (isCount(Math.floor(value)) ? Math.floor(value) : 0);
 
 function refuse(key: string): never {
@@ -90,7 +93,7 @@ function parseCount(key: string, text: string | undefined): number {
   return text !== undefined && /^\d+$/.test(text) && isCount(Number(text)) ? Number(text) : refuse(key);
 }
 
-/** This runs at each commit, for all partitions. */
+/** Parses the property `weir.offsets`. It avoids `split`, because it runs at each Iceberg commit for all partitions. */
 function parseOffsets(text: string | undefined): Map<number, number> {
   if (text === undefined || /[^\d,]/.test(text)) refuse("weir.offsets");
   const offsets = new Map<number, number>();
@@ -110,7 +113,7 @@ function printOffsets(offsets: ReadonlyMap<number, number>): string {
   return parts.join(",");
 }
 
-/** Parses a list of triples, each with two counts and a third value. */
+/** Parses a table property that is a JSON list of triples. Each triple has two non-negative integers and a value that `isThird` accepts. */
 function parseTriples<Third>(properties: Properties, key: string, limit: number, isThird: (value: unknown) => value is Third) {
   const value = tryParseJson(properties[key] ?? "");
   const isTriple = (item: unknown): item is [number, number, Third] =>
@@ -135,7 +138,10 @@ export function printOrigin({ topicId, mode, home }: TableOrigin): Properties {
   return { [TOPIC_PROPERTY]: topicId, "weir.mode": mode, ...(home !== undefined && { [HOME_PROPERTY]: home }) };
 }
 
-/** A table without a snapshot must not have the property of the offsets. */
+/**
+ * Returns the table properties for a topic id and its offsets. `weir.offsets` is left out if there are no offsets, because a table without
+ * a snapshot must not have that property.
+ */
 export function printPosition(topicId: string, offsets: ReadonlyMap<number, number>): Properties {
   return { [TOPIC_PROPERTY]: topicId, ...(offsets.size > 0 && { "weir.offsets": printOffsets(offsets) }) };
 }

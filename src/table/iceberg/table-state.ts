@@ -17,14 +17,16 @@ import { changedOutside } from "./troubles.ts";
 /** The state of a table that Weir has created. */
 export interface TableState extends History, TableLayout {
   readonly loaded: LoadedTable;
-  /** The main snapshot. */
+  /** The table's current snapshot, which is the head of its main branch. */
   readonly head: Snapshot | undefined;
 }
 
 const loadedTables = new WeakMap<TableVersion, LoadedTable>();
 const states = new WeakMap<TableVersion, TableState>();
 
-/** Throws a Trouble if Weir cannot write the table any more. */
+/**
+ * Validates a table that the catalog has returned, and converts it to a `TableVersion`. Throws a Trouble if Weir can no longer write it.
+ */
 export function toVersion(loaded: LoadedTable): TableVersion {
   const { name, metadata, access } = loaded;
   const origin = parseOrigin(metadata.properties);

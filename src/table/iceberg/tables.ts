@@ -12,50 +12,61 @@ import type { TablePlace } from "../files/table-files.ts";
 import type { KeyHistory } from "../rows/key-history.ts";
 
 /**
- * At `atMs`, log compaction had reached `endOffset`, and no tombstone below it could delete a row of the table. A job of an upsert table
- * needs this to tell a first pass over compacted records from a pass that compaction has overtaken. An append table has a mark only while it
- * is below `endOffset`. What compaction had removed by then is no gap, or one that is recorded.
+ * The progress of log compaction in one partition, as its Iceberg table last saw it. At the wall time `atMs`, compaction had reached
+ * `endOffset`, and no tombstone below that offset could delete a row of the table.
+ *
+ * A job of an upsert table uses this to tell two cases apart. Records that were compacted before the table began to read them are harmless.
+ * Compaction that has overtaken the table may have removed a tombstone that the table needs.
+ *
+ * An append table has a mark only while its offset is below `endOffset`. The records that compaction had removed by `atMs` either do not
+ * count as a gap in the table, or are already recorded as one.
  */
 export type CompactionMark = readonly [endOffset: number, atMs: number];
 
 export interface TableOrigin {
   readonly topicId: string;
   readonly mode: TableMode;
-  /** In an external catalog, the location of the cluster that writes the table. A copy of that cluster has the same topic ids. */
+  /**
+   * In an external catalog, the location of the cluster that writes the table. The topic id alone cannot identify that cluster, because a
+   * copy of the cluster has the same topic ids.
+   */
   readonly home?: string | undefined;
 }
 
-/** One state of a table. It never changes, and `Tables` accepts no copy of it. */
+/** One immutable state of a table. Pass this very object back to the methods of `Tables`, because they do not accept a copy. */
 export interface TableVersion extends TablePlace {
   readonly name: string;
   readonly uuid: string;
-  /** This is undefined if Weir has not created the table. Its schema then has no fields. */
+  /** The topic and the mode of the table. This is undefined if Weir has not created the table. `schema` then has no fields. */
   readonly origin: TableOrigin | undefined;
-  /** What `markAhead` has stored. */
+  /**
+   * If this is set, the table has stopped because it has offsets that its topic's log lacked. It is the message that `markAhead` has
+   * stored.
+   */
   readonly aheadOfLog?: string | undefined;
   readonly schema: TableSchema;
   readonly sequenceNumber: number;
-  /** Files whose name has a lower sequence number may be swept, unless a snapshot has them. */
+  /** Files whose name has a lower sequence number than this may be deleted, unless a snapshot uses them. */
   readonly floor: number;
   /** For each partition, the offset below which the table has all records. A missing partition has never been converted. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** The most recent gaps. */
+  /** The most recent ranges of offsets that the topic had deleted or compacted before they reached the table. */
   readonly gaps: readonly OffsetGap[];
   /** When offsets were last committed. */
   readonly committedAtMs: number | undefined;
-  /** These three values come from the last commit that set them. */
+  /** The next three fields are as in `TableChange`. Each has the value of the last Iceberg commit that set it. */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   readonly completeAtMs?: number | undefined;
   readonly keys?: KeyHistory | undefined;
-  /** The values that became null, in all rows that were ever written. */
+  /** The number of values that were ever written as null because their columns could not hold them. */
   readonly unfitValues?: number | undefined;
-  /** `errorRows` counts all that were ever written. */
+  /** The totals of the current snapshot. Only `errorRows` counts all error rows that were ever written, including removed ones. */
   readonly totals: Readonly<Record<"rows" | "deletedRows" | "files" | "bytes" | "errorRows", number>>;
 }
 
 /** A change that is committed as one snapshot. Without `offsets` it is a `replace`, which must not change the table's content. */
 export interface TableChange {
-  /** The partitions that advance. */
+  /** The new offsets of the partitions that advance. */
   readonly offsets?: ReadonlyMap<number, number> | undefined;
   readonly added: readonly DataFile[];
   /** The URIs of the removed files, from `listOpenFiles`. */
@@ -64,7 +75,9 @@ export interface TableChange {
   readonly errorRows?: number | undefined;
   readonly unfitValues?: number | undefined;
   readonly keys?: KeyHistory | undefined;
-  /** The compaction marks of partitions in `offsets`. One of them that has no entry loses its mark. */
+  /**
+   * The new `CompactionMark` of each partition in `offsets`. A partition that is in `offsets` and not in this map loses its stored mark.
+   */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   /** With this change, the table has all offsets that were uploaded before this wall time. */
   readonly completeAtMs?: number | undefined;
@@ -80,7 +93,7 @@ export type OpenFile = Pick<DataFile, "path" | "content" | "partition" | "rowCou
 };
 
 export interface Tables {
-  /** As in `Catalog`. */
+  /** `identity` names the catalog, and `maintains` says whether it merges and deletes files itself. See `Catalog`. */
   readonly identity: string;
   readonly maintains: boolean;
   /** Loads a table without reading a manifest. */
@@ -93,23 +106,33 @@ export interface Tables {
    * files. A repeated call makes no request.
    */
   listOpenFiles(version: TableVersion): Promise<readonly OpenFile[]>;
-  /** `schema` was derived from the version's. The ids of its new fields are provisional. */
+  /**
+   * Commits a new schema, which must be derived from the schema of `version`. The ids of its new fields are provisional, and are
+   * reassigned.
+   */
   evolve(version: TableVersion, schema: TableSchema): Promise<TableVersion | "conflict">;
   /**
-   * Transfers the table to a topic whose log equals that of its former topic up to `endOffsets`. A table offset beyond them is lowered. The
-   * table has no row there, because only the log start offset can pass records that are not uploaded, and a resync has checked the log.
+   * Transfers the table to a topic whose log equals that of the table's former topic up to `endOffsets`. A table offset beyond `endOffsets`
+   * is lowered to them. That is safe, because the table has no rows at those offsets. The table's offset passes records that were never
+   * uploaded only by following the log start offset, and the resync of a cluster link has checked the log.
    */
   adopt(version: TableVersion, topicId: string, endOffsets: readonly number[]): Promise<TableVersion | "conflict">;
-  /** Stores permanently that the table has offsets which its log lacked. `finding` says which. */
+  /**
+   * Stores permanently in the table that it has offsets which its topic's log lacked. `finding` is the message that names those offsets.
+   */
   markAhead(version: TableVersion, finding: string): Promise<TableVersion | "conflict">;
   /**
-   * Commits a change, and also expires snapshots and joins manifests. It rejects with the retryable Trouble "table-change-refused" if an
-   * added file is below the floor, a removed one is not open, an offset falls, or a `replace` changes the number of an append table's rows.
+   * Commits a change to the table, and also expires snapshots and merges manifests. It rejects with the retryable Trouble
+   * "table-change-refused" in these cases:
+   * - The sequence number of an added file is below `version.floor`.
+   * - A removed file is not among those of `listOpenFiles`.
+   * - The offset of a partition would fall.
+   * - A `replace` would change the number of rows in an append table.
    */
   commit(version: TableVersion, change: TableChange, lifetimes: Lifetimes): Promise<TableVersion | "conflict">;
   /**
-   * Call it about once an hour. It applies the retention, commits an expiry that frees a data file, and sweeps. It may run beside
-   * commits, which then conflict. Afterwards the caller loads the table again.
+   * Applies the table's retention, expires snapshots if that frees a data file, and deletes unused files. Call it about once an hour. It
+   * may run at the same time as `commit`, which may then return "conflict". Afterwards the caller must load the table again.
    */
   maintain(version: TableVersion, lifetimes: Lifetimes, signal: AbortSignal): Promise<{ readonly deletedFiles: number }>;
 }

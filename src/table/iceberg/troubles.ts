@@ -12,13 +12,15 @@ export function damaged(what: string, problem: string): Trouble {
   return nonRetryable("table-metadata-damaged", message, `restore the file, or ${REBUILD}`);
 }
 
-/** Another program has changed the table so that Weir cannot go on. `undo` is how to take that back, if there is a way. */
+/**
+ * Creates the error for a table that another program has changed so that Weir cannot write it. `undo` says how to revert that, if possible.
+ */
 export function changedOutside(problem: string, undo?: string): Trouble {
   const remedy = undo === undefined ? REBUILD : `${undo}, or ${REBUILD}`;
   return nonRetryable("table-changed-outside", toLine(problem), toLine(remedy));
 }
 
-/** Nothing was committed. The caller loads the table again, and repeats its jobs. */
+/** Creates the error for an invalid change of a table. Nothing was committed. The caller loads the table again, and repeats its jobs. */
 export function refusedChange(problem: string): Trouble {
   return new Trouble({ code: "table-change-refused", message: toLine(problem), retryable: true });
 }

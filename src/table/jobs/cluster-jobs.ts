@@ -51,7 +51,7 @@ export class ClusterJobs implements JobRunner {
     }
   }
 
-  /** The handler of `TABLE_JOB`. */
+  /** Handles the peer request `TABLE_JOB`, with which another broker starts, polls or cancels a job on this one. */
   serve(fromNodeId: number, call: JobCall): Promise<JobReply> {
     return this.#server.serve(fromNodeId, call);
   }

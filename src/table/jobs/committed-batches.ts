@@ -1,4 +1,7 @@
-/** Selects batches for an Iceberg table as `read_committed` does: no markers, and no aborted or empty batches. It yields often. */
+/**
+ * Selects the record batches for an Iceberg table as a `read_committed` consumer does. Transaction markers, aborted batches and empty
+ * batches are left out. The functions often yield to the event loop.
+ */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
@@ -23,14 +26,14 @@ export interface CommittedBatches {
   readonly bytes: Uint8Array;
   /** Three numbers for each batch: its first offset, the offset after it, and its count of records. */
   readonly spans: readonly number[];
-  /** The slice's next offset, or the offset at which the damage begins. */
+  /** The offset after the records that were read, or the offset of the first damaged batch. */
   readonly to: number;
   readonly damage: string | undefined;
-  /** Offsets that the source of a link has deleted before they were copied. */
+  /** The ranges of offsets that the source cluster of a cluster link had deleted before they were copied. */
   readonly losses: readonly { readonly from: number; readonly to: number }[];
 }
 
-/** Rejects with a Trouble. */
+/** Copies the records of `slice` into `target`, and loads them from storage where necessary. Rejects with a Trouble. */
 export async function copySlice(slice: RecordsSlice, target: Uint8Array, slices: TimeSlices): Promise<void> {
   for (let at = 0; at < slice.sizeBytes; ) {
     const length = Math.min(PIECE_BYTES, slice.sizeBytes - at);
@@ -40,7 +43,9 @@ export async function copySlice(slice: RecordsSlice, target: Uint8Array, slices:
   }
 }
 
-/** `bytes` has the batches of offsets [from, to). The batches that are kept are moved to its start. */
+/**
+ * Verifies the batches in `bytes`, which cover the offsets [from, to). The batches of committed records are moved to the start of `bytes`.
+ */
 export async function keepCommitted(
   bytes: Uint8Array,
   { from, to, aborted }: { readonly from: number; readonly to: number; readonly aborted: readonly AbortedTransaction[] },
@@ -87,7 +92,10 @@ export async function keepCommitted(
   return end();
 }
 
-/** How many records the batches have in [from, to). The two numbers differ only where a compacted batch is cut. */
+/**
+ * Returns the lowest and the highest possible number of records that the batches have in [from, to). The two differ only if `from` or `to`
+ * lies inside a compacted batch.
+ */
 export function countRecords(spans: readonly number[], from: number, to: number): { readonly least: number; readonly most: number } {
   let [least, most] = [0, 0];
   for (let at = 0; at < spans.length; at += 3) {

@@ -1,4 +1,7 @@
-/** One attempt to convert records for an Iceberg table. Partitions take turns, and the worker's counts are compared with the log's. */
+/**
+ * One attempt to convert records for an Iceberg table. The job's partitions are read in round-robin order, and their batches are sent to a
+ * worker process. The record counts that the worker reports are checked against those of the batches.
+ */
 
 import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -167,7 +170,7 @@ export class ConvertAttempt {
     this.recordCount += recordCount;
     this.#inputBytes += to === chunk.to ? bytes.length : Math.round((bytes.length * (to - from)) / (chunk.to - from));
     this.#pass(chunk, to);
-    // The partition comes first again, so the next job shows whether the schema has helped.
+    // The next job begins with this partition again, so that it shows whether the new table schema lets the partition advance.
     if (wantedSchema !== undefined && to === from) this.#context.history.lastPartition = reader.partition - 1;
   }
 
@@ -196,7 +199,10 @@ export class ConvertAttempt {
     return { ...changes, errorRows, ...findings, ...(!isAppend && { scanMs }) };
   }
 
-  /** Throws if the table must stop. Nothing is uploaded then. */
+  /**
+   * Checks whether the keys of an upsert table have changed their schema or partition, and returns the new `KeyHistory` if there is one.
+   * Throws if the table must stop. No file is uploaded then.
+   */
   #reviewKeys(outcome?: Outcome): JobResult["keys"] {
     return reviewKeys(this.#context.metadata.image, this.#job, outcome);
   }
@@ -206,7 +212,10 @@ export class ConvertAttempt {
     return this.#startMs + (isWorkerWanted() ? SHORT_JOB_MS : JOB_MS) - clock.monotonicMs();
   }
 
-  /** A partition that cannot be read holds up no other. It fails the first job that achieves nothing else. */
+  /**
+   * Builds the job's result. A partition that cannot be read must not hold up the others. So its retryable failure is thrown only if the
+   * job has made no other progress.
+   */
   #conclude(converted: Converted): JobResult {
     const readers = this.#readers;
     const failures = readers.flatMap(({ failure }) => failure ?? []);

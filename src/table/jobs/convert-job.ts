@@ -1,6 +1,6 @@
 /**
- * Converts records for an Iceberg table. If the worker exceeds a limit, it finds the cause, and retries up to the offsets that it had
- * reached.
+ * Converts records for an Iceberg table. If the worker process exceeds its time or memory limit, the job searches for the record that
+ * caused that. It then retries the conversion, up to the offsets that the failed attempt had reached.
  */
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { WorkerExhausted } from "../worker/worker-process.ts";
@@ -14,7 +14,8 @@ const MAX_ATTEMPTS = 4;
 export async function runConvertJob(job: ConvertJob, context: JobContext): Promise<JobResult> {
   const { clock, history, logger, metadata, meters, schemas } = context;
   const { topicId } = job.table;
-  // The settings that have enabled the table may also choose its schemas.
+  // If this broker does not see the table as enabled, its metadata is outdated. It must catch up, because the same change of the topic's
+  // settings may also choose the schemas of the records.
   if (readTableMode(metadata.image.getTopicById(topicId)?.configs ?? new Map()) === undefined) await metadata.readOn();
   const topic = metadata.image.getTopicById(topicId);
   if (topic === undefined) return { partitions: [], added: [], removed: [], gaps: [], errorRows: 0 };
@@ -32,7 +33,8 @@ export async function runConvertJob(job: ConvertJob, context: JobContext): Promi
     if (finding?.isAnyGuilty !== true) history.shrink(clock.monotonicMs());
     if (attempt.sentEnds.size > 0) ends = attempt.sentEnds;
     if (chunk === undefined || finding === undefined) continue;
-    // Without a poison record, the earlier chunks may have used up the memory.
+    // If no single record is the cause, the earlier batches of this job may have used up the worker's memory. The retry then ends before
+    // the batches at which the worker failed.
     const isLeftOut = !finding.isAnyGuilty && attempt.recordCount > 0;
     attempt.sentEnds.set(chunk.reader.partition, isLeftOut ? chunk.from : finding.safeEnd);
   }

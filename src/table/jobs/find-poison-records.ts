@@ -1,9 +1,9 @@
 /**
- * Finds the records that made an Iceberg worker process exceed its time or memory limit. New workers run the same batches record by record,
- * and their rows are discarded.
+ * Finds the *poison records* that made an Iceberg worker process exceed its time or memory limit. New worker processes run the same batches
+ * record by record, and their rows are discarded.
  *
- * A record is guilty if it exceeds the time limit, or ends a process in which it is the first. So each poison record has ended two
- * processes, and no memory of earlier records counts against it.
+ * A record counts as poison if it exceeds the time limit, or if it ends a process in which it is the first record. So each poison record
+ * has ended two processes, and it is not blamed for memory that earlier records have used.
  */
 import { NOTHING, PROGRESS } from "../worker/answers.ts";
 import type { BatchesOrder, ConvertTask, Step } from "../worker/messages.ts";
@@ -45,7 +45,9 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
   const { partition, endOffset } = chunk.reader;
   const endMs = clock.monotonicMs() + SEARCH_MS;
   let isAnyGuilty = false;
-  /** The offset at which a process has ended, unless that record is a poison record. */
+  /**
+   * The first offset at which a worker process has failed although that record is not a poison record. By default it is the chunk's end.
+   */
   let safeEnd = chunk.to;
   let from = chunk.from;
   for (let count = 0; ; count++) {
@@ -63,7 +65,7 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
       safeEnd = Math.min(safeEnd, from);
       continue;
     }
-    // Not even an error row can be made of this record.
+    // This record was already excluded from decoding, so the worker has failed even at making an error row of it.
     if (exclusions?.records.some(([offset]) => offset === from)) break;
     const problem = `${schema === undefined ? "Decoding the record" : "Preparing the record's schema"} ${end.excess}.`;
     const fields = { topic, partition, offset: from, stack: end.bugStack };

@@ -9,10 +9,13 @@ import type { JobResult, TableJob } from "./table-job.ts";
 
 /** The maximum number of concurrent job calls to one peer. A peer serves 256 calls at once, and transactions need most of them. */
 export const MAX_OPEN_CALLS = 16;
-/** The maximum number of those calls for one table, so that a backlog leaves calls for other tables. */
+/** The maximum number of concurrent job calls to one peer for one table, so that a table with a backlog leaves calls for other tables. */
 const MAX_CALLS_OF_TABLE = 12;
 const CALL_WITHIN_MS = ANSWER_WITHIN_MS + 10_000;
-/** Jobs with more files than this run one at a time, because a connection is closed when 32 MiB are queued in it. */
+/**
+ * Jobs that list more files than this are sent to a peer one at a time. Their requests are large, and a peer connection is closed when 32
+ * MiB are queued in it.
+ */
 const MANY_FILES = 2_000;
 
 export interface JobClientParts {
@@ -33,7 +36,7 @@ export class JobClient {
     return this.#lanes.values().reduce((sum, { calls, large }) => sum + calls.waitingCount + large.waitingCount, 0);
   }
 
-  /** After an abort, it settles when its open call has ended. */
+  /** Runs a job on another broker. If `signal` aborts, the promise still waits until the peer call in flight has ended. */
   run(nodeId: number, job: TableJob, signal: AbortSignal): Promise<JobResult> {
     const { calls, large } = this.#lanes.getOrInsertComputed(nodeId, () => ({
       calls: new FairSemaphore(MAX_OPEN_CALLS, MAX_CALLS_OF_TABLE),

@@ -17,7 +17,7 @@ export interface JobContext extends ReaderParts {
   readonly workers: WorkerPool;
   readonly schemas: TableSchemas;
   readonly history: TableHistory;
-  /** Its reason is a Trouble. */
+  /** Aborts when the job is cancelled or times out. The abort reason is a Trouble. */
   readonly signal: AbortSignal;
   /** Whether another table is waiting for this job's worker. */
   isWorkerWanted(): boolean;

@@ -18,7 +18,7 @@ const PARQUET_MAGIC = Buffer.from("PAR1");
 
 export type FileChanges = Pick<JobResult, "added" | "removed" | "deadRows">;
 
-/** Throws BrokenProtocol. */
+/** Checks a response of the worker process. Throws BrokenProtocol if `isTrue` is false. `otherwise` describes what the worker has sent. */
 export function expectThat(isTrue: boolean, otherwise: string): void {
   if (!isTrue) throw new BrokenProtocol(otherwise);
 }
@@ -48,7 +48,10 @@ export class JobFiles {
     return this.#use((store) => Promise.all(ranges.map((range) => this.#read(store, range))));
   };
 
-  /** Checks the outcome, and uploads its files. `merged` are indexes of files that are removed. */
+  /**
+   * Validates the worker's outcome, uploads its new files, and returns which files the table gains and loses. `merged` has the indexes,
+   * among the job's files, of those that a merge has replaced.
+   */
   async settle(
     worker: WorkerProcess,
     { rows, deletes = NO_DELETES, deadCounts }: Outcome,

@@ -1,4 +1,6 @@
-/** Runs the conversions and merges of Iceberg tables on this broker, at most `table.workers` at once. Tables take turns. */
+/**
+ * Runs the conversions and merges of Iceberg tables on this broker, at most `table.workers` at once. The tables share the workers fairly.
+ */
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -15,7 +17,10 @@ import { TableHistory } from "./table-history.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 import { TableSchemas, type TableSchemasParts } from "./table-schemas.ts";
 
-/** The timeout of a job. It covers the scan, the search for costly records and the upload, on a busy machine. */
+/**
+ * The timeout of a job. Even on a busy machine it must cover the scan of existing files, the search for records that exceed the worker's
+ * limits, and the upload.
+ */
 const MAX_JOB_MS = 15 * 60_000;
 const MAX_HISTORIES = 1_000;
 const BUFFERS = { retainedBytes: 4 * 1024 ** 2, idleMs: 2_000 };
@@ -44,7 +49,7 @@ export class JobHost {
     this.#buffers = new BufferPool({ clock: parts.clock, ...BUFFERS });
   }
 
-  /** Rejects with a Trouble, and the reason of `signal` must be one. */
+  /** Runs a job when a worker is free. Rejects with a Trouble. The abort reason of `signal` must be a Trouble too. */
   async run(job: TableJob, signal: AbortSignal): Promise<JobResult> {
     if (job.kind !== "convert" && job.kind !== "merge") {
       throw new Trouble({ code: "peer-unsupported", message: "the broker's release does not know this kind of job", retryable: true });

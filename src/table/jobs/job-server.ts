@@ -6,10 +6,11 @@ import type { JobCall, JobReply } from "./job-call.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 
 export const ANSWER_WITHIN_MS = 5_000;
-/** The time after a call within which the caller must poll again. */
+/** The time after a call within which the caller must poll the job again. Otherwise the job is cancelled. */
 export const LEASE_MS = ANSWER_WITHIN_MS + 10_000;
 /**
- * The maximum number of jobs of one peer. A caller runs at most 16, but the jobs of its previous process stay until their leases expire.
+ * The maximum number of jobs that this broker runs for one peer. A peer runs at most 16 at once. But after it restarts, the jobs of its
+ * previous process stay until `LEASE_MS` has passed.
  */
 const MAX_JOBS_OF_PEER = 64;
 

@@ -1,8 +1,9 @@
 /**
- * Reads one partition for its Iceberg table: only records that are in the object store, and whose transaction markers are there too. So a
- * lost WAL takes nothing back that a table has.
+ * Reads one partition for its Iceberg table. It reads only records that are in the object store, and whose transaction markers are there
+ * too. So even the loss of a WAL cannot remove records from the log that the table already has.
  *
- * The reader ends where the partition moves or its log start passes. What it has returned until then stays valid, and the next job goes on.
+ * The reader ends early if the partition moves to another broker, or if the log start offset passes the reader's position. What it has
+ * returned until then stays valid, and the next job continues from there.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -21,18 +22,19 @@ import { aheadOfLog, lostChanges, TableStop } from "./table-stops.ts";
 const READ_BYTES = 512 * 1024;
 const TURN_BYTES = 16 * 1024 ** 2;
 /**
- * A job gets the read-ahead of one stream of a consumer that reads this number of streams. That leaves most of the block cache to
- * consumers.
+ * Storage divides a consumer's read-ahead among the partitions that it reads. A job claims to read this many, so it gets only that
+ * fraction. That leaves most of the block cache to consumers.
  */
 const STREAMS_IN_ROTATION = 8;
 /**
- * Blocks that are read ahead are decompressed in parallel, which takes CPU time away from client requests for milliseconds. So a reader
- * starts to read ahead only when its reads have waited longer than this, as they do for a remote store.
+ * How long a partition's reads may wait in total before read-ahead begins: 25 ms, and 8 ms more for each MiB read. Reads from a remote
+ * object store wait longer than that. Read-ahead is avoided otherwise, because its blocks are decompressed in parallel, which takes CPU
+ * time away from client requests for milliseconds.
  */
 const TOLERATED_WAIT = { firstMs: 25, msPerByte: 8 / 1024 ** 2 };
 /**
- * The assumed duration of a run of log compaction. Tombstones age from the start of the run, which is taken to be this long before its
- * results.
+ * The assumed duration of a run of log compaction. The age of a tombstone counts from the start of the run that first passes it. That start
+ * is taken to be this long before the run's results were recorded.
  */
 const RUN_MS = 3_600_000;
 
@@ -45,11 +47,11 @@ export interface ReaderParts {
   readonly topicRules: Pick<TopicRulesCache, "get">;
 }
 
-/** The committed batches of offsets [from, to). */
+/** The batches of committed records that one read has returned for the offsets [from, to). */
 export interface Chunk extends CommittedBatches {
   readonly reader: PartitionReader;
   readonly from: number;
-  /** Taken from `ReaderParts.buffers`. */
+  /** The pooled buffer that holds the batches. It must be returned to `ReaderParts.buffers`. */
   readonly memory: Uint8Array;
 }
 
@@ -66,14 +68,17 @@ export class PartitionReader {
   #log: PartitionLog | undefined;
   #mark: CompactionMark | undefined;
   #deleted: OffsetGap | undefined;
-  /** The range that log compaction has passed. Some of its records may still exist. */
+  /** The offsets that log compaction has processed before the table could read them. Some of their records may still exist. */
   #compacted: OffsetGap | undefined;
-  /** The gaps of uncopied offsets that the reader has seen. The job may not convert that far. */
+  /**
+   * The offsets that the source of a cluster link had deleted before they were copied. They include ranges that the reader has read and
+   * that the job may not get to convert.
+   */
   readonly #uncopied: OffsetGap[] = [];
   #isOwned = true;
   #isEnded = false;
   #hasConverted = false;
-  /** The remaining tolerated wait before read-ahead begins. Once it is negative, it stays negative. */
+  /** How much longer reads may wait for storage before read-ahead begins (`TOLERATED_WAIT`). Once it is negative, it stays negative. */
   #waitLeftMs = TOLERATED_WAIT.firstMs;
   /** The offset below which the job has converted everything. */
   #to: number;
@@ -94,7 +99,7 @@ export class PartitionReader {
     this.#endOffset = view === undefined ? -1 : Math.max(view.committedEndOffset, view.logStartOffset);
     this.#isOwned = typeof parts.partitions.find(topic.topicId, start.partition) !== "string";
     if (this.#isAppend && start.from === undefined && start.mark === undefined) this.#renewMark();
-    // An idle partition is not opened.
+    // A partition without new records ends at once, so its log is never opened.
     this.#isEnded = !this.#isOwned || this.#to === this.#endOffset;
   }
 
@@ -110,7 +115,10 @@ export class PartitionReader {
     return this.#hasConverted || this.#deleted !== undefined;
   }
 
-  /** This is undefined if this broker does not lead the partition, and nothing of it was converted. */
+  /**
+   * How far the job has converted the partition. It is undefined if this broker does not lead the partition and has converted nothing of
+   * it.
+   */
   get progress(): PartitionProgress | undefined {
     if (!this.#isOwned && !this.hasAdvanced) return undefined;
     const { partition, from } = this.#start;
@@ -118,7 +126,10 @@ export class PartitionReader {
     return { partition, from, to: this.#to, hasMore: this.#to < this.#endOffset, ...(mark && { mark }) };
   }
 
-  /** The gaps that are committed together with `progress`. */
+  /**
+   * The offsets whose records were deleted or compacted before the table could read them. They are stored in the table together with
+   * `progress`.
+   */
   get gaps(): readonly OffsetGap[] {
     if (this.progress === undefined) return [];
     const passed = this.#uncopied.filter(({ to }) => to <= this.#to);
@@ -138,8 +149,8 @@ export class PartitionReader {
   }
 
   /**
-   * Reads this partition's share of the round robin among partitions. Storage is told where the share ends, so it reads no blocks ahead
-   * that would wait in the cache. It rejects only for a bug.
+   * Reads this partition for one step of the job's round robin: about 16 MiB, or everything if it is the only partition left. Storage
+   * receives the offset at which the step ends, so that it does not read blocks ahead that would wait in the cache. Rejects only for a bug.
    */
   async *readTurn(isAlone: boolean, signal: AbortSignal): AsyncGenerator<Chunk> {
     let turnEnd = Number.POSITIVE_INFINITY;
@@ -153,7 +164,7 @@ export class PartitionReader {
     }
   }
 
-  /** Returns undefined if the reader or its share of the round robin has ended. */
+  /** Reads the next batches below the offset `turnEnd`. Returns undefined if there are none, or if the reader has ended. */
   async #read(turnEnd: number, signal: AbortSignal): Promise<Chunk | undefined> {
     try {
       signal.throwIfAborted();
@@ -198,11 +209,12 @@ export class PartitionReader {
     const { partitions, metadata } = this.#parts;
     const { topicId } = this.#topic;
     const { from } = this.#start;
-    // Another owner may have uploaded more, in slots that this broker has not read.
+    // The table's offset is beyond the end that this broker knows. A former leader may have uploaded more records, in entries of the
+    // metadata log that this broker has not read yet.
     if (this.#to > this.#endOffset && (await metadata.readOn()) === false) {
       throw new Trouble({ code: "metadata-unavailable", message: "the metadata log cannot be read", retryable: true });
     }
-    // `open` would wait for a frozen log, which can be read.
+    // `find` is tried first. `open` would wait while the log is frozen against appends, although such a log can be read.
     const log = partitions.find(topicId, this.partition) ?? (await partitions.open(topicId, this.partition));
     if (!(log instanceof PartitionLog) || !log.isServing) return this.#lose();
     const { logStartOffset, stream } = log;
@@ -238,7 +250,8 @@ export class PartitionReader {
     const memory = buffers.take(sizeBytes);
     const aborted = log.listAborted(from, to);
     try {
-      // Aborted transactions are forgotten below the log start and where log compaction has purged them. A closed log notices neither.
+      // `aborted` may be incomplete in three cases, and the read is then discarded. The log forgets aborted transactions below its start
+      // offset. It also forgets those that log compaction has purged. And a closed log no longer updates either of those offsets.
       const isPurged = log.purgedEndOffset !== purgedEndOffset && from < log.purgedEndOffset;
       if (isPurged || from < log.logStartOffset || !log.isServing) return undefined;
       this.#checkCompaction();
@@ -271,9 +284,12 @@ export class PartitionReader {
   }
 
   /**
-   * A tombstone that the table has not read matters only if the table has read an older value of its key. Log compaction removes that value
-   * when it first passes the tombstone, and the tombstone `delete.retention.ms` later. So none is lost below the mark's offset, or soon after
-   * its time. Half of the retention is left for a run that was under way then.
+   * Stops an upsert table if log compaction may have removed a tombstone that the table needs.
+   *
+   * A tombstone that the table has not read matters only if the table has read an older value of its key. Compaction removes that value
+   * when it first passes the tombstone, and removes the tombstone `delete.retention.ms` later. So no needed tombstone is lost below the
+   * offset of the `CompactionMark`, or soon after the mark's time. "Soon" is half of `delete.retention.ms`. The other half allows for a
+   * compaction run that was under way at the mark's time.
    */
   #checkTombstones(): void {
     const compactedEnd = this.#getCompactedEnd();
@@ -295,7 +311,10 @@ export class PartitionReader {
     this.#renewMark();
   }
 
-  /** A quiet table commits no mark, so its last one may be much older than the run that has passed it. */
+  /**
+   * Moves the time of the `CompactionMark` forward, to `RUN_MS` before the latest time at which log compaction had not yet passed its
+   * offset. A table without new records makes no commits, so its stored mark may be much older than that.
+   */
   #postdateMark(): void {
     if (this.#mark === undefined) return;
     const { metadata, clock } = this.#parts;
@@ -315,7 +334,10 @@ export class PartitionReader {
   }
 }
 
-/** Makes an error retryable. A table waits for its log and its store, whatever is wrong with them. */
+/**
+ * Makes an error retryable, so that the table waits instead of stopping. This applies to all errors of the partition's log and the object
+ * store.
+ */
 export function toRetryable(trouble: Trouble): Trouble {
   const { code, message, remedy } = trouble;
   return trouble.retryable ? trouble : new Trouble({ code, message, ...(remedy !== undefined && { remedy }), retryable: true });

@@ -1,13 +1,15 @@
 /**
- * What a broker remembers of the jobs of one Iceberg table, such as poison records. None of it is stored, and a new leader learns it again.
+ * What a broker remembers of the jobs of one Iceberg table, such as *poison records*, which make the worker process exceed its time or
+ * memory limit. None of it is stored, so a new leader learns it again.
  *
- * Each costly record takes seconds to find. Where several lie close together, the records behind them that have the same schema are not
- * decoded either. That stretch doubles while costly records follow it, so the time grows only with the logarithm of their number.
+ * Each poison record takes seconds to find. Where several lie close together, a *stretch* of the following offsets is skipped too. Its
+ * records become error rows without being decoded if they have the same schema as those poison records. If another poison record follows
+ * the stretch, the next stretch is twice as long. So the search time grows only with the logarithm of the number of poison records.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Exclusions } from "../worker/messages.ts";
 
-/** A stretch begins when this number of costly `records` lie within this number of `offsets`. */
+/** If 4 poison records lie within 4,000 offsets, the following records with the same schema are not decoded for a stretch of offsets. */
 export const DENSE = { records: 4, offsets: 4_000 } as const;
 const MAX_PARTITIONS = 256;
 const MAX_RECORDS = 64;
@@ -24,7 +26,7 @@ export interface PoisonRecord {
 }
 
 interface PartitionHistory {
-  /** The poison records, with the newest last. */
+  /** The records that have made the worker process exceed a limit, with the newest last. */
   poisonRecords: PoisonRecord[];
   stretches: (Exclusions["stretches"][number] & { readonly length: number })[];
 }
@@ -36,15 +38,15 @@ export class TableHistory {
   #scale = 1;
   #shrunkUntilMs = 0;
 
-  /** The factor for the usual sizes of row groups, files and keys. */
+  /** Returns the factor, at most 1, by which a job reduces its size limits for row groups, files and the memory of keys. See `shrink`. */
   getScale(nowMs: number): number {
     if (nowMs >= this.#shrunkUntilMs) this.#scale = 1;
     return this.#scale;
   }
 
   /**
-   * Reduces the sizes after a worker was exhausted without a single record being the cause. The first time changes no size, because the
-   * worker's earlier jobs may be the cause.
+   * Reduces the sizes of row groups and files, after a worker process has exceeded a limit and no single record was the cause. The first
+   * call within an hour changes no size, because the worker's earlier jobs may be the cause.
    */
   shrink(nowMs: number): void {
     this.#scale = nowMs < this.#shrunkUntilMs ? Math.max(MIN_SCALE, this.#scale / SHRINKING) : 1;
@@ -61,7 +63,10 @@ export class TableHistory {
     return records.length + stretches.length === 0 ? undefined : { records, stretches };
   }
 
-  /** No stretch passes `endOffset`, so records that are written later are always decoded. */
+  /**
+   * Remembers a record that exceeds the worker's limits. If several lie close together, a stretch of the following offsets is excluded from
+   * decoding too. A stretch never passes `endOffset`, the partition's current end, so records that are written later are always decoded.
+   */
   addPoisonRecord(partition: number, poisonRecord: PoisonRecord, endOffset: number): void {
     const history = this.#partitions.getOrInsertComputed(partition, () => ({ poisonRecords: [], stretches: [] }));
     history.poisonRecords = [...history.poisonRecords.slice(1 - MAX_RECORDS), poisonRecord];

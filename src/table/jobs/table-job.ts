@@ -21,34 +21,43 @@ export interface PartitionStart {
   readonly partition: number;
   /** This is undefined if the table has no offset yet. The job then begins at the log start offset, which is not a gap. */
   readonly from: number | undefined;
-  /** The mark is committed with the offset. A job gets the mark of the previous result. */
+  /**
+   * The progress of log compaction that is stored in the table with the partition's offset. A job gets the one from the previous job's
+   * result.
+   */
   readonly mark?: CompactionMark | undefined;
 }
 
-/** A conversion, which runs on the leader of the partitions. Except in an append table, it has one partition. */
+/**
+ * A job that converts records to Parquet. It runs on the leader of its partitions. Only a job for an append table may have several
+ * partitions.
+ */
 export interface ConvertJob {
   readonly kind: "convert";
   readonly table: JobTable;
   readonly partitions: readonly PartitionStart[];
-  /** All files of the partition, with their deletes. Empty in an append table. */
+  /** All data files and delete files that the table has for the partition. It is empty for an append table. */
   readonly files: readonly JobFile[];
-  /** These three are absent in an append table. */
+  /** What an upsert table knows of the schemas of its keys. This field and the next two are absent for an append table. */
   readonly keys?: KeyHistory | undefined;
   /** Whether the table has no row in any partition. */
   readonly isEmpty?: boolean | undefined;
-  /** The topic's state when `weir table resume` last ran. What had happened by then does not stop the table. */
+  /**
+   * The topic's partition count and the partition's end offset when `weir table resume` last ran. Problems up to there do not stop the
+   * table.
+   */
   readonly accepted?: { readonly partitionCount: number; readonly endOffset: number } | undefined;
 }
 
 /**
- * A merge, which can run on any broker. The live rows of `merged` become one file, and its name has their schema id. `files` is as in a
- * conversion. With nothing to merge, the job only counts dead rows.
+ * A job that merges Parquet files. It can run on any broker. The rows of `merged` that are not deleted become one file, whose name has the
+ * schema id of those files. `files` is as in `ConvertJob`. If `merged` is empty, the job only counts the deleted rows.
  */
 export interface MergeJob {
   readonly kind: "merge";
   readonly table: JobTable;
   readonly partition?: number | undefined;
-  /** Weir's own files of one schema. */
+  /** The files to merge. Weir has written all of them, with the same schema. */
   readonly merged: readonly JobFile[];
   readonly files: readonly JobFile[];
 }
@@ -56,7 +65,7 @@ export interface MergeJob {
 export type TableJob = ConvertJob | MergeJob;
 
 export interface PartitionProgress extends PartitionStart {
-  /** The next job begins here. */
+  /** The offset at which the partition's next job begins. */
   readonly to: number;
   /** Whether the job has ended at one of its limits, so that more could be converted at once. */
   readonly hasMore: boolean;
@@ -67,29 +76,34 @@ export interface JobResult {
   readonly partitions: readonly PartitionProgress[];
   /** The new files, which are already uploaded. */
   readonly added: readonly DataFile[];
-  /** Merged files, earlier files of deletes, and files whose rows are all dead. */
+  /** The URIs of the files that leave the table: merged files, replaced delete files, and data files whose rows are all deleted. */
   readonly removed: readonly string[];
   readonly gaps: readonly OffsetGap[];
   readonly errorRows: number;
   readonly lastError?: string | undefined;
   /** The number of values that became null, because their columns cannot hold them. */
   readonly unfitValues?: number | undefined;
-  /** The key history that replaces the job's. If it is absent, the job's stays. */
+  /** The table's new `KeyHistory`. It is absent if the job has not changed the one that it received. */
   readonly keys?: KeyHistory | undefined;
-  /** The job has stopped before a record that needs this schema. The broker has checked that it evolves from the job's. */
+  /**
+   * If this is set, the job has stopped before a record that needs this new table schema. The broker has checked that it is a valid
+   * evolution of the job's schema.
+   */
   readonly wantedSchema?: TableSchema | undefined;
-  /** The partition of that record. */
+  /** The partition of the record that needs `wantedSchema`. */
   readonly wantedBy?: number | undefined;
   /**
    * The number of deleted rows by URI, for all files of the partition that have any after this job. It is absent in an append table, and if
    * the job has read no record.
    */
   readonly deadRows?: Readonly<Record<string, number>> | undefined;
-  /** How long the search for replaced rows took. */
+  /** How long a job for an upsert table took to scan the existing files for the rows that its records replace. */
   readonly scanMs?: number | undefined;
 }
 
 export interface JobRunner {
-  /** Rejects with a Trouble. If it is not retryable, the table must stop. `nodeId` may be this broker's. */
+  /**
+   * Runs a job on the broker `nodeId`, which may be this one. Rejects with a Trouble. If the Trouble is not retryable, the table must stop.
+   */
   run(nodeId: number, job: TableJob, signal: AbortSignal): Promise<JobResult>;
 }

@@ -23,10 +23,16 @@ import { encodeJson, type SchemaQuestion } from "../worker/messages.ts";
 
 const MAX_CACHED_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
-/** How long a cached schema is trusted. Another registry that writes `_schemas` deletes schemas without a note in the metadata log. */
+/**
+ * How long a cached schema is trusted. A third-party schema registry that writes the topic `_schemas` can delete a schema without any
+ * change in Weir's metadata log.
+ */
 const TRUSTED_MS = 60_000;
 const CONDEMNED_MS = 3_600_000;
-/** How long a table waits for a link to copy `_schemas`. A source may have no `_schemas`, and a stopped copy may never continue. */
+/**
+ * How long a table waits for a cluster link to copy the topic `_schemas`. The wait is limited because the source cluster may have no such
+ * topic, and a stopped copy may never continue.
+ */
 const COPY_WAIT_MS = 15 * 60_000;
 const NO_SCHEMA = new Uint8Array(0);
 /** These error codes mean that the stored schema cannot be assembled, now or later. */
@@ -39,7 +45,10 @@ export interface TableSchemasParts {
   readonly registry: RegistryPort;
 }
 
-/** Resolves with a `FoundSchema` as JSON, or empty for undefined. Rejects with a retryable Trouble. */
+/**
+ * Looks up a schema for the worker. Resolves with a `FoundSchema` as JSON, or with no bytes if there is no schema. Rejects with a retryable
+ * Trouble.
+ */
 export type FindSchema = (question: SchemaQuestion) => Promise<Uint8Array>;
 
 const refuse = (refusal: string): Uint8Array => encodeJson({ refusal } satisfies FoundSchema);
@@ -54,7 +63,10 @@ function readError(body: Uint8Array): { readonly code?: unknown; readonly messag
 
 export class TableSchemas {
   readonly #parts: TableSchemasParts;
-  /** The cache has only schemas that were found by id. The latest version and a rejection may change at any time. */
+  /**
+   * The cache has only schemas that were found by id. The latest version of a subject, and the outcome of a failed lookup, may change at
+   * any time.
+   */
   readonly #cache = new LruCache<{ readonly found: Uint8Array; readonly askedMs: number }>(MAX_CACHED_BYTES);
   readonly #condemned: RecentRefusals;
 
@@ -98,8 +110,9 @@ export class TableSchemas {
   }
 
   /**
-   * This is called for an unknown schema id. While a link copies `_schemas`, the registry itself waits for the source. This makes the table
-   * wait before that copy begins, and when it has stopped.
+   * Handles an unknown schema id in a topic that a cluster link copies. It throws a retryable error if the link should copy `_schemas` too,
+   * and that copy has not begun or has stopped. The table then waits for the schema. While the copy runs, the registry itself does the
+   * waiting.
    */
   #checkCopy(topic: TopicView): void {
     const { clock, config, metadata } = this.#parts;
@@ -117,8 +130,9 @@ export class TableSchemas {
   }
 
   /**
-   * Returns the schema that the topic's settings choose, or undefined if they choose none. If it cannot be found, the table waits, so that
-   * a typing error costs no rows.
+   * Returns the schema that the topic's settings name for keys or values without a schema id, or undefined if they name none. If that
+   * schema cannot be found, it throws a retryable error. So a typo in the setting makes the table wait, and does not turn records into
+   * error rows.
    */
   async #findChosen(topic: TopicView, part: RecordPart, hasRegistry: boolean): Promise<Uint8Array | undefined> {
     const choice = readSchemaChoice(topic.configs, part);
@@ -137,7 +151,9 @@ export class TableSchemas {
     );
   }
 
-  /** The records of a fork have the subjects of its sources. */
+  /**
+   * Looks up a schema in the subjects of the topic. For a forked topic it also tries the subjects of the topics that it was forked from.
+   */
   async #find(topic: TopicView, question: SchemaQuestion): Promise<Uint8Array> {
     let refusal: string | undefined;
     for (const name of new Set([topic.name, ...(SOURCE_NAMES.get(this.#parts.metadata.image, topic.topicId) ?? [])])) {
@@ -150,7 +166,10 @@ export class TableSchemas {
     return refuse(refusal!);
   }
 
-  /** A string result says that no subject of this topic name has the schema. */
+  /**
+   * Looks up a schema in the subjects of the topic name `name`. If none of them has it, the result is the registry's error message as a
+   * string.
+   */
   async #findUnder(name: string, topic: TopicView, { part, id }: SchemaQuestion): Promise<Uint8Array | string> {
     const { clock, config, metadata, registry } = this.#parts;
     const strategy = getTopicValue(topic.configs, `confluent.${part}.subject.name.strategy`, config);

@@ -1,6 +1,6 @@
 /**
  * The errors with which a conversion stops an Iceberg table. An upsert table stops where it would otherwise keep rows that were changed or
- * deleted. `weir table resume` lets it pass all such places that the topic has by then.
+ * deleted. `weir table resume` makes the table ignore these conditions for all records that the topic has at that time.
  */
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -31,13 +31,19 @@ export function lostChanges(topic: TopicView, what: string): Trouble {
   return new TableStop("table-changes-lost", message, `${resume(topic)}, or ${rebuild(topic)}`);
 }
 
-/** Creates a stop that a rebuild alone cannot fix, because the topic's records would give a new table the same rows. */
+/**
+ * Creates an error that stops the table, and that rebuilding the table alone cannot fix. The topic's records would give a new table the
+ * same stale rows.
+ */
 function staleRows(topic: TopicView, code: ResumableCode, message: string): Trouble {
   const reload = `delete the topic's records, run ${drop(topic)} ${OUTSIDE}, and send all rows again, as a snapshot of Debezium does`;
   return new TableStop(code, message, `${resume(topic)}. For exact rows, ${reload}`);
 }
 
-/** Returns what an upsert table knows of its keys after the job, if that is new. Throws a TableStop. */
+/**
+ * Returns the `KeyHistory` of an upsert table after the job, or undefined if it has not changed. Throws a TableStop if the table could keep
+ * stale rows, because the source was truncated, the topic has grown or the schema of the keys has changed.
+ */
 export function reviewKeys(image: ImageView, job: ConvertJob, outcome?: Outcome): KeyHistory | undefined {
   const topic = image.getTopicById(job.table.topicId);
   if (topic === undefined || job.table.mode === "append") return undefined;
@@ -71,7 +77,10 @@ function reviewGrowth(image: ImageView, topic: TopicView, { accepted, isEmpty }:
   throw staleRows(topic, "table-keys-changed", `${grown}. That moves keys, so a key could get two rows, and a deleted row could stay`);
 }
 
-/** Why a key of the new form cannot find its earlier row. */
+/**
+ * Returns why a key that is serialized in the new `form` would not replace the row of the same key in a `known` form, or undefined if it
+ * would.
+ */
 function findEffect(known: readonly KeyForm[], form: KeyForm, partitionCount: number): string | undefined {
   const earlier = known.filter((other) => mayShareKeys(other, form));
   if (earlier.length === 0) return undefined;

@@ -11,7 +11,7 @@ const [FIRST_SURROGATE, LAST_SURROGATE, LAST_CODE_POINT] = [0xd800, 0xdfff, 0x10
 
 export interface Bounds {
   readonly lower: Buffer;
-  /** This is undefined if no value of the allowed length is great enough. */
+  /** The upper bound. It is undefined if no value within the length limit is at least as great as the maximum. */
   readonly upper: Buffer | undefined;
 }
 
@@ -20,7 +20,9 @@ export interface PlainRange {
   readonly max: Buffer;
 }
 
-/** `ranges` is not empty, and has no NaN. */
+/**
+ * Combines the minimum and maximum of each row group into the bounds of one column of a file. `ranges` must not be empty or contain NaN.
+ */
 export function joinBounds(column: ParquetColumn, ranges: readonly PlainRange[], maxLength: number): Bounds {
   const compare = (left: Buffer, right: Buffer): number => {
     const [first, second] = [readNumber(column, left), readNumber(column, right)];
@@ -37,7 +39,7 @@ export function joinBounds(column: ParquetColumn, ranges: readonly PlainRange[],
   return { lower: readNumber(column, min) === 0 ? zero(0x80) : min, upper: readNumber(column, max) === 0 ? zero(0) : max };
 }
 
-/** Returns undefined if the values sort as unsigned bytes. */
+/** Decodes a PLAIN-encoded Parquet value as a number. Returns undefined for the types that sort as unsigned bytes. */
 function readNumber({ physical }: ParquetColumn, plain: Buffer): number | bigint | undefined {
   switch (physical) {
     case "INT32":

@@ -1,4 +1,7 @@
-/** The keys that one job writes to an Iceberg upsert table, in one array. The addon builds a hash set at their first search. */
+/**
+ * Collects the keys that one job writes to an Iceberg upsert table, in one byte array. The native addon builds a hash set of them when it
+ * is first needed.
+ */
 import { assert } from "../../base/assert.ts";
 import { type KeySet, type ParquetAddon, viewNumbers } from "../../native/parquet-addon.ts";
 import { decode, OpenedFile } from "./opened-file.ts";
@@ -6,9 +9,11 @@ import type { KeyChanges, ReadableFile } from "./parquet-files.ts";
 import { concatPositions } from "./positions.ts";
 
 const FIRST_CAPACITY = 1024;
-/** Below this length, a loop is faster than a view and a copy. */
+/** The key length up to which copying byte by byte is faster than `subarray` and `set`. */
 const SHORT_KEY_BYTES = 48;
-/** The hash set's cells for each key. It is at most a quarter full, so that most searches for other keys end at a free slot. */
+/**
+ * The number of hash table slots for each key. The table is at most a quarter full, so that most lookups of absent keys end at a free slot.
+ */
 const CELLS_PER_KEY = 4;
 
 export class NotedKeys implements KeyChanges {

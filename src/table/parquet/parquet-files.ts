@@ -12,14 +12,14 @@ export interface ReadableFile {
   readonly path: string;
   readonly sizeBytes: number;
   readonly rowCount: number;
-  /** Later reads do not change the result. */
+  /** Reads the bytes [start, end) of the file. The returned array stays valid after later reads. */
   read(start: number, end: number): Uint8Array;
 }
 
 export interface FileWriter {
   /** The size of the row groups so far, encoded and compressed. */
   readonly sizeBytes: number;
-  /** It keeps no reference to the group's arrays. */
+  /** Writes a row group. The writer keeps no reference to the group's arrays. */
   add(group: RowGroup): void;
   finish(): WrittenFile;
 }
@@ -31,11 +31,17 @@ export type DeadRows = ReadonlyMap<string, Uint32Array>;
 export interface KeyChanges {
   /** The memory that it takes. */
   readonly sizeBytes: number;
-  /** `position` is the new row's in the job's file, or -1 for a deletion. */
+  /**
+   * Records the key in `bytes[start, end)`. `position` is the position of the key's new row in the job's data file, or -1 if the key is
+   * deleted.
+   */
   note(bytes: Uint8Array, start: number, end: number, position: number): void;
   /** Returns the rows of the job's file that a later record of the job has replaced, in ascending order. */
   listReplaced(): Uint32Array;
-  /** Returns the rows of an earlier file whose `_kafka_key` was noted, in ascending order. It reads only that column. */
+  /**
+   * Returns the positions, in ascending order, of those rows of an existing file whose `_kafka_key` was passed to `note`. It reads only
+   * that column.
+   */
   findRows(file: ReadableFile, keyFieldId: number): Uint32Array;
 }
 

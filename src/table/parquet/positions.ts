@@ -16,7 +16,7 @@ export function concatPositions(lists: readonly Uint32Array[]): Uint32Array {
   return all;
 }
 
-/** It may change its argument. */
+/** Returns the positions in ascending order and without duplicates. It may sort `positions` in place. */
 export function sortDistinct(positions: Uint32Array): Uint32Array {
   return isRising(positions) ? positions : positions.sort().filter((position, at) => at === 0 || position !== positions[at - 1]);
 }

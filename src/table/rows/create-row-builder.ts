@@ -11,14 +11,17 @@ import { Tombstones } from "./tombstones.ts";
 
 const MAX_ERROR_CHARACTERS = 1000;
 
-/** These events say nothing about the row of their key. */
+/**
+ * The error messages for Debezium's truncate and message events, by their `op`. Such an event does not replace or delete the row of any
+ * key.
+ */
 const LONE_OPERATIONS: ReadonlyMap<string | undefined, string> = new Map([
   ["t", "The source table was truncated. Its earlier rows stay in this table."],
   ["m", "The change event is a message, and has no row."],
 ]);
 
 const UNAVAILABLE = Buffer.from("__debezium_unavailable_value");
-/** The placeholder is also searched in base64, which is how JSON encodes bytes. */
+/** Debezium's placeholder for an omitted value, as plain bytes and in base64. JSON encodes bytes in base64. */
 const UNAVAILABLE_MARKS = [UNAVAILABLE, Buffer.from(UNAVAILABLE.toString("base64"))];
 const UNAVAILABLE_PROBLEM = `The source has left out a large value that has not changed, so its column has ${UNAVAILABLE}. In PostgreSQL, set REPLICA IDENTITY FULL on the table.`;
 
@@ -58,7 +61,8 @@ class Builder implements RowBuilder {
     if (this.#isKeyed && keyStart >= 0 && this.#tombstones.has(record)) return "deletion";
     const value = valueStart < 0 ? undefined : this.#values.find(record, valueStart, record.valueEnd);
     if (this.#isKeyed && keyStart < 0) {
-      // A truncation is recognized only once its schema has columns.
+      // A record without a key may be a truncate event of Debezium. Its `op` can be read only once the table has the columns of its schema,
+      // so those are requested first.
       const wanted = this.#isDebezium && typeof value === "object" ? value.wanted : undefined;
       return wanted ?? this.#addLoneError(record, this.#explainKeyless(record, value));
     }
@@ -88,14 +92,17 @@ class Builder implements RowBuilder {
     return this.#rows.take();
   }
 
-  /** If only one of the two fits into the table, it is the value. */
+  /**
+   * Returns the table schema that the record's value and key need, or undefined if the table has their columns. If the table has no room
+   * for the new columns of both, those of the value are preferred.
+   */
   #findWanted(value: Reading | undefined, key: Reading | undefined): TableSchema | undefined {
     if (value?.wanted === undefined || key?.wanted === undefined) return value?.wanted ?? key?.wanted;
     const both = evolveSchema(this.#rows.schema, key.fields, value.fields, value.notes);
     return typeof both === "string" ? value.wanted : both;
   }
 
-  /** Debezium's truncations have no key. */
+  /** Returns the error message for a record without a key. It reads the value, because Debezium's truncate events have no key either. */
   #explainKeyless(record: RecordView, value: Found): string {
     let operation: string | undefined;
     if (this.#isDebezium && typeof value === "object" && value.read(this.#values.cursor) === undefined) {
@@ -132,18 +139,25 @@ class Builder implements RowBuilder {
     this.unfitValues += nulledCount;
     value.addNotes();
     if (this.#isKeyed && this.#lacksValue(record, value)) return this.#endRow(record, key, true, UNAVAILABLE_PROBLEM);
-    // Without the raw value, a null would look like a tombstone.
+    // The raw bytes are kept in `_kafka_value` if the columns do not hold all of the value, or if it decodes to null. Without them, such a
+    // row would look like a tombstone.
     return this.#endRow(record, key, isPartial || !value.hasRow, undefined);
   }
 
-  /** Only the records of Debezium are searched. If the envelope was removed, they are recognized by their type name. */
+  /**
+   * Whether Debezium has replaced a column's value by its placeholder for an unchanged large value. Only records of Debezium are searched.
+   * If their envelope was removed, they are recognized by the name of their schema.
+   */
   #lacksValue({ bytes, valueStart, valueEnd }: RecordView, value: Reading): boolean {
     if (this.#isDebezium ? value.operation !== "u" : !value.isDebeziumRow) return false;
     const content = Buffer.from(bytes.buffer, bytes.byteOffset + valueStart, valueEnd - valueStart);
     return UNAVAILABLE_MARKS.some((mark) => content.includes(mark));
   }
 
-  /** A key that cannot be decoded stays untyped. `_kafka_key` has all of it anyway. */
+  /**
+   * Finishes the row with the record's key and the other `_kafka_*` columns. If the key cannot be decoded, `_kafka_typed_key` stays null.
+   * `_kafka_key` has the raw bytes anyway.
+   */
   #endRow(record: RecordView, key: Reading | undefined, keepsValue: boolean, problem: string | undefined): "row" | "error-row" {
     key?.read(this.#keys.cursor);
     this.#rows.addKey(record);

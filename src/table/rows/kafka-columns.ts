@@ -1,4 +1,7 @@
-/** The columns of an Iceberg table that come from Kafka's record and not from a schema. Brokers import this file, so it imports no code. */
+/**
+ * The columns of an Iceberg table that come from Kafka's record and not from a schema. The broker process imports this file too, so it must
+ * import none of the worker's code.
+ */
 import type { ColumnType, Field, TableSchema } from "../../schema/columns/table-schema.ts";
 
 export const KAFKA_PREFIX = "_kafka_";
@@ -13,7 +16,7 @@ export const KAFKA_VALUE = "_kafka_value";
 export const KAFKA_ERROR = "_kafka_error";
 /** This column is added for the first value whose record or message has a name. */
 export const KAFKA_VALUE_TYPE = "_kafka_value_type";
-/** Debezium's `op` and `source.ts_ms`. The first change event that has them adds them. */
+/** The columns for Debezium's `op` and `source.ts_ms`. They are added to the table for the first change event that has those fields. */
 export const KAFKA_OPERATION = "_kafka_operation";
 export const KAFKA_SOURCE_TIMESTAMP = "_kafka_source_timestamp";
 
@@ -21,7 +24,7 @@ function optional(id: number, name: string, type: ColumnType): Field {
   return { id, name, required: false, type };
 }
 
-/** The schema of a new table. It is numbered as Iceberg's libraries would number it. */
+/** The schema of a new table. Its field ids are those that Iceberg's libraries would assign. */
 export const FIRST_SCHEMA: TableSchema = {
   type: "struct",
   "schema-id": 0,

@@ -11,23 +11,23 @@ import type { FoundSchema, RecordView } from "./row-builder.ts";
 
 export interface NewKeyForm {
   readonly form: KeyForm;
-  /** The offset of its first record. */
+  /** The offset of the first record whose key has this form. */
   readonly offset: number;
 }
 
-/** The bytes around the fields of a key. */
+/** The bytes before and after the fields in a serialized key, such as a schema id or an embedded Connect schema. */
 interface Wrapper {
   readonly before: Buffer;
   readonly after: Buffer;
 }
 
-/** The keys that have one wrapper, and one id in their header or none. */
+/** A class of keys that are serialized alike. They have the same bytes around their fields, and the same schema id in a header or none. */
 interface Kind extends Wrapper {
   readonly headerId: SchemaId | undefined;
   /** This is undefined if the schema of these keys is not known. */
   readonly form: KeyForm | undefined;
   others: readonly Wrapper[];
-  /** How many forms there were when `others` was made. */
+  /** The number of known key forms when `others` was computed. `others` is computed again when that number changes. */
   formCount: number;
 }
 
@@ -37,7 +37,7 @@ const PLAIN_JSON: KeyLayout = { name: "", layout: "json" };
 
 export class KeyForms {
   readonly added: NewKeyForm[] = [];
-  /** Whether one of the new forms may be another form of earlier keys. */
+  /** Whether a new serialization of keys was found that may encode the same logical keys as an earlier one. */
   hasChanged = false;
   readonly #forms: KeyForm[];
   readonly #findSchema: (id: SchemaId) => FoundSchema;
@@ -51,7 +51,10 @@ export class KeyForms {
     this.#findSchema = findSchema;
   }
 
-  /** Notes the form of the record's key, which is not null. Returns the same key in the other forms that have its layout. */
+  /**
+   * Records how the record's key is serialized. The key must not be null. Returns the bytes that the same key has in the other known
+   * serializations, if those encode its fields identically and differ only in the bytes around them, such as the schema id.
+   */
   findAliases(record: RecordView): readonly Uint8Array[] {
     const kind = this.#findKind(record);
     if (kind?.form === undefined) return NO_ALIASES;
@@ -112,7 +115,11 @@ export class KeyForms {
   }
 }
 
-/** A wrapper that is too long to be stored makes a layout of its own. So does a header, which also takes Protobuf's message indexes. */
+/**
+ * Builds the `KeyForm` that is stored in the table. Two kinds of keys get a layout hash of their own, so that they match no other form. One
+ * has more bytes around its fields than can be stored. The other has its schema id in a header, which also holds Protobuf's message
+ * indexes.
+ */
 function toForm({ name, layout }: KeyLayout, wrapper: Wrapper, hasHeader: boolean): KeyForm {
   const [before, after] = [wrapper.before.toString("base64"), wrapper.after.toString("base64")];
   if (!hasHeader && wrapper.before.length + wrapper.after.length <= MAX_WRAPPER_BYTES) return { name, layout, before, after };

@@ -1,29 +1,30 @@
 /**
- * What an Iceberg upsert table remembers of the schemas of its keys. A row belongs to a key's bytes in one partition, and both change with
- * the key's schema. This is the table property `weir.keys`, as JSON. Brokers import this file.
+ * What an Iceberg upsert table remembers of the schemas of its keys. A row is identified by the bytes of its key and by its partition. Both
+ * can change when the key's schema changes. The history is stored as JSON in the table property `weir.keys`. The broker process imports
+ * this file too, not only the worker.
  */
 import { z } from "zod";
 
 export const MAX_KEY_FORMS = 16;
-/** The maximum size of `before` and `after` together. */
+/** The maximum number of bytes around a key's fields that a `KeyForm` stores, in `before` and `after` together. */
 export const MAX_WRAPPER_BYTES = 2_048;
 export const MAX_KEY_NAME_LENGTH = 200;
 
 /** How one schema writes keys. */
 export interface KeyForm {
-  /** The name of its record. It may be empty. */
+  /** The name of the schema's record or message. It may be empty. */
   readonly name: string;
-  /** A hash of the layout. Two forms with the same hash write a key's fields with the same bytes. */
+  /** A hash of those parts of the schema that decide how a key's fields are encoded. With the same hash, the fields have the same bytes. */
   readonly layout: string;
-  /** The bytes around those fields, in base64: the schema's id, or the schema itself. */
+  /** The bytes before and after the fields of a key, in base64. They hold the schema's id, or the schema itself. */
   readonly before: string;
   readonly after: string;
 }
 
 export interface KeyHistory {
-  /** The oldest first. */
+  /** The serializations of keys that the table has seen, oldest first. */
   readonly forms: readonly KeyForm[];
-  /** The partition count after the last growth of the topic that does not stop the table. */
+  /** The topic's partition count after the last increase that the table has accepted. Only a later increase can stop the table. */
   readonly partitionCount?: number | undefined;
   /** An operator has let the table go on where keys may have changed their bytes or their partition. A key may then have two rows. */
   readonly mayRepeat?: boolean | undefined;
@@ -42,7 +43,10 @@ export const KEY_HISTORY: z.ZodType<KeyHistory> = z.object({
   mayRepeat: z.boolean().optional(),
 });
 
-/** Records with different names are different keys, as in a topic with several types. */
+/**
+ * Whether two serializations may encode the same logical keys. Schemas with different record names describe different keys, as in a topic
+ * with several record types.
+ */
 export function mayShareKeys(left: KeyForm, right: KeyForm): boolean {
   return left.name === right.name || left.name === "" || right.name === "";
 }

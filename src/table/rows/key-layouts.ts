@@ -1,6 +1,6 @@
 /**
- * Reduces a key's schema to what decides the bytes of its fields. Only changes that are known to keep those bytes are left out: comments,
- * defaults and the width of integers. Any other change gives another layout.
+ * Reduces a key's schema to its *layout*, the parts that decide the bytes of the key's fields. Only parts that are known not to affect
+ * those bytes are left out: comments, defaults and the width of integers. Any other change of the schema gives another layout.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { SchemaSource } from "../../schema/schema.ts";
@@ -14,7 +14,10 @@ export type KeyLayout = Pick<KeyForm, "name" | "layout">;
 
 export const hashLayout = (text: string): string => Bun.hash.wyhash(text).toString(16);
 
-/** "CONNECT" is the notation of the schemas that JsonConverter embeds. */
+/**
+ * Returns the record name and the layout hash of a key's schema. The type "CONNECT" is for the schemas that Kafka Connect's JsonConverter
+ * embeds.
+ */
 export function describeKeySchema(type: SchemaSource["type"] | "CONNECT", texts: readonly string[]): KeyLayout {
   const reduced = texts.map((text) => (type === "PROTOBUF" ? reduceProtobuf(text) : reduceJson(tryParseJson(text) ?? text, "type", 0)));
   const name = type === "PROTOBUF" ? findMessageName(reduced[0] as string) : findRecordName(reduced[0]);

@@ -1,4 +1,4 @@
-/** One schema of keys or of values, with its columns in the Iceberg table. */
+/** Decodes the keys or values of one schema into their columns of an Iceberg table. */
 
 import { BadRecord, type Column } from "../../schema/columns/buffers/column.ts";
 import { type BytesColumn, type FixedColumn, type Source, toSource } from "../../schema/columns/buffers/leaves.ts";
@@ -12,7 +12,7 @@ import { clip } from "../../schema/json/values.ts";
 import { KAFKA_OPERATION, KAFKA_PREFIX, KAFKA_SOURCE_TIMESTAMP, KAFKA_TYPED_KEY, KAFKA_VALUE_TYPE } from "./kafka-columns.ts";
 import { addTimestamp, type TableRows } from "./table-rows.ts";
 
-/** "change" is a value of Debezium, with its envelope. */
+/** The part of a record that is decoded. "change" is a value that is a Debezium change event with its envelope. */
 export type Role = "key" | "value" | "change";
 
 export const CHANGE_FIELDS: FieldChoice = new Map([
@@ -27,7 +27,7 @@ const ONLY_COLUMN = "value";
 
 interface Shapes {
   readonly root: Shape;
-  /** The root, or `after`. */
+  /** The part of the value whose fields become columns. That is the root, or the field `after` of a Debezium change event. */
   readonly row: Shape | undefined;
   readonly operation: Shape | undefined;
   readonly source: Shape | undefined;
@@ -35,7 +35,7 @@ interface Shapes {
 
 /** Checks records against a schema that the topic's settings choose. */
 export interface ChosenCheck {
-  /** The schema's name, worded to begin a sentence. */
+  /** The name of the schema for error messages. It is capitalized, because it begins a sentence. */
   readonly name: string;
   /** Whether the schema is Avro, whose records can begin with the same bytes as a schema id. */
   readonly isAvro: boolean;
@@ -47,7 +47,9 @@ export class Reading {
   chosen: ChosenCheck | undefined;
   /** The fields of the record's schema. */
   readonly fields: TopFields;
-  /** The `_kafka_*` columns that describe such a record. A table that has no room for them goes without. */
+  /**
+   * The extra columns that describe a record of this schema, such as `_kafka_value_type`. It has none if the table has no room for them.
+   */
   readonly notes: TopFields;
   /** The table schema that these records need. It is undefined if the table has the columns, and `read` may then be called. */
   readonly wanted: TableSchema | undefined;
@@ -60,10 +62,13 @@ export class Reading {
   readonly #operation: BytesColumn | undefined;
   readonly #source: Column | undefined;
   readonly #sourceMs: FixedColumn | undefined;
-  /** The buffers of the structs around the table's columns. They only show whether the last record had them. */
+  /**
+   * The buffers for the root struct and for Debezium's `after`, which are not columns of the table. They only show whether those structs
+   * were null in the last record.
+   */
   readonly #outerStructs: Column[] = [];
 
-  /** Returns a string with the reason if the table cannot take such records. */
+  /** Creates the decoder for a schema. If the table cannot take records of that schema, it returns the reason as a string. */
   static create(root: Shape, role: Role, rows: TableRows): Reading | string {
     const find = (name: string) => (role === "change" ? findField(root, name) : undefined);
     const shapes = { root, row: role === "change" ? find("after") : root, operation: find("op"), source: find("source") };
@@ -111,7 +116,7 @@ export class Reading {
     return !this.#root.column.has(this.#rows.count) && !this.#rows.state.isPartial;
   }
 
-  /** After `read`, whether the root or `after` is not null. */
+  /** After `read`, whether the value has a row. That means that its root, or `after` in a Debezium change event, is not null. */
   get hasRow(): boolean {
     return this.#row?.column.has(this.#rows.count) === true;
   }
@@ -165,7 +170,7 @@ export class Reading {
     }
   }
 
-  /** Takes the last `read` back. */
+  /** Removes the values that the last `read` has added to the columns. */
   undo(): void {
     for (const { column } of this.fields.shapes) column.truncate(this.#rows.count);
     this.#rows.state.restoreSize();
@@ -196,7 +201,9 @@ function listColumns(row: Shape | undefined): readonly Shape[] {
   return row.type === "struct" && !row.isUnion ? row.members : [withName(ONLY_COLUMN, row)];
 }
 
-/** The whole prefix is reserved, so that a later release can add columns. */
+/**
+ * Whether a record's field must not have this column name. The whole prefix `_kafka_` is reserved, so that a later release can add columns.
+ */
 function isReserved(name: string): boolean {
   return isMetadataColumn(name) || (foldName(name).startsWith(KAFKA_PREFIX) && !name.endsWith("_"));
 }

@@ -23,19 +23,19 @@ import { CHANGE_FIELDS, NO_CHANGE_EVENT, Reading, type Role } from "./reading.ts
 import type { Choice, RecordView, RowOptions } from "./row-builder.ts";
 import type { TableRows } from "./table-rows.ts";
 
-/** A string says why the part cannot be decoded. Undefined means that it has no schema. */
+/** The decoder for a record's key or value. A string says why the key or value cannot be decoded. Undefined means that it has no schema. */
 export type Found = Reading | string | undefined;
-/** With Protobuf, the record chooses among the messages of its schema. */
+/** The decoder of a schema. For Protobuf it is a function, because the record's message indexes choose among the messages of the schema. */
 type Prepared = Found | ((cursor: Cursor) => Found);
 
 /** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_WEIGHT = 1024 ** 2;
-/** A larger schema counts as this large, so that a few of them can alternate in the cache. */
+/** The maximum weight of one schema in the cache. A larger schema counts as this large, so that a few large schemas fit in at once. */
 const MAX_SCHEMA_WEIGHT = MAX_WEIGHT / 8;
 const ENTRY_WEIGHT = 20;
 const FIELD_WEIGHT = 10;
 
-/** The schema that is assumed for a change event without one. `after` stays JSON. */
+/** The Connect schema that is assumed for a Debezium change event that has no schema. Its `after` is stored as JSON text. */
 const UNTYPED_CHANGE = JSON.stringify({
   type: "struct",
   fields: [
@@ -99,12 +99,15 @@ export class Readings {
     return prepared;
   }
 
-  /** Handles bytes that begin like a schema id, by the rules of `schema/chosen-schema.ts`. Returns undefined if the id applies. */
+  /**
+   * Handles a key or value that begins like a schema id, although the topic's settings choose a schema for records without an id. It
+   * follows the rules of `schema/chosen-schema.ts`. Returns undefined if the bytes really are a schema id.
+   */
   #findDespiteId(id: SchemaId, bytes: Uint8Array): Found {
     const reading = this.#getPrepared(undefined);
     if (typeof reading !== "object" || !reading.chosen?.isAvro) return undefined;
     const isRegistered = () => ["object", "function"].includes(typeof this.#getPrepared(id));
-    // If neither applies, the error names the chosen schema.
+    // The bytes do not fit the chosen schema. If the id is not registered either, the chosen schema is used, so that the error names it.
     if (reading.chosen.findMisfit(bytes) !== undefined) return isRegistered() ? undefined : reading;
     return isLikelyId(id) && isRegistered() ? `${reading.chosen.name}: ${describeAmbiguity(id)}` : reading;
   }
@@ -179,7 +182,10 @@ export class Readings {
     };
   }
 
-  /** If the table has no room for all columns, the deepest level becomes JSON, and then the next one. */
+  /**
+   * Creates the decoder for a schema. If the table has no room for all its columns, the fields at the deepest level of nesting are stored
+   * as JSON text. If that is not enough, so are those one level up, and so on.
+   */
   #createReading(subject: string, createRoot: (scope: ShapeScope) => Shape): Found {
     const isChange = this.#role === "change";
     for (let maxDepth: number | undefined; ; ) {

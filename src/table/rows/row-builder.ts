@@ -5,7 +5,7 @@ import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { SchemaSource } from "../../schema/schema.ts";
 import type { RecordPart, SchemaId } from "../../schema/wire-format.ts";
 
-/** One record inside `bytes`. The caller reuses the object. A start of -1 is null. */
+/** The positions of one record's parts inside `bytes`. The caller reuses the object. A start of -1 means that the key or value is null. */
 export interface RecordView {
   bytes: Uint8Array;
   partition: number;
@@ -20,30 +20,40 @@ export interface RecordView {
   headerBounds: Int32Array;
 }
 
-/** A schema that the topic's settings choose. `name` begins a sentence. `message` is a full name. */
+/**
+ * A schema that the topic's settings choose for records without a schema id. `name` describes it at the start of an error message.
+ * `message` is the full name of a Protobuf message.
+ */
 export interface Choice {
   readonly name: string;
   readonly message?: string;
 }
 
 /**
- * With a rejection, a value becomes an error row, and a key stays untyped. Undefined means that there is no schema, and the part stays raw.
+ * The result of a schema lookup. With a `refusal`, a value becomes an error row, and a key is stored only as raw bytes. Undefined means
+ * that there is no schema, and the key or value is stored as raw bytes.
  */
 export type FoundSchema = { readonly source: SchemaSource; readonly chosen?: Choice } | { readonly refusal: string } | undefined;
 
 export interface RowOptions {
   readonly mode: TableMode;
   readonly schema: TableSchema;
-  /** The topic's settings choose a schema for these parts, where they have no id. */
+  /**
+   * The parts of a record (key, value) for which the topic's settings choose a schema. That schema applies to records without a schema id.
+   */
   readonly chosenParts?: readonly RecordPart[] | undefined;
-  /** It may block, and the builder asks once for each pair, unless its cache overflows. Without an id: the chosen or the latest schema. */
+  /**
+   * Looks up the schema of a key or value, and may block. The builder asks once for each `part` and `id`, unless its cache overflows.
+   * Without an id, it returns the schema that the topic's settings choose, or else the subject's latest one.
+   */
   findSchema(part: RecordPart, id: SchemaId | undefined): FoundSchema;
 }
 
 /**
- * - row, error-row: one row was added. With a key, and not in an append table, it replaces that key's earlier rows.
- * - lone-error-row: an error row that replaces no row, and that no row replaces. Its `_kafka_key` is null.
- * - deletion: no row was added, and the key's earlier rows are dead. Never in an append table.
+ * What a record has become in the table:
+ * - "row" or "error-row": one row was added. In an upsert table it replaces the earlier rows of the record's key.
+ * - "lone-error-row": an error row was added that replaces no row, and that no row replaces. Its `_kafka_key` is null.
+ * - "deletion": no row was added, and the key's earlier rows are deleted. This never occurs in an append table.
  * - a schema: nothing was added, because the record needs these columns. The ids of new fields are provisional.
  */
 export type RowOutcome = "row" | "error-row" | "lone-error-row" | "deletion" | TableSchema;
@@ -57,9 +67,9 @@ export interface RowBuilder {
   readonly unfitValues: number;
   /** The offset of the last change event that says that the source table was truncated. */
   readonly truncatedOffset: number | undefined;
-  /** Both count since the last `takeRowGroup`. */
+  /** The number and the size of the rows that were added since the last `takeRowGroup`. */
   readonly rowCount: number;
   readonly sizeBytes: number;
-  /** Its arrays are valid until the next row is added. */
+  /** Returns the collected rows, and begins a new row group. The returned arrays are valid until the next row is added. */
   takeRowGroup(): RowGroup;
 }

@@ -24,7 +24,7 @@ export class TableRows {
   readonly table: StructColumn;
   /** The number of rows. It is also the position of the row that is being built. */
   count = 0;
-  /** The cursor keeps its views while records come from the same buffer. */
+  /** Wraps a record's bytes for the columns. It is reused, so its typed-array views are created again only when the buffer changes. */
   readonly #cursor = new Cursor();
   readonly #partition: FixedColumn;
   readonly #offset: FixedColumn;
@@ -63,7 +63,7 @@ export class TableRows {
     this.#error.addText(this.count, problem);
   }
 
-  /** Adds what every row has. */
+  /** Finishes the row with the columns that every row has: partition, offset, timestamp and headers. */
   endRow(record: RecordView): void {
     this.#partition.addInt(this.count, record.partition);
     this.#offset.addProduct(this.count, record.offset, 1, 0);

@@ -12,7 +12,8 @@ export class Tombstones {
 
   has({ bytes, valueStart, valueEnd }: RecordView): boolean {
     if (valueStart < 0) return true;
-    // The converter ends with `null` or `null}`. Other values are not parsed twice.
+    // A tombstone of JsonConverter ends with `null` or `null}`, so its last byte but one is "l". This check avoids parsing other values
+    // twice.
     if (bytes[valueEnd - 2] !== LETTER_L) return false;
     const cursor = this.#cursor;
     cursor.reset(bytes, valueStart, valueEnd);

@@ -84,7 +84,7 @@ export const STEP: z.ZodType<Step> = z.union([
   z.object({ at: z.literal("record"), offset: count, label: z.string().max(36) }),
 ]);
 
-/** Throws BrokenProtocol. */
+/** Parses and validates a JSON message of the worker. Throws BrokenProtocol if it is invalid. */
 export function parseMessage<Value>(shape: z.ZodType<Value>, body: Buffer): Value {
   const parsed = shape.safeParse(tryParseJson(body.toString()));
   if (parsed.success) return parsed.data;

@@ -10,7 +10,7 @@ import type { RecordView } from "../rows/row-builder.ts";
 /** The maximum decompressed size of a batch's records. Log compaction may add a delete horizon to each record. */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
-/** Its methods throw DecodeError. */
+/** Iterates over the records of one batch. Its methods throw DecodeError if the batch is malformed. */
 export class BatchRecords {
   readonly record: RecordView = {
     bytes: new Uint8Array(0),

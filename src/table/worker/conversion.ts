@@ -25,7 +25,9 @@ export class Conversion {
   readonly #records: BatchRecords;
   readonly #keys: KeyChanges | undefined;
   readonly #keyForms: KeyForms;
-  /** The builder and `keyForms` ask the same questions about keys, one after the other. */
+  /**
+   * The last key schema that was looked up. It is cached because `#builder` and `#keyForms` ask for the same schema, one after the other.
+   */
   #keySchema: { readonly id: SchemaId; readonly found: FoundSchema } | undefined;
   #writer: FileWriter | undefined;
   #rowCount = 0;
@@ -33,7 +35,7 @@ export class Conversion {
   #errorRows = 0;
   #isFull = false;
   #reportedMs = 0;
-  /** See `#prepareSchemas`. */
+  /** Whether `#prepareSchemas` is running, so that the worker is only preparing a schema and decodes no data. */
   #isPreparing = false;
 
   constructor(task: ConvertTask, channel: ParentChannel, tools: WorkerTools) {
@@ -110,7 +112,7 @@ export class Conversion {
     return found;
   }
 
-  /** Returns the schema that the record needs, if nothing was added. */
+  /** Converts one record. If the table lacks columns for it, nothing is added, and the needed table schema is returned. */
   #add(record: RecordView, exclusions: Exclusions | undefined): TableSchema | undefined {
     const problem = exclusions && findProblem(exclusions, record);
     if (this.#task.isProbe) this.#announce(record, problem === undefined);
@@ -127,14 +129,18 @@ export class Conversion {
     this.#rowCount += 1;
     if (outcome !== "row") this.#errorRows += 1;
     if (this.#builder.sizeBytes < this.#task.rowGroupBytes) return undefined;
-    // In a probe, the cost of writing a row group counts against the record that ends it. That may be its only record.
+    // During the search for a record that exceeds the worker's limits (`isProbe`), writing a row group is not reported as a separate step.
+    // Its cost then counts against the record that ends the row group, which may be the only record in it.
     if (!this.#task.isProbe) this.#channel.report({ at: "files" });
     this.#writeRowGroup();
     if (!this.#task.isProbe) this.#channel.report({ at: "records" });
     return undefined;
   }
 
-  /** A tombstone deletes without being decoded. */
+  /**
+   * Adds an error row for a record that is excluded from decoding. A tombstone in an upsert table needs no decoding, so it still deletes
+   * its key.
+   */
   #addUndecoded(record: RecordView, problem: string): RowOutcome {
     const isTombstone = this.#keys !== undefined && record.keyStart >= 0 && record.valueStart < 0;
     return isTombstone ? "deletion" : this.#builder.addError(record, problem);
@@ -148,7 +154,10 @@ export class Conversion {
     this.#channel.report(step);
   }
 
-  /** Adds the record without its data. So a schema that is too costly ends the worker here, and is distinguished from a record that is. */
+  /**
+   * Adds the record with its key and value cut off after their schema ids, which only prepares their schemas. If the worker exceeds a limit
+   * here, the broker knows that the schema is the cause, and not the record's data.
+   */
   #prepareSchemas(record: RecordView): void {
     const { bytes, keyStart, keyEnd, valueStart, valueEnd } = record;
     this.#isPreparing = true;
@@ -169,7 +178,8 @@ export class Conversion {
   #watchLimits(endMs: number): void {
     const nowMs = this.#tools.clock.monotonicMs();
     this.#isFull ||= nowMs >= endMs || (this.#keys?.sizeBytes ?? 0) >= this.#task.keyBytes;
-    // Both may stop the table, and a stopped table repeats its last job.
+    // The job ends early at a changed key schema or a truncate event. Either may stop the table, and a stopped table keeps repeating its
+    // last job.
     this.#isFull ||= this.#keyForms.hasChanged || this.#builder.truncatedOffset !== undefined;
     if (nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
     this.#reportedMs = nowMs;

@@ -37,7 +37,7 @@ export type WorkerKind = (typeof WORKER_KINDS)[number];
 /** The limit for one message of a worker. The parent parses it on its event loop. */
 export const MAX_WORKER_MESSAGE_BYTES = 2 * 1024 ** 2;
 export const MAX_PROBLEM_LENGTH = 1_000;
-/** The maximum number of ranges in one request. */
+/** The maximum number of byte ranges of files that the worker requests from its parent in one message. */
 export const MAX_RANGES = 16;
 export const MAX_RANGES_BYTES = 8 * 1024 ** 2;
 
@@ -47,7 +47,7 @@ export interface WorkerStart {
 
 export interface ConvertTask {
   readonly mode: TableMode;
-  /** As in `RowOptions`. */
+  /** The parts of a record (key, value) for which the topic's settings choose a schema, as in `RowOptions`. */
   readonly chosenParts?: readonly RecordPart[];
   readonly schema: TableSchema;
   readonly rowGroupBytes: number;
@@ -56,16 +56,21 @@ export interface ConvertTask {
   /** The path of the new file, for its position deletes. */
   readonly path: string;
   readonly files: readonly JobFile[];
-  /** The key forms that an upsert table already has. */
+  /** The serializations of keys that an upsert table has already seen. */
   readonly keyForms?: readonly KeyForm[] | undefined;
-  /** Each record is reported as a step, so that the parent knows which one ends the worker. */
+  /**
+   * Whether this task only searches for a record that exceeds the worker's limits. The worker then reports each record before it decodes
+   * it, so that the parent knows which one ended the worker.
+   */
   readonly isProbe: boolean;
 }
 
 /** Records that become error rows without being decoded. */
 export interface Exclusions {
   readonly records: readonly (readonly [offset: number, problem: string])[];
-  /** All records in [from, to) that have one of the labels, which are as in `Step`. */
+  /**
+   * Ranges of offsets [from, to). A record in one is excluded if the schema id of its value is among `labels`. An empty label means no id.
+   */
   readonly stretches: readonly { readonly from: number; readonly to: number; readonly labels: readonly string[] }[];
 }
 
@@ -80,7 +85,7 @@ export interface BatchesOrder {
 }
 
 export interface Progress {
-  /** The number of rows and deletions. */
+  /** The number of records that the worker has converted to rows or deletions. */
   readonly recordCount: number;
   /** The records from this offset on were not taken. */
   readonly stopOffset?: number | undefined;
@@ -93,13 +98,16 @@ export interface Progress {
 
 export interface MergeTask {
   readonly files: readonly JobFile[];
-  /** Indexes into `files`. */
+  /** The files to merge, as indexes into `files`. */
   readonly merged: readonly number[];
 }
 
-/** Together these files name each dead row once. The other earlier delete files are removed. */
+/**
+ * The Iceberg delete files of a partition after a job. Together they name each deleted row once. Existing delete files that are not in
+ * `kept` are removed from the table.
+ */
 export interface Deletes<File> {
-  /** Indexes of the task's files. */
+  /** The existing delete files that stay, as indexes into the task's `files`. */
   readonly kept: readonly number[];
   readonly added: readonly File[];
 }
@@ -109,7 +117,9 @@ export const MAX_DELETE_FILES = 256;
 
 export interface Outcome {
   readonly rows?: FileStats | undefined;
-  /** Absent in a conversion for an append table, and in a job that only counts. */
+  /**
+   * The partition's delete files. They are absent in a conversion for an append table, and in a merge job that only counts deleted rows.
+   */
   readonly deletes?: Deletes<FileStats> | undefined;
   /** The number of deleted rows in each of the task's files, and then in the new file. */
   readonly deadCounts: readonly number[];
@@ -117,10 +127,10 @@ export interface Outcome {
   readonly errorRows: number;
   readonly lastError?: string | undefined;
   readonly scanMs: number;
-  /** As in `RowBuilder`. */
+  /** The number of values that were written as null because their columns cannot hold them. */
   readonly unfitValues?: number | undefined;
   readonly truncatedOffset?: number | undefined;
-  /** The key forms that the task did not have. */
+  /** The serializations of keys that the job has found, and that were not in the task's `keyForms`. */
   readonly keyForms?: readonly NewKeyForm[] | undefined;
 }
 
@@ -134,13 +144,19 @@ export interface PieceOrder {
 export interface SchemaQuestion {
   readonly part: RecordPart;
   readonly id?: SchemaId | undefined;
-  /** Until the next step, the worker only prepares this schema. */
+  /**
+   * Whether the worker only prepares this schema until it reports its next `Step`. If it exceeds a limit meanwhile, the schema is the
+   * cause.
+   */
   readonly isAlone: boolean;
 }
 
 export type FileRange = readonly [file: number, start: number, end: number];
 
-/** What the worker does from now on. The time limit applies to each step. A label is the schema id before the value, or empty. */
+/**
+ * The worker's report of what it does from now on. The CPU time limit applies to each step separately. `label` is the schema id at the
+ * start of the record's value, or empty if there is none.
+ */
 export type Step = { readonly at: "records" | "files" } | { readonly at: "record"; readonly offset: number; readonly label: string };
 
 /** Encodes the header that precedes a body of this size. */

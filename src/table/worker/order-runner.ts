@@ -22,7 +22,7 @@ export class OrderRunner {
     this.#tools = tools;
   }
 
-  /** After it has thrown, the worker must call `reportFailure` and end. */
+  /** Handles one request of the parent. If this throws, the worker must call `reportFailure` and exit. */
   run({ kind, body }: Message<ParentKind>): void {
     const order = JSON.parse(body.toString());
     if (kind === "piece") this.#channel.say("piece", this.#getPiece(order));

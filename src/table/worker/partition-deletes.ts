@@ -1,6 +1,7 @@
 /**
- * For Iceberg upsert tables: collects the deleted rows of one partition from its delete files, and writes the files that replace those.
- * Each data file has at most one delete file, which names no other file. Polars 1 reads nothing else.
+ * For Iceberg upsert tables: collects the deleted rows of one partition from its delete files, and writes the delete files that replace
+ * those. Each data file has at most one delete file, and that delete file names no other data file. The query engine Polars 1 can read only
+ * this arrangement.
  */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { DeadRows, ParquetFiles, WrittenFile } from "../parquet/parquet-files.ts";
@@ -17,11 +18,11 @@ export class PartitionDeletes {
   readonly #parquet: ParquetFiles;
   /** Maps the URI of a data file to an earlier delete file that names only its rows, and each of them once. */
   readonly #earlier = new Map<string, { readonly index: number; readonly rowCount: number }>();
-  /** The row counts of the files with rows, by URI. */
+  /** The number of rows in each data file, by URI. */
   readonly #rowCounts: Map<string, number>;
   readonly #dead = new Map<string, Uint32Array>();
 
-  /** Reads the files of deletes. Entries for files that are gone are dropped. */
+  /** Reads the partition's delete files. Their entries for data files that the table no longer has are dropped. */
   constructor(channel: ParentChannel, parquet: ParquetFiles, files: readonly JobFile[]) {
     this.#parquet = parquet;
     this.#rowCounts = new Map(files.flatMap(({ content, path, rowCount }) => (content === "rows" ? [[path, rowCount]] : [])));
@@ -46,7 +47,7 @@ export class PartitionDeletes {
     this.#rowCounts.set(path, rowCount);
   }
 
-  /** `positions` must be in ascending order. */
+  /** Marks rows of the data file `path` as deleted. `positions` must be in ascending order. */
   add(path: string, positions: Uint32Array): void {
     const united = unite(this.#dead.get(path) ?? NONE, positions, this.#rowCounts.get(path) ?? 0);
     if (united.length > this.count(path)) this.#dead.set(path, united);
@@ -58,7 +59,8 @@ export class PartitionDeletes {
     const { kept = [], changed = [] } = Object.groupBy(left, ([path, { length }]) =>
       this.#earlier.get(path)?.rowCount === length ? "kept" : "changed",
     );
-    // Above the limit, the last file takes the rest. The next job divides it.
+    // Each data file gets its own delete file. Beyond `MAX_DELETE_FILES`, the last delete file covers all remaining data files, and the
+    // next job splits it.
     const groups = Map.groupBy(changed, (_, index) => Math.min(index, MAX_DELETE_FILES - 1));
     return {
       kept: kept.map(([path]) => this.#earlier.get(path)!.index),

@@ -1,6 +1,6 @@
 /**
- * The Iceberg worker reads Parquet files through its parent. Neighbouring footers are requested together, because each read waits for the
- * store.
+ * The Iceberg worker process reads Parquet files through its parent, the broker. The footers of several files are requested together,
+ * because each request waits for the object store.
  */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { ReadableFile } from "../parquet/parquet-files.ts";

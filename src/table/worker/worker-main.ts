@@ -8,11 +8,14 @@ import { OrderRunner, reportFailure } from "./order-runner.ts";
 import { ParentChannel } from "./parent-channel.ts";
 import type { WorkerTools } from "./worker-tools.ts";
 
-/** The CPU time limit of one request, far above the parent's limits. It ends a worker whose parent has stopped or replaced its program. */
+/**
+ * The CPU time limit of one request, far above the limits that the parent enforces. It ends a runaway worker whose parent can no longer do
+ * so, because the parent has stopped or has replaced its own executable.
+ */
 const ORDER_PROCESSOR_MS = 30 * 60_000;
 /**
- * The ratio of reserved to used memory. The kernel limits reserved memory, and after files of many sizes the allocator has reserved twice
- * what it uses. The parent limits the use.
+ * The kernel's memory limit for the worker, as a multiple of the configured limit. The kernel counts reserved memory. After files of many
+ * sizes, the allocator has reserved twice what it uses. The parent enforces the configured limit on the memory in use.
  */
 const RESERVED_FACTOR = 2;
 
@@ -20,7 +23,7 @@ type Libraries = Omit<WorkerTools, "clock">;
 
 const loadOwnLibraries = async (): Promise<Libraries> => (await import("./libraries.ts")).loadLibraries();
 
-/** No file can be opened after `loadLibraries`. */
+/** Runs the worker until it fails or is killed. It enters its sandbox after `loadLibraries`, and can open no file from then on. */
 export async function runWorker(loadLibraries = loadOwnLibraries): Promise<never> {
   const channel = new ParentChannel({ read: readMessage, write: writeToParent });
   try {

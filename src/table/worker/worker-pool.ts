@@ -10,9 +10,12 @@ export const IDLE_MS = 90_000;
 /** A worker is replaced if it holds more than this fraction of its memory limit after a job. */
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
-/** How long the other workers keep their nice value after one was starved. That is enough for the retry of its job. */
+/** How long workers are not restricted to idle cores after one was starved of CPU time there. That is enough for the retry of its job. */
 export const FIRST_CROWDED_MS = 60_000;
-/** This time applies instead if a worker is starved again, within CROWDED_MS after the previous period has ended. */
+/**
+ * The longer time for which workers are not restricted to idle cores. It applies if a worker is starved again less than this long after the
+ * previous such period has ended.
+ */
 export const CROWDED_MS = 30 * 60_000;
 
 export class WorkerPool {
@@ -32,8 +35,8 @@ export class WorkerPool {
   }
 
   /**
-   * Runs `work` on a worker, which ends if `work` fails or `signal` aborts. There are never more processes than calls have run at once.
-   * `isNew` asks for a fresh process.
+   * Runs `work` on a worker process. The process is killed if `work` fails or `signal` aborts. The pool never has more processes than the
+   * highest number of concurrent calls. `isNew` asks for a fresh process.
    */
   async use<Result>(signal: AbortSignal, isNew: boolean, work: (worker: WorkerProcess) => Promise<Result>): Promise<Result> {
     signal.throwIfAborted();
@@ -46,7 +49,7 @@ export class WorkerPool {
     try {
       if (worker !== idle) await this.#greet(worker);
       const result = await work(worker);
-      // The result does not depend on the worker any more.
+      // `work` has its result, so a failure to free the worker's memory only ends the worker, and does not fail the job.
       await worker.order("forget", null, NOTHING).catch(() => worker.end());
       if (worker.readMemoryBytes() > KEPT_MEMORY_SHARE * this.#parts.limits.memoryBytes) worker.end();
       if (!worker.hasEnded) this.#keep(worker);
@@ -64,12 +67,15 @@ export class WorkerPool {
     }
   }
 
-  /** `bytes` is the input of the worker's job so far. Long work would delay the broker's requests, so it is left to idle cores. */
+  /**
+   * Restricts the worker to idle cores once its job has had 8 MiB of input, because a long job would delay the broker's requests. `bytes`
+   * is the job's input so far.
+   */
   noteInput(worker: WorkerProcess, bytes: number): void {
     if (bytes >= LONG_WORK_BYTES && this.#parts.clock.monotonicMs() >= this.#crowdedUntilMs) worker.useIdleCores();
   }
 
-  /** Ends the idle workers. The others end with their signals. */
+  /** Ends the idle workers. A busy worker ends when the signal of its job aborts. */
   close(): void {
     while (this.#idle.size > 0) this.#takeIdle()!.end();
   }

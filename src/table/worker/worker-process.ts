@@ -1,8 +1,9 @@
 /**
- * A broker's handle on one worker process for Iceberg tables. It sends requests, serves those of the worker, and watches its limits.
+ * A broker's handle on one worker process for Iceberg tables. It sends requests, serves the worker's own requests, and enforces its limits.
  *
- * - The time limit counts processor time, so a busy machine makes no record too costly.
- * - Only a limit, a crash or a bug is `WorkerExhausted`. A kill from outside and a starved worker are other Troubles.
+ * - The time limit counts CPU time, so a record does not exceed it just because the machine is busy.
+ * - Only an exceeded limit, a crash or a bug is reported as `WorkerExhausted`. A kill from outside, and a worker that gets no CPU time, are
+ *   other Troubles.
  * - After any failure the process is killed, and nothing more of its output is read.
  */
 import type { z } from "zod";
@@ -36,11 +37,11 @@ export interface WorkerLimits {
 export interface WorkerParts {
   readonly clock: Clock;
   readonly limits: WorkerLimits;
-  /** May throw. It does not call the listener before it has returned. */
+  /** Starts a worker process, and may throw. It never calls `listener` before it has returned. */
   startTableWorker(listener: ProcessListener): StreamingProcess;
 }
 
-/** They reject with a Trouble or BrokenProtocol. */
+/** The handlers for the messages that the worker sends before its response. They reject with a Trouble or BrokenProtocol. */
 export interface Replies {
   findSchema?(question: SchemaQuestion): Promise<Uint8Array>;
   readRanges?(ranges: readonly FileRange[]): Promise<readonly Uint8Array[]>;
@@ -52,14 +53,14 @@ const CHECK_EVERY_MS = 100;
 const FILES_LIMIT_MS = 120_000;
 /** The longest time for which a worker that owes a response may get no CPU time. */
 const STALL_TIMEOUT_MS = 60_000;
-/** A worker on idle cores is starved if it gets less than this share of a core, while it owes answers for this time. */
+/** A worker that is restricted to idle cores counts as starved if it gets less than 5 % of a core during 5 s of work on requests. */
 const STARVED = { share: 0.05, ms: 5_000 };
 /** The size of one write to the worker, which is about what the pipe holds. */
 const SEND_BYTES = 192 * 1024;
 const MAX_TEXT_BYTES = 4096;
 
 export class WorkerExhausted extends Trouble {
-  /** It continues a sentence about the poison record, such as "needs more than 5000 ms of processor time". */
+  /** The limit that was exceeded, as the end of a sentence. An example is "needs more than 5000 ms of processor time". */
   readonly excess: string;
   /** Whether the current record alone is the cause, so that earlier records cannot be. */
   readonly isOwnFault: boolean;
@@ -88,7 +89,7 @@ export class WorkerProcess {
   readonly #watchdog: Watchdog;
   readonly #reader = new MessageReader(WORKER_KINDS, MAX_WORKER_MESSAGE_BYTES);
   #failure: Error | undefined;
-  /** The handlers of the order under way. */
+  /** The handlers for the worker's messages during the request in flight. It is undefined if there is no request. */
   #replies: Replies | undefined;
   #inbox: Message<WorkerKind> | undefined;
   #wake = (): void => {};
@@ -100,7 +101,7 @@ export class WorkerProcess {
   #share: { waitedMs: number; readonly startMs: number } | undefined;
   #isStarved = false;
 
-  /** Throws a Trouble. */
+  /** Starts the worker process. Throws a Trouble if that fails. */
   constructor(parts: WorkerParts) {
     this.#parts = parts;
     try {
@@ -132,7 +133,7 @@ export class WorkerProcess {
     return this.#process.readMemoryBytes();
   }
 
-  /** The order under way and all later ones reject with `reason`. */
+  /** Kills the worker. The request in flight and all later ones reject with `reason`. */
   end(reason: Error = workerFailed("was stopped")): void {
     if (this.#failure !== undefined) return;
     this.#failure = reason;
@@ -141,7 +142,10 @@ export class WorkerProcess {
     this.#wake();
   }
 
-  /** Rejects with a Trouble or BrokenProtocol. `bytes` may be reused when it has resolved. */
+  /**
+   * Sends a request to the worker, and returns its response, validated by `shape`. Rejects with a Trouble or BrokenProtocol. The caller may
+   * reuse `bytes` when the promise has resolved.
+   */
   async order<Answer>(
     kind: ParentKind,
     body: unknown,
@@ -225,7 +229,7 @@ export class WorkerProcess {
       this.#replies.onStep?.(step);
       return;
     }
-    // Each schema gets the whole limit.
+    // The CPU time limit starts again when the worker asks for a schema, so that it has the whole limit to prepare each schema.
     if (kind === "schema") this.#watchdog.beginStep();
     this.#inbox = message;
     this.#wake();

@@ -1,4 +1,7 @@
-/** Authentication to an external Iceberg catalog. Credentials go only to URLs that the operator has set, not to those of a response. */
+/**
+ * Authentication to an external Iceberg catalog. Credentials are sent only to URLs that the operator has configured, never to a URL that a
+ * response names.
+ */
 import type { Clock } from "../../../base/clock.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { keepTrouble, messageOf, Trouble } from "../../../base/trouble.ts";
@@ -20,7 +23,7 @@ import {
 
 export interface LoginParts extends WebParts {
   readonly config: OutsideCatalogConfig;
-  /** `table.store` */
+  /** The object store that the setting `table.store` names. */
   readonly store: StorePlace;
   readonly s3Access?: S3Access | undefined;
   readonly clock: Clock;
@@ -29,9 +32,9 @@ export interface LoginParts extends WebParts {
 export interface Login {
   /** The remedy that is shown when the catalog rejects the login. */
   readonly remedy: string;
-  /** Rejects with a Trouble. */
+  /** Returns the request with the headers that authenticate it. Rejects with a Trouble. */
   sign(request: RestRequest): Promise<SignedRequest>;
-  /** Returns true if the request was rejected, and may succeed if it is signed again. */
+  /** Receives the status of the response. Returns true if the catalog rejected the credentials, and a newly signed request may succeed. */
   noteAnswer?(request: SignedRequest, status: number): boolean;
 }
 
@@ -51,7 +54,7 @@ function withToken(request: RestRequest, token: string): SignedRequest {
   return { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` }, secrets: [token] };
 }
 
-/** Times are by the monotonic clock. */
+/** An OAuth access token. `issuedMs` is by the monotonic clock. */
 interface Token {
   readonly value: string;
   readonly issuedMs: number;
@@ -69,7 +72,7 @@ class OAuthLogin implements Login {
   readonly remedy = "Check table.catalog.credential, table.catalog.oauth2.uri and table.catalog.oauth2.scope.";
   readonly #parts: LoginParts;
   #token: Token | undefined;
-  /** The latest token request. It is kept after it has settled, until the next request is allowed. */
+  /** The latest token request. Until `nextMs`, callers get its outcome instead of sending another request, even if it has finished. */
   #asked: { readonly token: Promise<Token>; nextMs: number } | undefined;
 
   constructor(parts: LoginParts) {

@@ -19,7 +19,7 @@ import { catalogTrouble, type RestAnswer } from "./rest-web.ts";
 export interface OutsideCatalogOptions extends LoginParts {
   readonly namespace: string;
   readonly random: Random;
-  /** As `BuiltInCatalog.hasFolderOf`. */
+  /** Returns whether a location is inside a folder of Weir's built-in catalog. See `BuiltInCatalog.hasFolderOf`. */
   readonly isBuiltIn: (location: string) => boolean;
 }
 
@@ -27,7 +27,10 @@ type TableAnswer = Awaited<ReturnType<RestClient["call"]>>;
 
 /** How long before their expiry credentials are renewed. A job and its upload end within this time. */
 const RENEW_BEFORE_MS = 300_000;
-/** The limits for how long credentials are used. They apply when the catalog gives no expiry time, or when a clock is wrong. */
+/**
+ * The shortest and the longest time for which storage credentials from the catalog are used before they are renewed. The limits matter when
+ * the catalog gives no expiry time, or when a clock is wrong.
+ */
 export const MIN_ACCESS_MS = 30_000;
 export const MAX_ACCESS_MS = 900_000;
 
@@ -92,7 +95,8 @@ export class OutsideCatalog implements Catalog {
     if (table.metadata["table-uuid"] !== metadata["table-uuid"]) {
       throw catalogTrouble("refused", `${answer.description}, and with another table`, "Check that the catalog enforces requirements.");
     }
-    // The response has no credentials, and those of `base` may cover only its folder.
+    // The response to a commit has no storage credentials, so those of `base` are kept. They may cover only the former folder. So they are
+    // due for renewal at once if the table's location has changed.
     const hasMoved = table.metadata.location !== metadata.location;
     return { ...table, access: base.access, renewAtMs: hasMoved ? 0 : base.renewAtMs };
   }
@@ -124,7 +128,10 @@ export class OutsideCatalog implements Catalog {
     return `${this.#namespacePath}/tables/${encodeURIComponent(name)}`;
   }
 
-  /** Iceberg's Java library up to 1.8 takes one snapshot in each removal. */
+  /**
+   * Adapts an update to external catalogs. A removal of several snapshots is split into one update for each, because Iceberg's Java library
+   * up to 1.8 accepts only one snapshot in a removal.
+   */
   #translate(update: TableUpdate): TableUpdate | TableUpdate[] {
     if (update.action === "remove-snapshots") return update["snapshot-ids"].map((id) => ({ ...update, "snapshot-ids": [id] }));
     return update.action === "add-schema" ? { ...update, schema: this.#spell(update.schema) } : update;

@@ -32,7 +32,7 @@ export function toProperties(value: unknown): Properties {
   return Object.fromEntries(entries.filter(([, member]) => typeof member !== "object").map(([name, member]) => [name, String(member)]));
 }
 
-/** Percent-encodes text in the same way as the canonical request of a signature. */
+/** Percent-encodes text in the same way as the canonical request of AWS Signature Version 4. */
 const escapeAll = (text: string): string =>
   encodeURIComponent(text.toWellFormed()).replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 
@@ -50,7 +50,8 @@ export class RestClient {
   async call({ path, body, wantsAccess = false }: RestCall): Promise<RestAnswer & Pick<Session, "properties">> {
     const { url, properties } = await this.#open();
     let answer = await this.#send(`${url}/${path}`, body, wantsAccess);
-    // A catalog may reject the whole request because it cannot or must not hand out credentials. The broker may have its own.
+    // A catalog may reject the whole request because it cannot or must not hand out storage credentials. So the request is repeated without
+    // asking for them. The broker may have credentials of its own for the store.
     if (wantsAccess && (answer.status === 403 || (answer.status === 400 && /credential|delegation|vend/i.test(answer.errorMessage))))
       answer = await this.#send(`${url}/${path}`, body, false);
     return { ...answer, properties };
@@ -64,7 +65,7 @@ export class RestClient {
     if (isUnavailable(status)) return fail("unavailable", "Check the catalog. The table continues when it responds again.");
     if (body !== undefined && status >= 400 && status !== 404)
       return fail("refused", "See the catalog's response in this line, and its log.");
-    // The catalog may have a new prefix.
+    // The catalog's URL prefix may have changed, so the next request reads `/v1/config` again.
     this.#session = undefined;
     return fail("unavailable", "Check table.catalog.uri and table.catalog.warehouse. Weir follows no redirect.");
   }
@@ -88,7 +89,8 @@ export class RestClient {
     if (answer.status !== 200 || answer.body === undefined) throw this.toTrouble(answer, "use the warehouse");
     const overrides = toProperties(answer.body.overrides);
     const properties = { ...toProperties(answer.body.defaults), ...overrides };
-    // The login must not reach another server. A catalog behind a proxy often names an address that only it can reach.
+    // The catalog may override its URI. The override is followed only within the configured origin, because the broker's credentials must
+    // not reach another server. Also, a catalog behind a proxy often names an address that only it can reach.
     const moved = URL.parse(overrides.uri ?? "");
     const base = moved?.origin === new URL(uri).origin ? moved.origin + moved.pathname.replace(/\/+$/, "") : uri;
     // A prefix is percent-encoded already, and may have several parts.

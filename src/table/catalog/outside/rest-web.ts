@@ -1,7 +1,7 @@
 /**
- * One HTTP request to an external Iceberg catalog or to its token endpoint, and its errors. All are retryable, because a table must
- * continue when an operator has corrected the credentials or a permission. Responses may repeat the request, so messages are cleared of its
- * secrets.
+ * Sends one HTTP request to an external Iceberg catalog or to its token endpoint, and creates the errors of such requests. All these errors
+ * are retryable, because a table must continue when an operator has corrected the credentials or a permission. A response may echo the
+ * request, so the request's secrets are removed from error messages.
  */
 import type { Jobs } from "../../../base/jobs.ts";
 import { isObject, type JsonObject } from "../../../base/text/json.ts";
@@ -69,7 +69,10 @@ export async function sendRest(web: WebParts, request: SignedRequest, setting: s
   return { status, body, errorType, errorMessage, description: [`${subject} got a response with status ${status}`, ...said].join(": ") };
 }
 
-/** Quotes only the first line, without secrets. AWS responds to a wrong signature with all request headers on the following lines. */
+/**
+ * Returns the first line of a server's text for an error message, with the secrets hidden. Further lines are dropped, because AWS responds
+ * to a wrong signature with all request headers on the following lines.
+ */
 export function quote(text: string, secrets: readonly string[]): string {
   const spellings = secrets.filter((secret) => secret !== "").flatMap((secret) => [secret, encodeURIComponent(secret)]);
   const hidden = spellings.reduce((rest, secret) => rest.replaceAll(secret, "[hidden]"), text);

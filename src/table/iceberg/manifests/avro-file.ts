@@ -6,7 +6,7 @@
  * | header | "Obj" and 1, a map from strings to bytes, a marker of 16 bytes |
  * | each block | the number of records, their size in bytes, the compressed records, the marker |
  *
- * Neither Avro nor deflate has a checksum, and the sweep deletes what a manifest does not name. So Weir's headers have `weir.crc32`, which
+ * Neither Avro nor deflate has a checksum, and Weir deletes the files that no manifest names. So Weir's headers have `weir.crc32`, which
  * covers the schema and all blocks.
  */
 import { crc32, deflateRawSync, inflateRawSync, zstdDecompressSync } from "node:zlib";
@@ -18,7 +18,10 @@ import { BadValue, BinaryReader, BinaryWriter } from "../../../schema/avro/binar
 import { type RecordShape, ShapeReader, toAvroSchema, writeValue } from "./avro-shapes.ts";
 
 export const MAX_FILE_BYTES = 64 * 1024 ** 2;
-/** These three limits are uncompressed sizes. Java ends a block after 64 kB, and PyIceberg writes only one. */
+/**
+ * The limits for the uncompressed size of an Avro file, of a block and of a record. Iceberg's Java library ends a block after 64 kB, but
+ * PyIceberg writes a whole file as one block.
+ */
 const MAX_CONTENT_BYTES = 512 * 1024 ** 2;
 const MAX_BLOCK_BYTES = 32 * 1024 ** 2;
 const MAX_RECORD_BYTES = 4 * 1024 ** 2;
@@ -106,7 +109,10 @@ function decompress(codec: string, bytes: Buffer): Buffer {
   }
 }
 
-/** Rejects with a `BadValue`. The records that `visit` has received until then must not be used. */
+/**
+ * Calls `visit` for each record of an Avro file. Rejects with a `BadValue` if the file is invalid. The records that `visit` has received
+ * until then must not be used.
+ */
 export async function readAvroFile<Item>(bytes: Uint8Array, shape: RecordShape, clock: Clock, visit: (item: Item) => void): Promise<void> {
   if (bytes.length > MAX_FILE_BYTES) throw new BadValue(`It has more than ${MAX_FILE_BYTES} bytes.`);
   const file = new BinaryReader(bytes);

@@ -1,6 +1,6 @@
 /**
- * The part of Avro that Iceberg's manifests use. A shape is what Weir knows of a record. Iceberg matches fields by id, so a file may have
- * other names, another order and more fields. Wrong input is a thrown `BadValue`.
+ * The part of Avro that Iceberg's manifests use. A `Shape` is Weir's reader schema for a value: its type, and the fields that Weir knows.
+ * Iceberg matches fields by id, so a file may have other field names, another order and more fields. Invalid input throws a `BadValue`.
  */
 import { isObject, type JsonObject } from "../../../base/text/json.ts";
 import { BadValue, type BinaryReader, type BinaryWriter } from "../../../schema/avro/binary.ts";
@@ -9,7 +9,7 @@ export interface FieldShape {
   readonly id: number;
   readonly name: string;
   readonly shape: Shape;
-  /** Null is read as undefined. */
+  /** Whether the field may be null or missing. Null is read as undefined. */
   readonly isOptional: boolean;
 }
 
@@ -20,11 +20,16 @@ export interface RecordShape {
 
 export interface ListShape {
   readonly items: Shape;
-  /** This is undefined for a map, whose items have a key and a value. */
+  /**
+   * The Iceberg field id of the list's elements. It is undefined for a map, which is stored as a list of records with a key and a value.
+   */
   readonly itemId: number | undefined;
 }
 
-/** A "long" is a number, and must be below 2^53. An "id" is a long as a bigint. */
+/**
+ * The Avro type of a value. A "long" is read as a JavaScript number, and must be below 2^53. An "id" is an Avro long that is read as a
+ * bigint.
+ */
 export type Shape = "boolean" | "int" | "long" | "id" | "string" | "bytes" | RecordShape | ListShape;
 
 export const required = (id: number, name: string, shape: Shape): FieldShape => ({ id, name, shape, isOptional: false });
@@ -96,13 +101,13 @@ const SKIPS = new Map<unknown, Read>([
   ["bytes", (reader) => reader.readBytes()],
 ]);
 
-/** Reads records that were written with one schema, as one shape. */
+/** Decodes Avro records that were written with a file's schema into objects with the fields that Weir expects (a `RecordShape`). */
 export class ShapeReader {
   readonly #read: Read;
   #types = 0;
   #values = 0;
 
-  /** `schema` is the file's, parsed as JSON. */
+  /** `schema` is the writer schema from the Avro file's header, parsed as JSON. */
   constructor(schema: unknown, shape: RecordShape) {
     if (!isObject(schema)) throw new BadValue("The schema is not a record.");
     this.#read = this.#plan(schema, shape, 0);
@@ -113,7 +118,10 @@ export class ShapeReader {
     return this.#read(reader);
   }
 
-  /** Without a shape, the value is skipped. */
+  /**
+   * Builds the function that reads a value of the Avro type `type`. If `shape` is undefined, Weir does not need the value, and it is
+   * skipped.
+   */
   #plan(type: unknown, shape: Shape | undefined, depth: number): Read {
     if (++this.#types > MAX_TYPES || depth > MAX_DEPTH) throw new BadValue("The schema is too large.");
     if (Array.isArray(type)) return this.#planUnion(type, shape, depth + 1);

@@ -1,7 +1,7 @@
 /**
- * Finds the age of a data file in an Iceberg table. An entry names the snapshot that added it, also after that snapshot has expired and
- * another engine has rewritten the manifest. So Weir's snapshot ids are times: the milliseconds of the commit, and two more digits. They
- * stay below 2^53.
+ * Finds the age of a data file in an Iceberg table. A manifest entry has the id of the snapshot that added its file, even after that
+ * snapshot has expired and another engine has rewritten the manifest. So Weir encodes the time in its snapshot ids. An id is the time of
+ * the commit in milliseconds, followed by two more digits. The ids stay below 2^53.
  */
 import type { Random } from "../../../base/random.ts";
 import { parseFileName } from "../../files/file-names.ts";
@@ -14,7 +14,10 @@ const IDS_PER_MS = 100n;
 /** The earliest plausible timestamp, as in `maintenance/retention.ts`. Earlier ones are mostly seconds that were taken for milliseconds. */
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
 const LAST_ID_MS = Date.UTC(4000, 0);
-/** Snapshot ids keep rising if the clock is behind the last id by less than this step. */
+/**
+ * One minute, as a difference of snapshot ids. If the clock is behind the time in the last id by less than this, the new id is the last id
+ * plus one, so that ids keep rising.
+ */
 const SMALL_STEP = 60_000n * IDS_PER_MS;
 
 export function makeSnapshotId(nowMs: number, last: bigint | undefined, taken: ReadonlySet<bigint>, random: Random): bigint {

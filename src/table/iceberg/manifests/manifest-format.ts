@@ -4,7 +4,10 @@ import { KAFKA_PARTITION } from "../../rows/kafka-columns.ts";
 import { type FieldShape, optional, type RecordShape, required, type Shape } from "./avro-shapes.ts";
 
 export const Status = { existing: 0, added: 1, deleted: 2 } as const;
-/** A manifest has only the first two content types. For a manifest, `deletes` covers both position and equality deletes. */
+/**
+ * The content types of a file in an Iceberg table. A whole manifest has only one of the first two. For a manifest, `deletes` covers both
+ * position and equality deletes.
+ */
 export const Content = { rows: 0, deletes: 1, equalityDeletes: 2 } as const;
 
 export interface PartitionSummary {
@@ -69,7 +72,10 @@ export const MANIFEST_SHAPE: RecordShape = {
 /** One value for each column, by its field id. */
 type ByColumn<Value> = readonly { readonly key: number; readonly value: Value }[] | undefined;
 
-/** The shape has three more fields, which only other engines fill. A rewritten entry keeps them. */
+/**
+ * The `data_file` of a manifest entry. Its Avro schema (`getEntryShape`) has three more fields, which only other engines fill. Weir
+ * preserves them when it rewrites an entry.
+ */
 export interface ManifestFile {
   readonly content: number;
   readonly file_path: string;

@@ -1,6 +1,7 @@
 /**
- * Chooses the Iceberg manifests that a commit merges to keep their number low. A manifest that is half full is never chosen. Of the others,
- * each kind may have a few, and the smallest are joined. So an entry is rewritten a few times in its life, and a commit does bounded work.
+ * Chooses the Iceberg manifests that a commit merges to keep their number low. A manifest that is at least half full is never chosen. A
+ * table may have a few smaller manifests of each kind (`ManifestKind`). When there are more, the smallest are merged. So an entry is
+ * rewritten only a few times in its life, and a commit does bounded work.
  */
 import type { TableFolderId } from "../../files/file-names.ts";
 import { countLiveFiles, type Manifest } from "./manifest-format.ts";
@@ -10,7 +11,10 @@ import { getFill } from "./manifest-writer.ts";
 /** The maximum number of small manifests of one kind and content type. */
 const MAX_SMALL_MANIFESTS = 8;
 const SETTLED_FILL = 0.5;
-/** One commit's limits for the manifests of other engines. It rewrites them because they have no label. */
+/**
+ * The maximum number and total size of other engines' manifests that one commit rewrites. Weir rewrites them because their file names lack
+ * the summary that its own manifests have (`ManifestLabel`).
+ */
 const MAX_ADOPTED_MANIFESTS = 32;
 const MAX_ADOPTED_BYTES = 2 * 1024 ** 2;
 

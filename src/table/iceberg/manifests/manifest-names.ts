@@ -30,8 +30,8 @@ const LABEL = /-(open|full|removed)-(\d{1,16})-(\d{1,16})-(\d{1,16})-(\d{1,16})\
 export const LIST_ENDING = "-list.avro";
 
 /**
- * Returns the file name, which is unique among Weir's files. Engines spell the rest of a URI in several ways, such as `s3a://` and
- * `file:/`.
+ * Returns the last part of a URI, which is unique among Weir's files. Files are compared by it, because engines spell the rest of a URI in
+ * several ways, such as `s3a://` and `file:/`.
  */
 export const getBaseName = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 

@@ -23,11 +23,11 @@ export interface SequencedFile extends OpenFile {
   readonly sequenceNumber: number;
 }
 
-/** What is remembered of a manifest's live entries. */
+/** The cached summary of a manifest's live entries. */
 export interface ManifestDigest {
   readonly openFiles: readonly SequencedFile[];
   readonly lastSequenceNumber: number;
-  /** This has the same meaning as in `ManifestLabel`. */
+  /** The earliest time from which retention counts for one of the manifest's files. */
   readonly oldestMs: number;
 }
 
@@ -39,7 +39,7 @@ export interface ManifestCaches {
 
 /** The maximum number of manifests in a list. A table of a petabyte has about 2,000. */
 const MAX_MANIFESTS = 100_000;
-/** The memory of a manifest or a file in a cache, without its URI. */
+/** The estimated memory that one manifest or file takes in a cache, without its URI. */
 const ITEM_BYTES = 200;
 
 export class ManifestReader {
@@ -80,7 +80,10 @@ export class ManifestReader {
     return live;
   }
 
-  /** Reads all entries unchanged, from a manifest that no manifest list describes. */
+  /**
+   * Reads all entries of a manifest when its record in a manifest list is not at hand. Fields that entries inherit from the list stay
+   * undefined.
+   */
   readEntries(path: string, visit: (entry: ManifestEntry) => void): Promise<void> {
     return this.#read(path, undefined, this.#layout.entryShape, visit);
   }
@@ -126,7 +129,10 @@ export class ManifestReader {
     this.#caches.digests.delete(path);
   }
 
-  /** Returns the manifest's `oldestMs`, as in `ManifestLabel`. Only a manifest of another engine must be read for that. */
+  /**
+   * Returns the earliest time from which retention counts for one of the manifest's files. Weir's manifests have that time in their name,
+   * so only a manifest of another engine must be read.
+   */
   async findOldestMs(manifest: Manifest): Promise<number> {
     return (findLabel(this.#layout, manifest.manifest_path) ?? (await this.readDigest(manifest))).oldestMs;
   }

@@ -13,7 +13,7 @@ import { isOpenFile, type TableLayout } from "./table-layout.ts";
 export interface SnapshotIds {
   readonly id: bigint;
   readonly parentId: bigint | undefined;
-  /** The snapshot's sequence number. The names of the new files have the previous one. */
+  /** The snapshot's sequence number. The names of its new manifests and of its manifest list have this number minus one. */
   readonly sequenceNumber: number;
 }
 
@@ -24,12 +24,17 @@ export interface BuiltFile {
 
 export interface BuiltManifest extends BuiltFile {
   readonly manifest: Manifest;
-  /** Only an open manifest has a digest. */
+  /**
+   * The summary of the manifest's entries, for the cache. It is set only for a manifest of the kind "open", whose files jobs may replace.
+   */
   readonly digest: ManifestDigest | undefined;
 }
 
 const MAX_CONTENT_BYTES = 16 * 1024 ** 2;
-/** Open manifests are small, because the removal of one file rewrites a whole manifest. */
+/**
+ * The maximum number of files in a manifest of each kind. An "open" manifest lists files that jobs may still replace. It is kept small,
+ * because removing one file rewrites the whole manifest.
+ */
 const MAX_FILES: Readonly<Record<ManifestKind, number>> = { open: 1_000, full: 32_768, removed: 32_768 };
 
 /** Returns how full a manifest is. At 1, it takes no more files. */
@@ -135,7 +140,10 @@ class ManifestBuilder {
   }
 }
 
-/** Sorts entries into manifests. Added files get their own, because they are the likeliest to be replaced soon. */
+/**
+ * Distributes the entries of a new snapshot among manifests. Newly added files get separate manifests, because they are the likeliest to be
+ * replaced soon.
+ */
 export class ManifestWriter {
   readonly #layout: TableLayout;
   readonly #snapshot: SnapshotIds;

@@ -1,4 +1,7 @@
-/** Finds the files of an Iceberg table that merges and upserts may still replace. It reads none of Weir's manifests with full files. */
+/**
+ * Finds the files of an Iceberg table that merges and upserts may still replace. It skips Weir's manifests of the kind "full", which list
+ * only files that are never replaced.
+ */
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Content, type Manifest } from "./manifest-format.ts";
 import { findLabel } from "./manifest-names.ts";
@@ -24,6 +27,7 @@ export async function findOpenFiles(
     if (manifest.content === Content.deletes) lastDelete = Math.max(lastDelete, lastSequenceNumber);
   });
   if (layout.isPartitioned || lastDelete === 0) return found;
-  // Another engine has deleted rows. A merge of an append table reads no deletes, so it would revive them.
+  // Another engine has deleted rows from this append table. Its merges do not apply delete files, and would bring those rows back. So only
+  // files that are newer than the last delete file may be merged.
   return new Map([...found].map(([manifest, files]) => [manifest, files.filter((file) => file.sequenceNumber > lastDelete)]));
 }

@@ -10,7 +10,7 @@ import { Content, type ManifestFile } from "./manifest-format.ts";
 export interface TableLayout extends TableFolderId {
   readonly schema: TableSchema;
   readonly spec: PartitionSpec;
-  /** False in an append table. */
+  /** Whether the table is partitioned by `_kafka_partition`. Every table except an append table is. */
   readonly isPartitioned: boolean;
   /** The field id of `_kafka_timestamp`. */
   readonly timestampId: number;
