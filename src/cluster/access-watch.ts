@@ -1,8 +1,8 @@
 /**
- * Warns when the running brokers of a cluster have different authorizer settings. ACLs belong to the cluster, but whether they are obeyed
- * is a setting of each broker: one without an authorizer takes changes for the whole cluster from everybody.
+ * Warns when the running brokers of a cluster have different authorizer settings. ACLs are stored for the whole cluster, but each broker
+ * has its own setting for enforcing them. A broker without an authorizer lets any client make changes that affect the whole cluster.
  *
- * A difference does not make a broker unready: it is normal during a rolling restart, which would stop for ever if it did.
+ * A difference does not fail the readiness check. It is normal during a rolling restart, which would otherwise never finish.
  */
 
 import type { Clock } from "../base/clock.ts";

@@ -12,7 +12,7 @@ import type { KnownWait } from "./takeover/wal-waits.ts";
 /** A partition and its new leader. If `toNodeId` is undefined, the current leader stays, so a move in progress is cancelled. */
 export interface MoveRequest extends StreamId {
   readonly toNodeId: number | undefined;
-  /** The move only empties its broker, so it does not pin the partition. */
+  /** Set if the move is part of draining its broker. Unlike other requested moves, it does not pin the partition to the new leader. */
   readonly isDrain?: true;
 }
 
@@ -46,23 +46,29 @@ export interface BrokerReport {
   readonly formatLevel?: number | undefined;
   /** The broker's configured remote WAL replica, or undefined if it has none or does not respond. */
   readonly walRemote?: WalRemoteConfig | undefined;
-  /** As `SideManager.reason`. */
+  /** Why the remote replica of the broker's WAL is where it is. See `SideManager.reason`. */
   readonly sideReason?: string | undefined;
-  /** As `SideManager.obstacle`. */
+  /** Why the remote replica of the broker's WAL stays on a slow or cordoned broker. See `SideManager.obstacle`. */
   readonly sideObstacle?: string | undefined;
   /** The wall-clock time at which the broker began to serve, or undefined if it does not respond. */
   readonly startedAtMs: number | undefined;
   /** The slot up to which the broker has read the metadata log, or undefined if it does not respond. */
   readonly slot: number | undefined;
-  /** Feature levels that its release understands; undefined when it does not answer. */
+  /** The feature levels that the broker's release supports, or undefined if it does not respond. */
   readonly features: readonly SupportedFeature[] | undefined;
-  /** Undefined when it does not answer. */
+  /** The build of Weir that the broker runs, or undefined if it does not respond. */
   readonly build?: BuildReport | undefined;
-  /** The busy share of its event loop. Undefined when it does not answer, or does not know it. */
+  /** The share of time in which the broker's event loop is busy. It is undefined if the broker does not respond, or does not know it. */
   readonly busyShare?: number | undefined;
-  /** What it does about the WALs of failed brokers. Undefined when it does not answer, or runs an earlier release. */
+  /**
+   * The state of this broker's work on the WALs of failed brokers. It is undefined if the broker does not respond, or runs an earlier
+   * release.
+   */
   readonly waits?: readonly KnownWait[] | undefined;
-  /** Which of its paths are kept in memory. Undefined when it does not answer, or runs an earlier release. */
+  /**
+   * Which of the broker's storage paths are on a file system in memory. It is undefined if the broker does not respond, or runs an earlier
+   * release.
+   */
   readonly inMemory?: MemoryStorage | undefined;
   readonly machine?: MachineName | undefined;
 }
@@ -74,8 +80,9 @@ export interface ClusterAdmin {
    */
   readonly controllerNodeId: number;
   /**
-   * Returns true if the metadata log lists the broker as running, but clients are not sent to it. Either it responds neither to this broker
-   * nor to its suspicion, or it is leaving and has no partitions.
+   * Returns true if the metadata log lists the broker as running, but clients must not be sent to it. There are two cases. The broker
+   * responds neither to this broker nor to the entry in the metadata log that suspects it of having failed. Or it is leaving, and has no
+   * partitions.
    */
   isDown(nodeId: number): boolean;
   /** Resolves when the leaders have accepted the moves, which continue after that. The outcomes are in the order of `requests`. */
@@ -87,7 +94,7 @@ export interface ClusterAdmin {
   describeWals(brokers: readonly BrokerReport[]): Promise<ReadonlyMap<number, WalReport>>;
   /** Resolves with undefined if there is no balancer (`cluster.brokers=one`). Rejects with a Trouble if the planner does not respond. */
   describeBalance(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
-  /** Every owner uploads the newest records of these topics. Rejects with a Trouble. */
+  /** Makes every leader upload the records of these topics that are only in its WAL. Rejects with a Trouble. */
   uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /**
    * Sets or removes the operator's cordon (mark), or returns why that is refused. Rejects with a Trouble if the metadata log cannot be

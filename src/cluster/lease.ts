@@ -24,7 +24,8 @@ export const NO_LEASE = `this broker has reached neither the metadata log nor it
 
 export interface LeaseOptions {
   /**
-   * Returns the monotonic start time of the newest request that the replica's listed holder has confirmed, or -Infinity if there is none.
+   * Returns the monotonic start time of the newest request that the broker with this WAL's replica has confirmed, or -Infinity if there is
+   * none. Only the broker that the metadata log lists for the replica counts.
    */
   readonly getHolderConfirmedMs: () => number;
   readonly clock: Clock;
@@ -55,7 +56,10 @@ export class Lease {
     options.metrics.observedGauge("weir_lease_held", help, () => (this.isHeld ? 1 : 0));
   }
 
-  /** It reads the clock, so it is right in the first event-loop iteration after a pause of the process, before any timer has run. */
+  /**
+   * Whether the lease is valid. The getter reads the clock, so it is right even just after a pause of the process, before any timer has
+   * run.
+   */
   get isHeld(): boolean {
     const { clock, getHolderConfirmedMs } = this.#options;
     const sinceMs = clock.monotonicMs() - LEASE_MS;
@@ -73,14 +77,15 @@ export class Lease {
   }
 
   /**
-   * `check` resolves if the replica was not sealed when the call began, and otherwise rejects with a Trouble within seconds. It returns
-   * undefined if the replica's place needs no check, or can prove nothing without the log.
+   * Sets the function that checks whether the WAL's remote replica is fenced (sealed). `check` resolves if the replica was not fenced when
+   * the call began, and otherwise rejects with a Trouble within seconds. It returns undefined if this kind of replica needs no check, or
+   * can prove nothing without the metadata log.
    */
   checkReplicaBy(check: () => Promise<void> | undefined): void {
     this.#checkReplica = check;
   }
 
-  /** Called within a second of each loss. */
+  /** Registers a listener that is called within a second, each time the lease expires. */
   onLost(listener: () => void): void {
     this.#lostListeners.push(listener);
   }

@@ -1,6 +1,6 @@
 /**
- * Finds out whether the other brokers of `brokers=N` are ready too. A rolling restart stops a whole machine at a time, and asks one of its
- * brokers for `/readyz?machine` before it goes on.
+ * Finds out whether the other brokers on this machine (`brokers=N`) are ready too. A rolling restart stops a whole machine at a time, and
+ * requests `/readyz?machine` from one of its brokers before it continues.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -15,12 +15,12 @@ export interface MachineReadinessOptions {
   readonly metadata: { readonly image: ClusterImage };
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
   readonly nodeId: number;
-  /** `machine.brokers` */
+  /** The number of brokers on this machine, from `machine.brokers`. */
   readonly brokerCount: number;
   readonly listOwnProblems: () => readonly string[];
 }
 
-/** Probes commonly time out after a second. */
+/** The timeout for asking another broker whether it is ready. HTTP readiness probes commonly time out after a second. */
 const ASK_WITHIN_MS = 800;
 
 export class MachineReadiness {
@@ -31,7 +31,9 @@ export class MachineReadiness {
     options.peers.handle(READINESS, async () => options.listOwnProblems());
   }
 
-  /** The list is empty if enough neighbours are ready, or if the machine is unknown. */
+  /**
+   * Lists why the other brokers on this machine are not ready. The list is empty if enough of them are ready, or if the machine is unknown.
+   */
   async listProblems(): Promise<readonly string[]> {
     const { metadata, peers, nodeId, brokerCount } = this.#options;
     if (brokerCount === 1 || !metadata.image.getMember(nodeId)?.machineId) return [];

@@ -1,6 +1,6 @@
 /**
- * Keeps the connections between brokers in step with the metadata log. Its image says who may connect, and a broker that writes a log entry
- * sends it to the others. What gets lost is found by the next poll.
+ * Keeps the connections between brokers in step with the metadata log, which lists the brokers that may connect. A broker that writes a log
+ * entry also sends it to the others. If that message is lost, they find the entry at their next poll of the log.
  */
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { findPeerListener, hasLeft, isRunning } from "../metadata/broker-status.ts";

@@ -42,18 +42,18 @@ export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance
   readonly peers: PeerNetwork;
   readonly moves: MoveQueue;
   readonly offline: Pick<OfflinePartitions, "isDown">;
-  /** As in `Takeover`. */
+  /** Returns the state of this broker's work on the WALs of failed brokers. */
   readonly listWaits: () => readonly KnownWait[];
-  /** As in `takeover/start-notes.ts`. */
+  /** Reads from the bucket why a starting broker waits to recover this WAL, if it has left a note (`takeover/start-notes.ts`). */
   readonly readStartNote: (walId: string) => Promise<WalWait | undefined>;
   readonly nodeId: number;
   readonly clock: Clock;
   readonly build: Build;
-  /** As `LoopBusy.readShare`. */
+  /** Returns the share of time in which the event loop was recently busy, or undefined if it is unknown. */
   readonly readBusyShare: () => number | undefined;
   /** This broker's authorizer mode. */
   readonly stance: AuthorizerMode;
-  /** As `SideManager.reason`. */
+  /** Returns why the remote replica of this broker's WAL is where it is, and what keeps it from moving to a better place. */
   readonly explainSide?: () => Pick<SideManager, "reason" | "obstacle"> | undefined;
   readonly inMemory?: MemoryStorage | undefined;
   readonly config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
@@ -65,26 +65,26 @@ interface Status {
   readonly startedAtMs: number;
   readonly moves: readonly PartitionMove[];
   readonly isLeaving: boolean;
-  /** Only older releases send it, while they take their share of the partitions. */
+  /** True while a new broker is taking its share of the partitions. Only older releases send it. */
   readonly hasClaimed?: boolean;
-  /** Missing in older releases. */
+  /** The broker's authorizer mode. Older releases do not send it. */
   readonly stance?: string;
   /**
-   * This is never `express:` or `auto:`, which older releases cannot read. They see `auto:` as `express:`, or as `peer:` if there are no
-   * zone buckets.
+   * The configured remote replica of the broker's WAL. It is never `express:` or `auto:`, which older releases cannot read. Those are sent
+   * in `isExpress` and `auto`. Older releases see `auto:` as `express:`, or as `peer:` if there are no zone buckets.
    */
   readonly walRemote?: WalRemoteConfig;
   readonly isExpress?: true;
   readonly auto?: { readonly reason?: string | undefined };
-  /** Missing before version 0.4.0. */
+  /** Why the WAL's remote replica stays on a slow or cordoned broker. Missing before version 0.4.0. */
   readonly sideObstacle?: string | undefined;
   /** Missing before version 0.2.0. */
   readonly build?: Build;
-  /** Missing before version 0.4.0. */
+  /** The share of time in which the broker's event loop is busy. Missing before version 0.4.0. */
   readonly busyShare?: number | undefined;
-  /** Missing before version 0.4.0. */
+  /** The state of the broker's work on the WALs of failed brokers. Missing before version 0.4.0. */
   readonly waits?: readonly KnownWait[];
-  /** Missing before version 0.5.0. */
+  /** Which of the broker's storage paths are on a file system in memory. Missing before version 0.5.0. */
   readonly inMemory?: MemoryStorage | undefined;
 }
 
@@ -93,7 +93,7 @@ type OwnerAnswer = "accepted" | "idle" | "elsewhere";
 
 /** Asks the owner of partitions to start or cancel their moves. The reply is in the order of the request. */
 export const REASSIGN = peerCall<readonly MoveRequest[], readonly OwnerAnswer[]>("reassign");
-/** Asks a broker for what only its process knows. */
+/** Asks a broker for the part of its status that is not in the metadata log, such as its start time and its queued partition moves. */
 export const STATUS = peerCall<null, Status>("status");
 
 /**
@@ -118,8 +118,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /**
-   * The metadata log names as controller the broker that wrote to it last. That can be a dead broker, in whose name another process gave
-   * its partitions away.
+   * The broker that clients are told is the controller. The metadata log names the broker that wrote to it last. That can be a dead broker,
+   * in whose name a failover moved its partitions. So this broker names itself if that one does not respond.
    */
   get controllerNodeId(): number {
     const { metadata, peers, nodeId } = this.#options;
@@ -133,9 +133,9 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /**
-   * Returns another broker to name to clients, if broker `nodeId` is leaving and has no partitions. Clients read Metadata when its last
-   * partitions move, and then perhaps not for minutes. They would keep its address, which may vanish with its machine, and time out on it.
-   * The same holds for a broker that they cannot reach.
+   * Returns another broker to name to clients instead of broker `nodeId`, if that one has no partitions and is leaving or unreachable for
+   * clients. Clients send a Metadata request when its last partitions move, and then perhaps not for minutes. They would keep its address,
+   * which may vanish with its machine, and time out on it.
    */
   #findStandIn(nodeId: number): number | undefined {
     const { metadata, offline } = this.#options;

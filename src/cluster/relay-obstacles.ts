@@ -6,12 +6,15 @@ import type { Logger } from "../telemetry/telemetry.ts";
 export interface RelayObstacleOptions {
   readonly config: Pick<Config, "get" | "rack">;
   readonly metadata: { readonly image: FormatSource; onChange(listener: () => void): unknown };
-  /** `cluster.brokers=many` */
+  /** True if the cluster may have other brokers (`cluster.brokers=many`). */
   readonly isShared: boolean;
   readonly logger: Logger;
 }
 
-/** Each cause is logged once. The setting may change at run time. */
+/**
+ * Logs a warning for each reason why `zone.relay` has no effect, once. It checks again at each metadata change, because the setting may
+ * change at run time.
+ */
 export function logRelayObstacles({ config, metadata, isShared, logger }: RelayObstacleOptions): void {
   const logged = new Set<string>();
   const log = (cause: "alone" | "rack" | "format", obstacle: string): void => {

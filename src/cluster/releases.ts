@@ -21,7 +21,10 @@ export const RELEASES: readonly Release[] = [
   { version: "0.4.0", commit: "ca43525f", formatLevel: 17 },
 ];
 
-/** Releases before 0.2.0 all call themselves 0.1.0, but each has registered with another format. Later releases can share a format. */
+/**
+ * Returns the version of an early release from the cluster format with which its broker has registered. Releases before 0.2.0 all report
+ * version 0.1.0, but each has a different format. Later releases can share a format.
+ */
 export function tryFindEarlyVersion(formatLevel: number | undefined): string | undefined {
   return RELEASES.find((release) => release.formatLevel === formatLevel)?.version;
 }

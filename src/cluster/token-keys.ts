@@ -11,8 +11,8 @@ import type { TokenStore } from "../security/token-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 /**
- * The time that a broker gets to store its key's fingerprint (mark) after it has registered. Until then it looks like a broker without a
- * key.
+ * The time that a broker gets to store the fingerprint of its delegation token key after it has registered. Until then it looks like a
+ * broker without a key.
  */
 const MARK_WITHIN_MS = 5_000;
 

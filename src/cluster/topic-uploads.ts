@@ -23,7 +23,10 @@ interface UploadRequest {
   readonly withinMs: number;
 }
 
-/** The reply comes when the receiver has uploaded and committed all records that its partitions of these topics had at the call. */
+/**
+ * Asks a broker to upload the records of these topics. It responds when all records that its partitions had at the request are in segment
+ * objects, and the metadata log lists those.
+ */
 export const UPLOAD = peerCall<UploadRequest, null>("upload");
 
 export class TopicUploads {
@@ -34,7 +37,10 @@ export class TopicUploads {
     options.peers.handle(UPLOAD, (_from, request) => this.#uploadOwn(request));
   }
 
-  /** Waits for all owners, and then rejects with the Trouble of one that has failed. Offline partitions are passed over. */
+  /**
+   * Makes the leaders of these topics upload their records. It waits for all of them, and then rejects with the Trouble of one that has
+   * failed. Offline partitions are skipped.
+   */
   async upload(topicIds: readonly string[], withinMs: number): Promise<void> {
     const { peers, nodeId } = this.#options;
     const owners = new Set([...this.#listPartitions(topicIds)].map(({ ownerNodeId }) => ownerNodeId));
@@ -48,7 +54,7 @@ export class TopicUploads {
 
   async #uploadOwn({ topicIds, withinMs }: UploadRequest): Promise<null> {
     const { storage, clock } = this.#options;
-    // Recovered WAL data is uploaded only after its partition is opened.
+    // // Skip partitions that are still recovering, because their WAL data is uploaded only after they are opened.
     const streams = [...this.#listPartitions(topicIds)].filter((stream) => !storage.isRecovering(stream));
     if (storage.getWaitingBytes(streams) === 0) return null;
     const late = (): Trouble => new Trouble({ code: "upload-late", message: `no upload within ${withinMs} ms`, retryable: true });

@@ -19,14 +19,14 @@ interface Evidence {
   readonly image: ReportedImage;
   readonly objectStore: StorePlace;
   readonly zoneBuckets: readonly ZoneBucket[];
-  /** By node id. */
+  /** The report of each broker, by node id. */
   readonly reports: ReadonlyMap<number, BrokerReport>;
 }
 
 type Protection = Pick<WalReport, "survives" | "caveat" | "degraded" | "degradation">;
 type FindWait = (nodeId: number, walId: string) => WalWait;
 
-/** A machine cannot tell where its disk keeps the data. */
+/** The caveat for a WAL that is only on a disk. A broker cannot tell whether that disk is local, or is stored elsewhere. */
 const MOVABLE_DISK = "a network disk also survives its machine, and a regional disk its zone";
 const NO_RECORDS: Protection = { survives: null, caveat: null, degraded: null };
 
@@ -43,7 +43,10 @@ export function reportWals(
   return new Map(brokers.map((report) => [report.nodeId, { ...reportWal(evidence, report), waiting: waiting.get(report.nodeId) ?? [] }]));
 }
 
-/** As in the setting `wal`, without options. A broker with `wal=bucket:` registers no device, and its records are in a bucket. */
+/**
+ * Returns the location of a broker's WAL as the setting `wal` names it, without options. A broker with `wal=bucket:` registers no device,
+ * so its bucket is named.
+ */
 export function nameWal(image: ReportedImage, { nodeId, walId }: BrokerState, { walName }: Vendor, isExpress = false): string {
   const registered = image.getMember(nodeId)?.walPlace ?? "";
   const place = image.getRemoteWal(walId)?.side.place;
@@ -75,7 +78,10 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
   return { sides, ...protection, ...judgeMemory(report, side.place), ...fallback, ...reason, ...obstacle, takeover };
 }
 
-/** A replica in a bucket makes up for a device in memory. One on a peer does not, because that peer's device may be in memory too. */
+/**
+ * Returns a caveat if the broker's object store or WAL device is on a file system in memory. A replica in a bucket makes up for a device in
+ * memory. A replica on another broker does not, because that broker's device may be in memory too.
+ */
 function judgeMemory({ inMemory = {} }: BrokerReport, remote?: SideListing["place"]): Partial<WalReport> {
   const describe = (what: string, name: string) =>
     ({ caveat: `${what} is in memory (${name}), so a reboot or a power cut empties it`, needsMemory: true }) as const;

@@ -43,15 +43,18 @@ export interface BalancerOptions {
 /** The time without a change of members before the balancer plans. Brokers in a rolling restart mostly come back within it. */
 const STABLE_MS = 5_000;
 const BETWEEN_ROUNDS_MS = 4_000;
-/** The steps that fill a new broker begin 5 s apart, so that slow hand-overs do not add up. */
+/**
+ * A new broker receives its partitions in several rounds. They begin `everyMs` apart, measured from start to start, so that slow hand-overs
+ * do not add up. At least `leastPauseMs` passes between the end of one round and the start of the next.
+ */
 const FILL_STEP = { everyMs: 5_000, leastPauseMs: 1_000 };
 /** The backoff after rounds in which every move has failed. Each attempt may pause partitions, for 2 s if the object store is slow. */
 const AFTER_FAILURES: Backoff = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
 const ASK_WITHIN_MS = 2_000;
 const GIVE_WITHIN_MS = 20_000;
 /**
- * The maximum time after a change of members in which a new broker is filled. After it, the new broker counts as having its share, even if
- * other brokers still exchange partitions.
+ * The maximum time, after brokers have joined or left, during which the balancer moves partitions to a new broker because it is new. After
+ * it, that broker counts as having its fair share, even if other brokers still exchange partitions.
  */
 const FILL_LIMIT_MS = 120_000;
 const REPEAT_HOLD_MS = 600_000;
@@ -64,16 +67,19 @@ export class Balancer {
   readonly #localTopics: LocalTopics;
   readonly #zonedTopics: ZonedTopics;
   readonly #stability: Stability;
-  /** The time at which each broker last had no partition to give, by node id. */
+  /** The last time at which each overloaded broker had no partition that the balancer could move, by node id. */
   readonly #stuckMs = new Map<number, number>();
   /** The time at which each reason for waiting was last logged, by rule and broker. */
   readonly #loggedMs = new Map<string, number>();
-  /** The new brokers whose share is on brokers that do not report. They wait until the list of reporting brokers (`reporting`) changes. */
+  /**
+   * The new brokers that can get their share of partitions only from brokers that do not report their load. The balancer does not treat
+   * them as new until the list of reporting brokers (`reporting`) changes.
+   */
   #parked = { reporting: "", nodeIds: new Set<number>() };
   #pausedUntilMs = 0;
   /**
-   * The earliest time of the next plan, after one that had no moves or met an obstacle. A broker with a hot partition stays uneven for as
-   * long as that lasts.
+   * The earliest time of the next plan, after a plan that had no moves or could not relieve an overloaded broker. Without this pause, a
+   * broker with one hot partition would cause a new plan at every load survey.
    */
   #planAgainMs = 0;
   #failed = { rounds: 0, untilMs: 0 };
@@ -112,7 +118,7 @@ export class Balancer {
     this.#isClosed = true;
   }
 
-  /** Checks whether a round is due, and starts it in the background. Call it with each survey. */
+  /** Checks whether a round of partition moves is due, and starts it in the background. Call it after each poll of the brokers' load. */
   check(surveyed: readonly Surveyed[]): void {
     const { metadata, clock, onBug } = this.#options;
     if (this.#isInRound) return;
@@ -180,8 +186,8 @@ export class Balancer {
   }
 
   /**
-   * Returns the wait before partitions return to this home zone. A new broker gets the partitions of its zone at once. Otherwise it would
-   * be filled with others, and then have too many.
+   * Returns the delay before partitions move back to `zone`, which their topic's `weir.zone` names. There is no delay if the zone has a new
+   * broker. Otherwise that broker would first receive other partitions, and then have too many.
    */
   #getHomeWaitMs(situation: Situation, zone: string): number {
     return hasNewcomer(situation, zone) ? 0 : this.#exiles.getWaitMs(zone, this.#options.clock.monotonicMs());
@@ -195,7 +201,11 @@ export class Balancer {
     return listOpenZones(situation).filter((zone) => this.#getGapWaitMs(situation, zone) === 0);
   }
 
-  /** While a new broker is being filled, the other brokers are evened out too, without the delay. */
+  /**
+   * Returns a function that tells whether partitions should move between two brokers now. Normally their difference in load must have
+   * lasted for the move delay. While a new broker is receiving its share of partitions, that delay does not apply to the other brokers
+   * either.
+   */
   #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
     const isFilling = usages.some((usage) => isNewcomer(usage) && usage.share === "begun");
@@ -303,7 +313,7 @@ export class Balancer {
     return (await admin.move(moves, ASK_WITHIN_MS)).includes("accepted") ? fromNodeId : undefined;
   }
 
-  /** Warns of home zones without a broker. The zone's name may be a typo, or the zone may be lost. */
+  /** Warns if a topic's `weir.zone` names a zone without a usable broker. The zone's name may be a typo, or the zone may be lost. */
   #warnOfEmptyZones({ exiles }: Situation): void {
     const { metadata, clock, logger } = this.#options;
     for (const exile of exiles) {
@@ -330,7 +340,7 @@ function hasNewcomer({ usages }: Situation, zone: string): boolean {
   return usages.some((usage) => usage.zone === zone && isNewcomer(usage));
 }
 
-/** Lists the zones that have room for the partitions that topics lack there. */
+/** Lists the zones with a broker that has enough spare capacity to receive partitions of topics that have too few in that zone. */
 function listOpenZones({ usages }: Situation): readonly string[] {
   return [...new Set(usages.filter(hasRoomForGaps).flatMap(({ zone }) => zone ?? []))];
 }

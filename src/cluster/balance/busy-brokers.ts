@@ -1,14 +1,18 @@
 /**
- * Keeps the balancer from filling a broker that has little work, but whose event loop is busy with requests without records. Pure.
+ * Keeps the balancer from moving partitions to a broker that transfers few bytes, but whose event loop is busy with requests without
+ * records, such as heartbeats. The share of the event loop that those requests take is the broker's overhead. The code does no I/O.
  *
- * Such a broker receives no partitions. It does not give any away for its overhead, because nobody knows which partitions its clients would
- * follow, and the overhead would be passed back and forth.
+ * Such a broker receives no partitions. But its overhead is no reason to move partitions away from it. Nobody knows which partitions its
+ * clients would follow, so the overhead would move back and forth.
  */
 import type { LoadReport } from "../load/load-report.ts";
 import { formatUse } from "./round.ts";
 import { mayTake, type Usage, useOf } from "./usage.ts";
 
-/** The difference in overhead from which a broker counts as busier. Brokers with equally many clients differ by less. */
+/**
+ * A broker counts as busy only if its overhead (the share of its event loop for requests without records) exceeds the lowest broker's by
+ * more than this. Brokers with equally many clients differ by less.
+ */
 const MARGIN = 0.1;
 
 /** Excludes busy brokers from receiving partitions. Of the brokers that may receive any, the one with the least overhead always remains. */

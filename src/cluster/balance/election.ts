@@ -1,8 +1,9 @@
 /**
- * Chooses the broker that plans partition moves and computes the stats for autoscalers: the serving broker that has run longest. The
- * controller changes with each registration, and would take the planner's memory with it.
+ * Chooses the planner, the broker that plans partition moves and computes the stats for autoscalers. It is the serving broker that has run
+ * longest. The controller does not have this role, because it changes whenever a broker registers, and the planner's in-memory state would
+ * be lost each time.
  *
- * Nothing unsafe follows if two brokers disagree for a while. A broker gives partitions only for the one that it takes for the planner.
+ * It is safe if two brokers disagree about the planner for a while. A broker obeys only the broker that it considers the planner.
  */
 import { isLeaving } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -12,7 +13,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { FRESH_MS } from "../load/load-report.ts";
 
-/** Brokers of earlier releases know none of the balancer's calls. */
+/** Returns whether the broker's release supports the balancer's requests between brokers. Earlier releases support none of them. */
 export function knowsBalancer(image: ClusterImage, nodeId: number): boolean {
   const member = image.getMember(nodeId);
   return member !== undefined && allows(member, "balance");

@@ -10,7 +10,7 @@ const REPEAT_WARNING_MS = 600_000;
 
 interface Watched {
   readonly count: number;
-  /** When the count last rose. */
+  /** The time at which `count`, the number of partitions outside their home zone, last rose. */
   readonly sinceMs: number;
   warnedMs: number | undefined;
 }
@@ -31,7 +31,7 @@ export class ExileWatch {
     return Math.max(0, (this.#zones.get(zone)?.sinceMs ?? nowMs) + RETURN_AFTER_MS - nowMs);
   }
 
-  /** Whether it is time to warn of this zone. */
+  /** Returns true if it is time to warn that this zone has no usable broker. It then returns false for the next `REPEAT_WARNING_MS`. */
   takeWarning(zone: string, nowMs: number): boolean {
     const watched = this.#zones.get(zone);
     if (watched === undefined || nowMs - (watched.warnedMs ?? Number.NEGATIVE_INFINITY) < REPEAT_WARNING_MS) return false;

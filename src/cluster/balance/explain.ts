@@ -124,7 +124,7 @@ export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay,
   });
 }
 
-/** Lists the reasons against moves that apply however long the load lasts. */
+/** Lists the reasons why the balancer moves no partitions that waiting does not remove, such as disabled balancing or a cordoned broker. */
 export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
   if (!surveyed.some(({ isBalanced }) => isBalanced))
     return [{ rule: "off", message: "auto.leader.rebalance.enable is false on every broker" }];

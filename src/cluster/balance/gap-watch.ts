@@ -23,7 +23,7 @@ export class GapWatch {
     this.#sinceMs = new Map(Array.from(zones, (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
   }
 
-  /** Restarts the wait of zones for which a plan had no moves, if they still have gaps. */
+  /** Restarts the delay before partitions move into these zones. It is called after a plan has found no partitions to move there. */
   forget(zones: readonly string[]): void {
     for (const zone of zones) this.#sinceMs.delete(zone);
   }

@@ -15,7 +15,10 @@ export interface Held extends StreamId {
   readonly leaderEpoch: number;
 }
 
-/** The partitions of one broker, ordinary or internal. Two flat lists, topic by topic, because an image may have 100,000 partitions. */
+/**
+ * The partitions that one broker leads, either of ordinary topics or of internal ones. Entry `i` is partition `partitions[i]` of
+ * `topics[i]`, and the entries of a topic are adjacent. Two flat lists are used because a cluster may have 100,000 partitions.
+ */
 interface Shelf {
   readonly topics: TopicState[];
   readonly partitions: number[];
@@ -25,7 +28,7 @@ interface Shelf {
 export class Holdings {
   readonly #image: ClusterImage;
   readonly #wallMs: number;
-  /** The partitions of each broker, by node id. Partitions that wait for another WAL are left out. */
+  /** The partitions of each broker, by node id. A partition is left out if it belongs to another WAL than the broker's current one. */
   readonly #shelves = new Map<number, { readonly walId: string; readonly ordinary: Shelf; readonly internal: Shelf }>();
   /** The home zone of each topic, by topic id. It lacks topics whose zone has no broker that can lead partitions. */
   readonly #homeZones = new Map<string, string>();
@@ -50,7 +53,7 @@ export class Holdings {
     return holdings;
   }
 
-  /** The zones to which topics are bound. */
+  /** Lists the zones that topics name in `weir.zone`, except those without a broker that can lead partitions. */
   listHomeZones(): ReadonlySet<string> {
     return new Set(this.#homeZones.values());
   }
@@ -68,7 +71,7 @@ export class Holdings {
     return this.#getShelf(nodeId, isInternal).partitions.length;
   }
 
-  /** The topic must not be an internal one. */
+  /** Returns how many partitions of the topic the broker leads. The topic must not be an internal one. */
   countOfTopic(nodeId: number, topicId: string): number {
     const shelf = this.#getShelf(nodeId, false);
     shelf.counts ??= shelf.topics.reduce((counts, { topicId: id }) => counts.set(id, (counts.get(id) ?? 0) + 1), new Map<string, number>());

@@ -7,15 +7,18 @@ import type { Held, Holdings } from "./holdings.ts";
 import type { Batch } from "./round.ts";
 import { mayTake, type Usage, useOf } from "./usage.ts";
 
-/** The maximum number of target brokers in a zone for one source broker. The source's batches pause one after the other. */
+/**
+ * The maximum number of target brokers in a zone for one source broker. The source hands over to one target after the other, and each
+ * hand-over pauses its partitions.
+ */
 const TAKERS_PER_ZONE = 4;
 
 /** The partitions that are outside one home zone. */
 export interface Exile {
   readonly zone: string;
-  /** False if no broker of the zone can lead partitions. */
+  /** Whether the zone has a broker that can lead partitions. */
   readonly isHeld: boolean;
-  /** The list is never empty. */
+  /** The partitions that belong in `zone` and are led elsewhere. The list is never empty. */
   readonly partitions: readonly Held[];
 }
 
@@ -65,7 +68,7 @@ export function planHomecomings(holdings: Holdings, usages: readonly Usage[], zo
 class Gains {
   readonly #holdings: Holdings;
   readonly #totals = new Map<number, number>();
-  /** By node id and topic id. */
+  /** The number of partitions that each broker receives of each topic. The key is the node id and the topic id. */
   readonly #ofTopics = new Map<string, number>();
 
   constructor(holdings: Holdings) {

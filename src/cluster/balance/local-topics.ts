@@ -1,8 +1,10 @@
 /**
- * Finds the topics whose producers stay in their zones, as rack-aware producers do. Their load belongs to the zone and not to the partition.
- * If a partition left the zone, the load would return on the zone's other partitions.
+ * Finds the local topics: those whose producers write only to leaders in their own zone, as rack-aware producers do. The load of such a
+ * topic belongs to the zone and not to the partition. If a partition left the zone, its producers would switch to the zone's other
+ * partitions.
  *
- * One broker cannot tell. Keyed producers that are all in its zone look local too, and only the other zones see them cross.
+ * One broker alone cannot detect this. If keyed producers are all in its zone, they look local too. Only the brokers of other zones see
+ * that they also write across zones.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
@@ -10,15 +12,19 @@ import { INFLOW, type TopicInflow } from "../load/load-report.ts";
 import type { Usage } from "./usage.ts";
 
 /**
- * The share of a zone's bytes that must come from its own producers. Producers that ignore zones reach a half with two zones, and less with
- * more.
+ * For a topic to count as local, this share of the bytes that each zone receives must come from producers in that zone. Producers that
+ * ignore zones reach a half with two zones, and less with more.
  */
 const LOCAL_SHARE = 0.7;
-/** The share of a topic's bytes below which a zone is ignored. */
+/**
+ * A zone that receives less than this share of a topic's bytes is ignored in deciding whether the topic's producers stay in their zones.
+ */
 const LEAST_ZONE_SHARE = 0.05;
 /** The lowest produce rate, in bytes a second, at which a topic can count as local. A few records may be local by chance. */
 const LEAST_INFLOW = 1_000;
-/** The time for which a result is reused. It is shorter than the shortest move delay. */
+/**
+ * The time for which the list of local topics is reused before the brokers are polled again. It is shorter than the shortest move delay.
+ */
 const FRESH_MS = 8_000;
 const ASK_WITHIN_MS = 1_000;
 
@@ -38,7 +44,10 @@ export class LocalTopics {
     return this.#ids;
   }
 
-  /** Call it before a plan. A broker that does not answer, or has an earlier release, is left out. */
+  /**
+   * Polls the brokers for the origin of their produced bytes, and updates `ids`. Call it before the balancer plans. A broker that does not
+   * respond, or runs an earlier release, is left out.
+   */
   async refresh(usages: readonly Usage[]): Promise<void> {
     const zones = [...Map.groupBy(usages, ({ zone }) => zone)].filter(([zone]) => zone !== undefined);
     if (zones.length < 2) this.#ids = new Set();
@@ -49,7 +58,10 @@ export class LocalTopics {
   }
 }
 
-/** `zones` has, for each zone, the responses of all its brokers. */
+/**
+ * Returns the ids of the topics whose producers stay in their own zones. `zones` has, for each zone, the produce rates that its brokers
+ * report.
+ */
 export function findLocalTopics(zones: readonly (readonly TopicInflow[])[]): ReadonlySet<string> {
   const sum = (inflows: readonly TopicInflow[], key: "local" | "all"): number => inflows.reduce((total, each) => total + each[key], 0);
   const ofZones = zones.flatMap((inflows) =>

@@ -1,7 +1,7 @@
 /**
  * Decides when a difference in load between brokers has lasted long enough for the balancer to move partitions. The moves that follow are
- * an episode. It goes on while the long averages catch up with the short ones. Each episode doubles the delay, so the balancer soon stops
- * following periodic load.
+ * called an episode. Load is measured as a short-term and a long-term average, and the episode continues while the long-term one catches
+ * up. Each episode doubles the delay before the next one, so the balancer soon stops chasing periodic load.
  */
 import { getLittleWork } from "../../controller/placement/room.ts";
 import type { Averages } from "../load/load-report.ts";
@@ -15,11 +15,14 @@ const EPISODE_LIMIT_MS = 150_000;
 
 export class MoveDelay {
   #delayMs = FIRST_MS;
-  /** The times since which each broker has been the higher, and the lower, side of an uneven pair, by node id. */
+  /** The time since which each broker has had clearly more load (`#highSinceMs`) or less load (`#lowSinceMs`) than another, by node id. */
   #highSinceMs = new Map<number, number>();
   #lowSinceMs = new Map<number, number>();
   #episodeBeganMs: number | undefined;
-  /** The source brokers that were urgent in this episode. They stay urgent after their first moves have lowered their utilization. */
+  /**
+   * The source brokers whose utilization was above `URGENT.use` in the current series of moves. They keep the shorter delay of `URGENT`
+   * after their first moves have lowered their utilization.
+   */
   readonly #urgentIds = new Set<number>();
   #movedMs = Number.NEGATIVE_INFINITY;
 
@@ -27,7 +30,7 @@ export class MoveDelay {
     return this.#delayMs;
   }
 
-  /** Resets the delay after a change of members or cordons (marks). */
+  /** Resets the delay to its first value. It is called when a broker has joined, left, or been cordoned or uncordoned. */
   reset(): void {
     this.#delayMs = FIRST_MS;
     this.#forgetPairs();
@@ -38,7 +41,7 @@ export class MoveDelay {
     this.#forgetPairs();
   }
 
-  /** Call it with each survey. */
+  /** Updates since when each broker has been overloaded or underloaded. Call it after each poll of the brokers' load. */
   observe(usages: readonly Usage[], mean: Averages, nowMs: number): void {
     if (nowMs - this.#movedMs > FORGET_AFTER_MS) this.#delayMs = FIRST_MS;
     const [highSinceMs, lowSinceMs] = [new Map<number, number>(), new Map<number, number>()];
@@ -68,7 +71,7 @@ export class MoveDelay {
     return Math.max(0, Math.max(highSinceMs, lowSinceMs) + (isUrgent ? URGENT.patienceMs : this.#delayMs) - nowMs);
   }
 
-  /** Notes that partitions of these brokers have moved because the delay had passed. */
+  /** Records that the balancer has moved partitions away from these brokers, because their overload had lasted for the whole delay. */
   noteMoves(givers: readonly Usage[], nowMs: number): void {
     this.#episodeBeganMs ??= nowMs;
     this.#movedMs = nowMs;

@@ -14,7 +14,7 @@ export interface ParticipantOptions {
   readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "handle">;
   readonly moves: Pick<MoveQueue, "give" | "isBusy" | "onRequested">;
-  /** `auto.leader.rebalance.enable` */
+  /** The setting `auto.leader.rebalance.enable`. If it is false, the balancer moves no partitions to this broker. */
   readonly isBalanced: boolean;
   readonly nodeId: number;
   readonly logger: Logger;
@@ -38,7 +38,7 @@ export class Participant {
     this.#received = metrics.counter("weir_balance_partitions_total", "Partitions that were to move to this broker because it had joined.");
     brokers.handle(GIVE, (from, batches) => this.#giveAll(from, batches));
     brokers.handle(SHARE, async (_from, { asked }) => this.#noteShare(asked));
-    // An operator who moves partitions away from a new broker does not want it filled.
+    // // If an operator moves partitions away from a new broker, the balancer must stop moving partitions to it for being new.
     moves.onRequested(() => {
       this.#share = "taken";
     });
@@ -46,12 +46,12 @@ export class Participant {
 
   describe(): Pick<LoadReport, "isBalanced" | "share" | "isMoving"> {
     const { metadata, moves, nodeId } = this.#options;
-    // A planner of an earlier release does not know the marks of faults.
+    // // A faulty broker reports that balancing is off, because a planner of an earlier release does not know the cordons for faults.
     const isBalanced = this.#options.isBalanced && !isFaulty(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch });
     return { isBalanced, share: this.#share, isMoving: moves.isBusy };
   }
 
-  /** Asks the balancer to fill this broker like one that has just joined. */
+  /** Asks the balancer to move a fair share of the partitions to this broker, as for a broker that has just joined. */
   wantShare(): void {
     this.#share = "wanted";
     this.#askedCount = 0;

@@ -1,11 +1,13 @@
 /**
- * Chooses the partitions that one round of the balancer moves to even out the load. Pure.
+ * Chooses the partitions that one round of the balancer moves to even out the load. The code does no I/O.
  *
- * A partition fits if it is at most three quarters of the pair's difference, in both averages. So each move lowers the sum of
- * work² / capacity, and a constant load cannot cause a cycle.
+ * A partition may move if its load is at most three quarters of the difference between the two brokers, in both the short-term and the
+ * long-term average. For example, between equal brokers with 100 and 60 MB/s, a partition of up to 30 MB/s may move. So each move lowers
+ * the sum of load² / capacity over all brokers, and a constant load cannot cause a cycle.
  *
- * A zone keeps the partitions that a topic needs there (`zone-spread.ts`), unless the giver is full. Topics with a home zone or with local
- * producers never leave it. So a whole zone may stay above the mean of the cluster, and it is also planned by itself, against its own mean.
+ * A zone keeps the partitions that a topic needs there (`zone-spread.ts`), unless the source broker's utilization is above `FULL_USE`.
+ * Partitions never leave their zone if the topic has a home zone (`weir.zone`), or if its producers stay in their zones. So a whole zone
+ * may stay above the mean of the cluster. Each zone is therefore also planned by itself, against its own mean.
  */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
@@ -43,21 +45,24 @@ export interface LoadPlan {
 }
 
 const FIT = 0.75;
-/** The maximum number of target brokers for one source broker in a round. The source's batches pause one after the other. */
+/**
+ * The maximum number of target brokers for one source broker in a round. The source hands over to one target after the other, and each
+ * hand-over pauses its partitions.
+ */
 export const TAKERS_PER_GIVER = 4;
 /** The share of the mean load by which the last moved partition may take a broker beyond its goal. */
 const OVERSHOOT = FINE_TOLERANCE / 2;
-/** The smallest share of the source broker's load for which a batch is worth its pause. */
+/** The smallest share of the source broker's load that is worth a hand-over, which pauses the partitions that move. */
 const LEAST_SHARE = 0.005;
 /**
- * The smallest step for a new broker, whose code and caches are cold. In a round its utilization rises by a third of the mean, or by this
- * value if that is more.
+ * A new broker's code and caches are cold, so it receives load in steps. In one round its utilization rises by a third of the cluster's
+ * mean, or by this value if that is more.
  */
 const LEAST_STEP_USE = 0.05;
 
 export interface Candidate extends Held, Averages {}
 
-/** A broker with the load that it will have after the batches of this round. */
+/** A broker with the load that it will have after the partition moves of this round. */
 interface Party {
   readonly usage: Usage;
   readonly capacity: number;
@@ -73,7 +78,7 @@ export function planLoad(inputs: LoadPlanInputs): LoadPlan {
   const involved = new Set(whole.batches.flatMap(({ fromNodeId, toNodeId }) => [fromNodeId, toNodeId]));
   const inZones = [...new Set([...inputs.holdings.listHomeZones(), ...inputs.spread.zones])].flatMap((zone) => {
     const usages = inputs.usages.filter((usage) => usage.zone === zone);
-    // The usages of those brokers are out of date until the next round.
+    // // Skip a zone with brokers that already give or receive partitions in this round. Their reported load is out of date.
     if (usages.length < 2 || usages.some(({ nodeId }) => involved.has(nodeId))) return [];
     return planAmong({ ...inputs, usages, mean: findMean(usages) }).batches;
   });
@@ -102,7 +107,7 @@ function isHot({ hottest, capacity }: Usage, mean: Averages): boolean {
   return hottest.short > mean.short * capacity;
 }
 
-/** Returns the utilization that a cold broker may gain in one round. */
+/** Returns the utilization that a broker may gain in one round while its code and caches are cold. */
 export function getStep(mean: Averages): number {
   return Math.max(mean.short / 3, LEAST_STEP_USE);
 }
@@ -157,7 +162,10 @@ function mayGo({ holdings, spread }: LoadPlanInputs, topicId: string, fromZone: 
   return holdings.mayCross(topicId, fromZone, toZone) && (fromZone === toZone || !spread.isLocal(topicId, fromZone));
 }
 
-/** Returns whether the broker is below its goal. A new broker's step that is almost reached is not topped up with tiny partitions. */
+/**
+ * Returns whether the target broker is below the utilization that it may reach in this round. A new broker that has almost reached it
+ * counts as having no room, so that it is not topped up with tiny partitions.
+ */
 function hasRoom(taker: Party, mean: Averages): boolean {
   return useOf(taker) < taker.goal - (taker.goal < mean.short ? OVERSHOOT * mean.short : 0);
 }
@@ -173,8 +181,8 @@ function findTaker(giver: Party, takers: readonly Party[], mean: Averages): Part
 }
 
 /**
- * Orders the candidates so that each topic is spread. First come the topics in which the source broker has the largest surplus of
- * partitions over the target at that point.
+ * Orders the movable partitions so that each topic ends up spread over both brokers. A partition comes earlier the more partitions of its
+ * topic the source has compared with the target, assuming that the partitions before it have moved.
  */
 function order(holdings: Holdings, giver: Party, taker: Party, bySize: readonly Candidate[]): readonly Candidate[] {
   const ratio = giver.capacity / taker.capacity;
@@ -216,7 +224,8 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   const chosen: Candidate[] = [];
   const chosenCounts = new Map<string, number>();
   const { zone } = giver.usage;
-  // An idle partition would not relieve a full giver.
+  // // Tells whether the source's zone needs this partition, so that its topic stays in every zone. A source above `FULL_USE` may still
+  // move it to another zone, unless the partition is idle, which would not relieve the source.
   const isNeeded = ({ topicId, short }: Candidate, giverUse: number, chosenCount: number): boolean =>
     zone !== taker.usage.zone && spread.countSpare(topicId, zone) <= chosenCount && (giverUse <= FULL_USE || short < 2 * IDLE_WORK);
   for (const candidate of ordered) {
@@ -231,7 +240,8 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   }
   const leastWork = LEAST_SHARE * giver.work.short;
   if (chosen.length === room || to.work.short - taker.work.short >= leastWork) return chosen;
-  // All significant partitions are too large for the goals. The smallest of them still makes the pair more even.
+  // // Every partition with a significant load would take one of the brokers past its target utilization. The smallest of them still
+  // reduces the difference between the two.
   const large = ordered.filter(
     (candidate) => candidate.short >= leastWork && fits(candidate, giver, taker) && !isNeeded(candidate, useOf(giver), 0),
   );

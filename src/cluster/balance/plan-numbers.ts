@@ -1,4 +1,7 @@
-/** Plans the balancer's moves that ignore load: of assigned partitions, of coordinators, and off a broker that is kept empty. Pure. */
+/**
+ * Plans the balancer's moves that ignore load: of partitions that a client has assigned to a broker, of the internal partitions of
+ * coordinators, and away from a broker that an operator has cordoned. The code does no I/O.
+ */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
@@ -7,8 +10,8 @@ import type { Batch } from "./round.ts";
 import { isKeptEmpty, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts";
 
 /**
- * The tolerated difference in the number of coordinator partitions. A new broker is filled to its share. Others may differ by a little
- * more.
+ * The tolerated difference between two brokers in the number of coordinator partitions (those of internal topics). It is smaller if the
+ * receiving broker is new, so that a new broker gets its full share.
  */
 const EVEN_WITHIN = { newcomer: 1, other: 2 };
 /**
@@ -18,7 +21,7 @@ const EVEN_WITHIN = { newcomer: 1, other: 2 };
 const MAX_LOADED = 8;
 const EMPTYING_TAKERS = 4;
 
-/** A partition that a client has assigned to a broker returns when that broker comes back. */
+/** Plans the moves that return partitions to a broker that has rejoined, if a client had assigned them to that broker. */
 export function planReturns(holdings: Holdings, usages: readonly Usage[], newcomers: readonly Usage[]): readonly Batch[] {
   if (newcomers.length === 0) return [];
   return usages.flatMap(({ nodeId: fromNodeId }) => {
@@ -31,8 +34,8 @@ export function planReturns(holdings: Holdings, usages: readonly Usage[], newcom
 }
 
 /**
- * Plans the moves off brokers that are kept empty. Such a broker has partitions if it once was the only one that could take them. Balancing
- * by load follows later.
+ * Plans the moves away from brokers that an operator has cordoned. Such a broker has partitions if it once was the only one that could lead
+ * them. Balancing by load follows in later rounds.
  */
 export function planEmptying(holdings: Holdings, usages: readonly Usage[]): readonly Batch[] {
   const byUse = usages.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
@@ -52,7 +55,7 @@ export function planEmptying(holdings: Holdings, usages: readonly Usage[]): read
   });
 }
 
-/** Whether the first takers stay below FULL_USE with equal parts of the giver's work. */
+/** Returns whether the first `EMPTYING_TAKERS` brokers of `byUse` stay within `FULL_USE` if they share the source broker's load equally. */
 function canCarry(byUse: readonly Usage[], { work }: Usage): boolean {
   const takers = byUse.slice(0, EMPTYING_TAKERS);
   return takers.length > 0 && takers.every((taker) => useOf(taker) + work.short / takers.length / taker.capacity <= FULL_USE);
@@ -68,7 +71,7 @@ interface Coordinator {
   usedCount: number;
 }
 
-/** Spreads the partitions of coordinators by number, towards `takers`. */
+/** Plans moves of the coordinators' internal partitions to the brokers in `takers`, so that brokers lead about equally many. */
 export function planCoordinators(
   image: ClusterImage,
   holdings: Holdings,

@@ -1,6 +1,6 @@
 /**
- * Plans the balancer's moves into a zone in which topics have too few partitions (`zone-spread.ts`). They come from zones above their
- * quota, so they open no other gap. Balancing by work follows.
+ * Plans the balancer's moves into a zone in which topics have too few partitions (`zone-spread.ts`). The partitions come from zones that
+ * have more than their quota, so no other zone ends up with too few. Balancing by load follows in later rounds.
  */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
@@ -12,8 +12,8 @@ import { countGivers, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts"
 import type { ZoneSpread } from "./zone-spread.ts";
 
 /**
- * The utilization below which a target broker stays. A full broker may give these partitions away again, so the distance to FULL_USE
- * prevents a cycle.
+ * The highest utilization to which a broker is loaded with partitions that its zone lacks. A broker above `FULL_USE` may move such
+ * partitions out of the zone again, so the distance to `FULL_USE` prevents a cycle.
  */
 export const SPREAD_USE = FULL_USE - 0.1;
 
@@ -22,9 +22,9 @@ export interface SpreadInputs {
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
-  /** As in `ZoneSpread.listGaps`. */
+  /** For each zone, the ids of the topics that have too few partitions there. */
   readonly gaps: ReadonlyMap<string, readonly string[]>;
-  /** The zones whose gaps may be filled now. */
+  /** The zones that may now receive the partitions that topics lack there. */
   readonly zones: readonly string[];
   /** Asks a broker for its busy partitions. Resolves with undefined if it does not respond. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
@@ -55,7 +55,7 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
   const canGive = ({ nodeId, zone }: Usage): boolean =>
     holdings.listMovable(nodeId, false).some(({ topicId }) => lacking.has(topicId) && spread.isAboveQuota(topicId, zone));
   const waiting = usages.toSorted((left, right) => useOf(left) - useOf(right));
-  // If the most used brokers have nothing that fits, the next ones are asked.
+  // // Start with the brokers of the highest utilization. If none of their partitions can move, try the next brokers.
   while (waiting.length > 0) {
     const givers: Usage[] = [];
     while (waiting.length > 0 && givers.length < countGivers(usages)) givers.push(...[waiting.pop()!].filter(canGive));
@@ -71,7 +71,7 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
   return [];
 }
 
-/** What one broker can give, and what it gives in this round. */
+/** The partitions that one source broker could move into zones that lack them, and those that are chosen in this round. */
 class Offer {
   readonly giver: Usage;
   /** The remaining candidates by topic id, the smallest last. */
@@ -108,7 +108,10 @@ class Offer {
   }
 }
 
-/** A pass moves one partition of each topic from each giver. So all givers give, and no topic waits for another one's whole quota. */
+/**
+ * Chooses the partitions to move, in passes. A pass takes one partition of each topic from each source broker. So all source brokers
+ * contribute, and no topic waits until another topic has all its partitions in place.
+ */
 function fillGaps(inputs: SpreadInputs, offers: readonly Offer[], takers: readonly Taker[]): void {
   let open = offers.flatMap((offer) => Array.from(offer.left.keys(), (topicId) => ({ offer, topicId })));
   while (open.length > 0) open = open.filter(({ offer, topicId }) => tryMove(inputs, offer, topicId, takers));

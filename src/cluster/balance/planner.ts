@@ -37,8 +37,8 @@ export const BALANCE = peerCall<BalanceRequest, BalanceReport<StreamId> | null>(
 
 const MARK_WITHIN_MS = 2_000;
 /**
- * The time before its expiry at which the cordon (mark) of a volume that is still slow is renewed. Without the renewal, partitions would
- * return to the broker for a moment.
+ * If a broker's volume is still slow, its cordon is renewed this long before it expires. Without the renewal, partitions would return to
+ * the broker for a moment.
  */
 const RENEW_BEFORE_MS = 60_000;
 
@@ -46,7 +46,7 @@ export class Planner {
   readonly #options: PlannerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #slow = new SlowBrokers();
-  /** Defined while this broker is the planner. */
+  /** The poller of all brokers' load. It exists only while this broker is the planner. */
   #survey: Survey | undefined;
 
   constructor(options: PlannerOptions) {
@@ -79,7 +79,7 @@ export class Planner {
     this.#tasks.nowAndEvery(getPauseMs, () => this.#tick());
   }
 
-  /** Rejects with Trouble "planner-unreachable". */
+  /** Asks the broker that plans partition moves for the balancer's report. Rejects with the Trouble "planner-unreachable". */
   async describe(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId>> {
     const { metadata, peers, brokers, nodeId } = this.#options;
     const plannerId = findPlanner(metadata.image, peers, nodeId) ?? nodeId;
@@ -144,7 +144,7 @@ export class Planner {
       const message = `the ${times === undefined ? "volume" : "WAL"} of broker ${nodeId} is slow; it receives no partitions, and its capacity counts half`;
       logger.warn("balance.slow-broker", message, { peer: nodeId, ...times });
     } catch (error) {
-      // The next survey finds the slow broker again.
+      // // A failure to write the cordon is ignored, because the next poll of the brokers' load finds the slow broker again.
       if (!(error instanceof Trouble)) throw error;
     }
   }

@@ -16,8 +16,8 @@ export interface Batch {
 }
 
 /**
- * The planner's request to a source broker. The reply comes when the batches have moved or were dropped, and counts the moved partitions of
- * each.
+ * The planner's request that a source broker move these groups of partitions. The response comes when each group has moved or was given up.
+ * It has the number of moved partitions for each group.
  */
 export const GIVE = peerCall<readonly Batch[], readonly number[]>("give");
 /** The planner tells a new broker how many partitions it has requested for it. 0 means that the broker has its share. */

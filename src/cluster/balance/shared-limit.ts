@@ -1,7 +1,7 @@
 /**
- * Lets the balancer assume one broker's measured capacity for the others. A broker that has met the limit of its network or volume knows
- * its real capacity. The others only have a setting, which may be many times too high, and would be given all its load. So they count as
- * limited too, but as able to do a little more than they do now. Pure.
+ * Lets the balancer apply one broker's measured capacity to the others. A broker that has reached the limit of its network or volume knows
+ * its real capacity. The others only have a configured capacity, which may be many times too high, so they would receive all of that
+ * broker's load. Their capacity is therefore lowered too, but stays a little above their current load. The code does no I/O.
  */
 import type { LoadReport } from "../load/load-report.ts";
 

@@ -26,7 +26,7 @@ import {
 import { ZoneSpread } from "./zone-spread.ts";
 
 export type IsDue = (giver: Usage, taker: Usage) => boolean;
-/** Whether partitions may return to their home zone now. */
+/** A function that returns whether partitions may now move back to this zone, which their topic's `weir.zone` names. */
 export type IsHomeDue = (zone: string) => boolean;
 
 export interface PlanRequest {
@@ -35,7 +35,10 @@ export interface PlanRequest {
   readonly isHomeDue: IsHomeDue;
   /** The zones that may receive the partitions that topics lack there. */
   readonly gapZones: readonly string[];
-  /** Returns when the broker last had nothing to give. Such brokers are asked last, so that they keep no other broker out of the round. */
+  /**
+   * Returns when the broker last had no partition that could move. Such brokers are considered last, because the number of source brokers
+   * in a round is limited.
+   */
   readonly getStuckMs: (nodeId: number) => number;
   /** Asks a broker for its busy partitions. Resolves with undefined if it does not respond. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
@@ -45,7 +48,10 @@ export interface PlanRequest {
 const NOMINAL_CAPACITY = 250_000_000;
 
 export class Situation {
-  /** False if the cluster format has no marks and pins. Brokers that join are then filled by partition count, and nothing else moves. */
+  /**
+   * False if the cluster's format version is too old for cordons and pinned partitions. New brokers then receive partitions by count, and
+   * nothing else moves.
+   */
   readonly isByLoad: boolean;
   readonly usages: readonly Usage[];
   readonly mean: Averages;
@@ -56,7 +62,10 @@ export class Situation {
   #holdings: Holdings | undefined;
   #gaps: ReadonlyMap<string, readonly string[]> | undefined;
 
-  /** `isAnswering` is for brokers of earlier releases, which send no reports. `localIds`: as in `local-topics.ts`. */
+  /**
+   * `isAnswering` tells whether a broker of an earlier release, which reports no load, is reachable. `localIds` has the ids of the topics
+   * whose producers stay in their own zones (`local-topics.ts`).
+   */
   constructor(
     image: ClusterImage,
     surveyed: readonly Usage[],
@@ -75,20 +84,22 @@ export class Situation {
     this.exiles = listExiles(image, zonedTopics);
   }
 
-  /** It reads every partition of the image, so it is made only for a plan. */
+  /** Which broker leads which partitions. Building this index reads every partition of the cluster, so it is built only on first use. */
   get holdings(): Holdings {
     this.#holdings ??= new Holdings(this.#image, this.#wallMs);
     return this.#holdings;
   }
 
-  /** As in `ZoneSpread`. It reads every partition of the image. */
+  /**
+   * Returns, for each zone, the ids of the topics that have too few partitions there. The first call reads every partition of the cluster.
+   */
   listGaps(): ReadonlyMap<string, readonly string[]> {
     if (!this.isByLoad) return new Map();
     this.#gaps ??= new ZoneSpread(this.#image, this.#localIds).listGaps();
     return this.#gaps;
   }
 
-  /** The keys of `listGaps`. */
+  /** Returns the zones in which some topic has too few partitions. The work is spread over several event-loop iterations. */
   async findGapZones(slices: TimeSlices): Promise<Iterable<string>> {
     this.#gaps ??= await new ZoneSpread(this.#image, this.#localIds).listGapsInSlices(slices);
     return this.#gaps.keys();
@@ -100,7 +111,7 @@ export class Situation {
     await this.findGapZones(slices);
   }
 
-  /** Whether a plan may have moves. It is cheap. */
+  /** A quick test before the expensive `plan`. Returns whether a cordon, a home zone, a new broker or uneven load may call for a move. */
   mayMove(isDue: IsDue, isHomeDue: IsHomeDue): boolean {
     const hasPartitions = ({ nodeId }: Usage): boolean => this.#image.hasPartitionsOf(this.#image.getBroker(nodeId)?.walId ?? "");
     if (this.usages.some((usage) => isKeptEmpty(usage) && hasPartitions(usage))) return true;
@@ -111,7 +122,10 @@ export class Situation {
     );
   }
 
-  /** Whether the broker has clearly fewer partitions than the mean, with those of silent brokers or without them. */
+  /**
+   * Returns whether the broker leads clearly fewer partitions than the mean. With `countsSilent`, the mean includes the brokers that do not
+   * report their load.
+   */
   lacksPartitions(nodeId: number, countsSilent: boolean): boolean {
     const counted = countsSilent ? listServing(this.#image) : this.usages;
     const lacks = (isInternal: boolean): boolean => {
@@ -131,7 +145,7 @@ export class Situation {
       ? await planSpread({ usages: this.usages, mean, holdings, spread, gaps: this.listGaps(), zones, askWork })
       : [];
     if (fillings.length > 0) return { batches: fillings, obstacles: [] };
-    // A broker that started with the others, or has received a takeover, needs no filling.
+    // // A new broker may already have its share of the partitions, if it started with the others or has received some in a failover.
     const usages = this.usages.map((usage): Usage => {
       const hasShare = usage.share === "wanted" && !this.lacksPartitions(usage.nodeId, false);
       return hasShare ? { ...usage, share: "taken" } : usage;

@@ -1,18 +1,22 @@
 /**
- * Finds the broker whose WAL is slow. Either it reports a slow volume (`load/volume-watch.ts`), or for 75 s its p99 of commits is above
- * 20 ms, and three times the median of its kind. If many are slow together, the cause is shared, and moves would only add load.
+ * Finds the broker whose WAL is slow, so that it can be cordoned. Either the broker reports a slow volume (`load/volume-watch.ts`), or for
+ * 75 s the p99 latency of its WAL writes is above both 20 ms and three times the median of the brokers with the same kind of WAL. If many
+ * brokers are slow together, the cause is shared, and moving partitions would only add load.
  *
- * Its mark ends when it has not been slow for 10 s. If it is marked again within an hour, its load is the likely cause, and the mark stays
- * for all of SLOW_MARK_MS.
+ * The cordon ends when the broker has not been slow for 10 s. If it is cordoned again within an hour, its load is the likely cause, and the
+ * cordon stays for all of `SLOW_MARK_MS`.
  */
 import type { Health, LoadReport } from "../load/load-report.ts";
 
 /** The thresholds for a slow WAL. A p99 covers 10 s, so a hiccup of 60 s shows for 70 s, which is below `forMs`. */
 const SLOW = { aboveMs: 20, timesMedian: 3, forMs: 75_000 };
-/** The multiple of the median load above which a broker is left to the ordinary balancing, because larger commits take longer. */
+/**
+ * A broker with more than this multiple of the median load is not judged by its WAL latency, because larger writes take longer. Ordinary
+ * balancing relieves it.
+ */
 const COMPARABLE_WORK = 1.5;
 const LEAST_OF_KIND = 3;
-/** The minimum time between two cordons (marks). The load of a slow broker may make the next one slow. */
+/** The minimum time between cordoning one slow broker and the next. The load that leaves a slow broker may make the next one slow. */
 const BETWEEN_MARKS_MS = 600_000;
 export const SLOW_MARK_MS = 1_800_000;
 const RECOVERED_MS = 10_000;
@@ -22,11 +26,14 @@ type Timed = Health & Pick<LoadReport, "work">;
 
 export interface SlowBroker {
   readonly nodeId: number;
-  /** The times are absent if the broker has itself found its volume slow, which has taken a minute already. */
+  /**
+   * The p99 latency of the broker's WAL writes, and the median over comparable brokers. They are absent if the broker itself reports a slow
+   * volume, which it does only after a minute of observation.
+   */
   readonly times?: { readonly commitP99Ms: number; readonly medianMs: number };
 }
 
-/** Returns whether uploads fail, or over a third of the brokers wait for them. */
+/** Returns whether any broker's uploads fail, or over a third of the brokers wait for uploads to free space in their WALs. */
 export function isStoreTroubled(healths: readonly Health[]): boolean {
   return (
     healths.some(({ isUploadFailing }) => isUploadFailing) || healths.filter(({ waitsForRoom }) => waitsForRoom).length > healths.length / 3
@@ -37,13 +44,14 @@ export class SlowBrokers {
   #sinceMs = new Map<number, number>();
   /** By node id: when the broker was last slow or had no report. */
   #doubtedMs = new Map<number, number>();
-  /** By node id: when this planner last ended its mark. */
+  /** The time at which this planner last uncordoned each slow broker, by node id. */
   readonly #unmarkedMs = new Map<number, number>();
   #markedMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Call it with each survey. Returns the slow brokers, the slowest first, if one may be marked. `sinceLastMarkMs` is read from the marks
-   * in the metadata log, so it holds across planners.
+   * Returns the slow brokers, the slowest first, or none if it is too soon to cordon another one. Call it after each poll of the brokers'
+   * load. `sinceLastMarkMs` is the time since a slow broker was last cordoned. It comes from the metadata log, so it survives a change of
+   * planner.
    */
   observe(healths: ReadonlyMap<number, Timed>, nowMs: number, sinceLastMarkMs: number): readonly SlowBroker[] {
     const ofVolumes = [...healths].flatMap(([nodeId, { isVolumeSlow }]): SlowBroker[] => (isVolumeSlow === true ? [{ nodeId }] : []));

@@ -6,7 +6,7 @@ import { isServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 
 export class Stability {
-  /** The time of the last change of the members, their marks, or the number of partitions that a takeover still has to move. */
+  /** The last time at which the serving brokers, their cordons, or the number of partitions that a failover still has to move changed. */
   changedMs: number;
 
   constructor(metadata: Pick<BrokerMetadata, "image" | "onChange">, clock: Pick<Clock, "monotonicMs">, onChange: () => void) {
@@ -22,7 +22,10 @@ export class Stability {
   }
 }
 
-/** A takeover that makes no progress must not stop the balancer for good, so it counts only by its changes. */
+/**
+ * Returns a string that changes whenever the serving brokers or their cordons change. A failed broker appears with its number of
+ * partitions. So a failover delays the balancer only while it makes progress, and a stuck one does not stop the balancer for ever.
+ */
 function describeMembers(image: ClusterImage): string {
   const parts = image.brokers().flatMap((broker) => {
     if (isServing(broker)) return [`${broker.nodeId}:${broker.brokerEpoch}:${listMarks(image, broker)}`];

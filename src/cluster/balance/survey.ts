@@ -21,7 +21,7 @@ export interface SurveyOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
-/** A broker with its report. */
+/** A broker with the load that it has reported. */
 export type Surveyed = Usage & LoadReport;
 
 const ANSWER_WITHIN_MS = 1_000;
@@ -56,7 +56,7 @@ export class Survey {
     this.#stats = this.#conclude();
   }
 
-  /** The serving brokers with a recent report. A dead one would look empty, and attract every move. */
+  /** Lists the serving brokers that have recently reported their load. A dead broker would look idle, and attract every partition move. */
   list(): readonly Surveyed[] {
     return spareBusyBrokers(assumeSharedLimit(this.#listReported()));
   }
@@ -69,7 +69,8 @@ export class Survey {
       if (kept?.brokerEpoch !== brokerEpoch || image.getSuspicion(nodeId) !== undefined) return [];
       const marks = listMarks(image, broker);
       const capacity = kept.report.capacity / (marks.includes("slow") ? 2 : 1);
-      // That fault is the broker's own, and says nothing about the object store. So it must not stop the moves between the other brokers.
+      // // A broker that is cordoned as `unwritable` has a fault of its own, which says nothing about the object store. Its failing uploads
+      // must not stop the moves between the other brokers.
       const excused = marks.includes("unwritable") ? { isUploadFailing: false, waitsForRoom: false, isMoving: false } : {};
       return [{ ...kept.report, ...excused, nodeId, zone: rack, marks, capacity }];
     });
@@ -79,11 +80,13 @@ export class Survey {
     const { metadata, clock } = this.#options;
     const { image } = metadata;
     const surveyed = this.list();
-    // The load of a suspected broker goes to the others, or waits for it.
+    // // The stats are incomplete if a broker with partitions has not reported. A broker that is suspected to have failed is an exception,
+    // because its load goes to the others or waits for it.
     const isMissing = ({ nodeId, walId }: BrokerState): boolean =>
       image.hasPartitionsOf(walId) && image.getSuspicion(nodeId) === undefined && !surveyed.some((each) => each.nodeId === nodeId);
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);
-    // One broker with a bad network must not multiply the cluster.
+    // // For autoscaling, a measured capacity applies to all brokers only if at least half have measured one. Otherwise one broker with a
+    // bad network could multiply the number of brokers wanted.
     const isShared = 2 * surveyed.filter(({ measuredShare }) => measuredShare !== undefined).length >= surveyed.length;
     const counted = isShared ? surveyed : this.#listReported();
     const meanCapacity = counted.reduce((sum, { capacity }) => sum + capacity, 0) / counted.length;
@@ -101,7 +104,8 @@ export class Survey {
  * counts as 30 % of an average broker.
  */
 function toScaled({ work, divisibleWork, relayedWork = 0, overhead = 0, marks, ...rest }: Surveyed, meanCapacity: number): ScaledBroker {
-  // The overhead fills a broker at most. The lower capacity of a saturated broker allows for it already.
+  // // The overhead is capped at the broker's unused capacity. If the broker is saturated, its lowered capacity already reflects the
+  // overhead.
   const room = Math.max(0, 1 - (work.short + relayedWork) / rest.capacity);
   const added = relayedWork + Math.min(room, overhead) * meanCapacity;
   return { ...rest, work: work.short + added, divisibleWork: divisibleWork + added, isMarked: marks.length > 0 };

@@ -48,7 +48,7 @@ export function isNewcomer(usage: Usage): boolean {
   return usage.share !== "taken" && mayTake(usage);
 }
 
-/** How many brokers may give in one round. */
+/** Returns the maximum number of brokers that partitions move away from in one round of the balancer. */
 export function countGivers(usages: readonly Usage[]): number {
   return Math.max(4, Math.ceil(usages.length / 4));
 }
@@ -59,8 +59,8 @@ export function findMean(usages: readonly Usage[]): Averages {
 }
 
 /**
- * Returns the total load divided by the total capacity. A broker below the mean that may take nothing is left out. So is a partition that
- * alone is above the mean, with its broker's capacity.
+ * Returns the total load divided by the total capacity. A broker below the mean that may receive no partitions is left out of both totals.
+ * A partition that alone keeps its broker above the mean is left out too, together with that broker's capacity.
  */
 function findLevel(usages: readonly Usage[], average: keyof Averages): number {
   let counted = usages;

@@ -37,7 +37,7 @@ export class ZoneSpread {
     for (const { nodeId, rack } of image.brokers()) this.#indexes.set(nodeId, this.#indexOf(rack));
   }
 
-  /** Whether the topic's load would stay in a zone that one of its partitions leaves. */
+  /** Returns whether the topic's producers stay in their zone, so that their load would remain in `zone` if a partition left it. */
   isLocal(topicId: string, zone: string | undefined): boolean {
     return this.#localIds.has(topicId) && this.#indexOf(zone) >= 0 && this.#getCounts(topicId) !== undefined;
   }
@@ -115,7 +115,7 @@ export class ZoneSpread {
     return topic.partitionCount >= this.zones.length && !topic.isInternal && getHomeZone(topic) === undefined && !isTopicPinned(topic);
   }
 
-  /** Adds to `counts`, and returns it. */
+  /** Adds the topic's number of partitions in each zone to `counts`, which is in the order of `zones`. Returns `counts`. */
   #count(topic: TopicState, counts: number[]): number[] {
     for (const { ownerNodeId } of topic.partitions) {
       const index = this.#indexes.get(ownerNodeId) ?? -1;

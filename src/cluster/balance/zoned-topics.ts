@@ -1,4 +1,4 @@
-/** Follows which topics have a `weir.zone`, so that a survey does not read all topics. */
+/** Tracks which topics have a `weir.zone`, so that the balancer need not read all topics each time it checks the brokers' load. */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getHomeZone } from "../../metadata/balance/home-zone.ts";
 import type { TopicState } from "../../metadata/entities.ts";

@@ -14,8 +14,8 @@ export interface OtherOwnersOptions {
 
 const ASK_WITHIN_MS = 1_000;
 /**
- * The number of samples that count as recent. A broker waits longer than that for clients, so the activity from before a move does not
- * count.
+ * Client activity counts as recent within this number of the work meter's samples. A broker waits longer than that for clients to follow a
+ * moved partition, so activity from before the move does not count.
  */
 const RECENT_SAMPLES = 3;
 const COMPARED_BROKERS = 3;
@@ -28,7 +28,10 @@ export async function findResumed(options: OtherOwnersOptions, partitions: reado
   return measured.filter((work) => keys.has(streamKey(work)) && isRecent(work));
 }
 
-/** Returns those of `own` whose topic has regular clients on at least half of its partitions at a few other brokers. */
+/**
+ * Returns those of this broker's partitions (`own`) whose topic is busy elsewhere. Up to `COMPARED_BROKERS` other brokers are asked. A
+ * topic is busy if at least half of its partitions on those brokers have regular clients.
+ */
 export async function findBusyElsewhere(options: OtherOwnersOptions, own: readonly StreamId[]): Promise<readonly StreamId[]> {
   const byTopic = Map.groupBy(own, ({ topicId }) => topicId);
   const topics = [...options.metadata.image.topics()].filter(({ topicId }) => byTopic.has(topicId));
@@ -45,7 +48,10 @@ export async function findBusyElsewhere(options: OtherOwnersOptions, own: readon
   });
 }
 
-/** Whether other brokers lead ordinary partitions, and those that are asked all respond that these have no clients. */
+/**
+ * Returns whether the partitions on other brokers have no clients either. Up to `COMPARED_BROKERS` leaders of non-internal partitions are
+ * asked. The result is false if there is no such leader, or if one does not respond.
+ */
 export async function areOthersIdle(options: OtherOwnersOptions): Promise<boolean> {
   const { image } = options.metadata;
   const owners = [...image.topics()].flatMap(({ isInternal, partitions }) =>

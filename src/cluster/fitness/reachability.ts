@@ -1,12 +1,12 @@
 /**
- * Detects that clients cannot reach this broker, and moves its partitions back to other brokers then. A listener with requests of clients
- * is reachable, and silence is no proof of the opposite.
+ * Detects that clients cannot reach this broker, and then moves its partitions back to other brokers. A listener that receives client
+ * requests is reachable. A silent listener is not necessarily unreachable, so the proof takes three steps:
  *
- * 1. Busy partitions have arrived, and the listener of their clients stays silent. Or all listeners are silent, and the topics are busy
- *    at other brokers. The broker then wants no more partitions, and returns these. It takes no mark.
- * 2. If a producer then sends records that it had held back, it has waited for this broker. The broker takes the mark `unreachable`,
- *    which `../moves/arrival.ts` ends.
- * 3. Otherwise it is tried again after a pause that doubles.
+ * 1. Busy partitions have moved here, and the listener of their clients stays silent. Or all listeners are silent, while the same topics
+ * are busy at other brokers. This broker then hands those partitions over, and accepts no others. It is not cordoned yet.
+ * 2. If a producer then sends the new leader records that it had held back, it was waiting for this broker. This broker is then cordoned as
+ * `unreachable`, until `../moves/arrival.ts` ends the cordon.
+ * 3. Otherwise this broker accepts partitions again, after a backoff that doubles each time.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -30,11 +30,11 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly meter: Pick<WorkMeter, "onTold" | "onSampled" | "getActivity" | "silentSamples">;
   readonly ownership: Pick<Ownership, "leaderEpochOf" | "list" | "onChange">;
   readonly shedding: Pick<Shedding, "isPossible" | "shed">;
-  /** The listeners that clients have used after that time. Default: within the last seconds. */
+  /** Lists the listeners that clients have used since `sinceMs`, or by default within the last few seconds. */
   readonly listReached: (sinceMs?: number) => readonly string[];
   /** Returns true if clients that connected now might not be served. */
   readonly isHindered: () => boolean;
-  /** `auto.leader.rebalance.enable` */
+  /** The setting `auto.leader.rebalance.enable`. */
   readonly isBalanced: boolean;
   readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
   readonly logger: Logger;
@@ -44,22 +44,31 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
 /** Partitions whose clients have not connected to this broker. */
 interface Missed {
   readonly partitions: readonly StreamId[];
-  /** The listeners of their clients that no client has reached here. An empty list stands for any listener. */
+  /**
+   * The listeners that the clients of these partitions use, and on which no client has reached this broker. An empty list stands for any
+   * listener.
+   */
   listeners: readonly string[];
 }
 
-/** The wait is in samples of the work meter, so a pause of this process does not count. */
+/**
+ * Partitions that have moved to this broker, and whose clients are expected to follow. The wait is counted in samples of the work meter, so
+ * a pause of this process does not count.
+ */
 interface Awaited extends Missed {
   readonly arrivedMs: number;
-  /** True if clients connected shortly before the partitions arrived. Since then the listener has broken, or the load has ended. */
+  /**
+   * True if clients used these listeners shortly before the partitions arrived. If they are silent now, a listener has broken or the load
+   * has ended.
+   */
   readonly wasReached: boolean;
-  /** The longest pause that their clients have made, in samples. */
+  /** The longest pause between requests that the clients of these partitions made before the move, in samples of the work meter. */
   readonly pause: number;
   samples: number;
 }
 
 interface Returned extends Missed {
-  /** The time until which the partitions are watched at their next leaders. */
+  /** The time until which this broker polls the partitions' new leaders, to see whether clients resume there. */
   watchedUntilMs: number;
   /** The time until which this broker wants no partitions. */
   readonly untilMs: number;
@@ -71,8 +80,8 @@ const DESERTED_SAMPLES = 10;
 /** The time within which clients must resume at the next leader. librdkafka gives a connection 30 s before it looks for another leader. */
 const RESUME_WITHIN_MS = 35_000;
 /**
- * The time after partitions arrive in which this broker is not compared with others. The clients of a lost machine wait for up to 90 s
- * before they look for another leader.
+ * For this long after partitions have moved here, this broker does not compare its client activity with that of other brokers. The clients
+ * of a lost machine wait for up to 90 s before they look for another leader.
  */
 const AFTER_ARRIVAL_MS = 90_000;
 /**
@@ -81,7 +90,10 @@ const AFTER_ARRIVAL_MS = 90_000;
  */
 const HOLD = { firstPauseMs: 10_000, maxPauseMs: 1_800_000 };
 const WITHOUT_PROOF = { firstPauseMs: RESUME_WITHIN_MS, maxPauseMs: HOLD.maxPauseMs };
-/** The backoff before this broker is compared with others again. Record keys may send all records to the partitions of other brokers. */
+/**
+ * The backoff before this broker again compares its client activity with that of other brokers. It may be idle for a harmless reason,
+ * because record keys may send all records to the partitions of other brokers.
+ */
 const AFTER_DESERTED = { firstPauseMs: 1_800_000, maxPauseMs: 86_400_000 };
 const RETURNED =
   "no client has connected to this broker; it has moved busy partitions back to other brokers, and accepts none for now. Their clients may have stopped";
@@ -93,7 +105,10 @@ export class Reachability {
   readonly #count: (outcome: "proven" | "quiet" | "unclear" | "unreachable") => void;
   #awaited: Awaited[] = [];
   #returned: Returned | undefined;
-  /** These counts are reset whenever clients follow partitions to this broker. */
+  /**
+   * The attempt counts for the three backoffs: how often this broker has handed partitions back, was cordoned as unreachable, and had no
+   * clients while others were busy. They are reset whenever clients follow partitions to this broker.
+   */
   #counts = { returns: 0, verdicts: 0, desertions: 0 };
   #desertedSamples = 0;
   #compareFromMs = 0;
@@ -111,19 +126,19 @@ export class Reachability {
     meter.onTold((arrived, listeners) => this.#await(arrived, listeners));
     meter.onSampled(() => this.#noteSample());
     ownership.onChange(({ gained }) => {
-      // A partition of leader epoch 0 is new.
+      // // A partition with leader epoch 0 was just created and has not moved, so it has no clients that wait for a former leader.
       if (gained.some((id) => metadata.image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0))
         this.#compareFromMs = Math.max(this.#compareFromMs, clock.monotonicMs() + AFTER_ARRIVAL_MS);
     });
   }
 
-  /** As in `LoadReport`. */
+  /** The reason why the balancer should move no partitions to this broker for now, or undefined if there is none. */
   get doubt(): string | undefined {
     const isLate = this.#returned !== undefined || this.#awaited.some(({ samples, pause }) => samples >= pause + 2);
     return isLate ? "the clients of the partitions that it has just received have not connected yet" : undefined;
   }
 
-  /** For /readyz. A broker that some clients do reach stays ready. */
+  /** Returns the problems and warnings for /readyz. A broker that some clients do reach stays ready. */
   describe(): { readonly problems: readonly string[]; readonly warnings: readonly string[] } {
     if (!this.#isMarked) return { problems: [], warnings: this.#returned === undefined ? [] : [RETURNED] };
     const text = `clients do not reach this broker at ${describeAddresses(this.#options)}; they resumed when their partitions moved back to other brokers`;
@@ -131,7 +146,10 @@ export class Reachability {
     return this.#options.arrival.awaitsReadiness ? { problems: [], warnings: [text] } : { problems: [text], warnings: [] };
   }
 
-  /** Call it every second. Rejects with a Trouble. The next step tries again. */
+  /**
+   * Checks whether clients reach this broker, and moves partitions away if not. Call it every second. Rejects with a Trouble, and the next
+   * call tries again.
+   */
   async step(): Promise<void> {
     const { shedding, ownership } = this.#options;
     // A cordoned broker still receives partitions while no other broker can, and from controllers of earlier releases.
@@ -174,7 +192,8 @@ export class Reachability {
       awaited.samples += Number(!isHindered());
       const { listeners, arrivedMs, partitions } = awaited;
       awaited.listeners = listeners.filter((name) => !this.#isReached([name], arrivedMs));
-      // The clients of a relay use no listener here.
+      // // Activity on a partition counts as proof too, because clients that come through a relay (a zone proxy) use no listener of this
+      // broker.
       if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
       this.#count("proven");
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };
@@ -187,7 +206,7 @@ export class Reachability {
     const overdue = this.#awaited.find(({ samples, pause }) => samples >= Math.max(WAIT.leastSamples, WAIT.pauses * (pause + 1)));
     if (overdue?.wasReached !== true) return overdue;
     const hasLoadEnded = await areOthersIdle(this.#options);
-    // Its clients may have come meanwhile.
+    // // The partitions' clients may have connected while the other brokers were being asked.
     if (!this.#awaited.includes(overdue)) return undefined;
     if (!hasLoadEnded) return overdue;
     this.#awaited = this.#awaited.filter((other) => other !== overdue);
@@ -196,8 +215,8 @@ export class Reachability {
   }
 
   /**
-   * Finds partitions without clients that no move has announced: those of new topics, of a takeover, or of a listener that breaks later. A
-   * pinned partition counts only if it has had clients.
+   * Finds partitions that get no clients here although their topics are busy at other brokers. This covers the cases without a planned
+   * move: new topics, a failover, or a listener that breaks later. A pinned partition counts only if it has had clients.
    */
   async #findDeserted(): Promise<Missed | undefined> {
     const { metadata, meter, ownership, isBalanced, clock, nodeId } = this.#options;
@@ -238,7 +257,8 @@ export class Reachability {
     if (clock.monotonicMs() >= returned.watchedUntilMs) return;
     const resumed = await findResumed(this.#options, returned.partitions);
     if (resumed.length === 0 || this.#isReached(returned.listeners)) return;
-    // Consumers leave no proof, and their groups may wait for a coordinator here.
+    // // Move the coordinators' partitions away too, because consumer groups may be waiting for a coordinator here. Unlike producers,
+    // consumers give no proof that they have waited.
     if (!this.#isReached([]))
       await shedding.shed(
         [...ownership.list()].filter((id) => this.#isInternal(id)),

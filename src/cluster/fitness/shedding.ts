@@ -15,7 +15,10 @@ export interface Surroundings {
   readonly nodeId: number;
 }
 
-/** The last broker without a fault keeps its partitions, so a cause that follows the partitions cannot empty the cluster. */
+/**
+ * Returns whether another reachable broker without a fault could receive this broker's partitions. The last such broker keeps its
+ * partitions, so a fault that follows the partitions cannot empty every broker.
+ */
 export function hasFitReceiver({ metadata: { image }, peers, nodeId }: Surroundings): boolean {
   return listServing<BrokerState>(image).some((broker) => {
     const state = peers.getState(broker.nodeId);
@@ -59,7 +62,7 @@ export class Shedding {
     return moved;
   }
 
-  /** Returns the hand-over that is under way. It does not reject. */
+  /** Stops further hand-overs. Returns a promise that resolves when the current hand-over has ended, and never rejects. */
   close(): Promise<unknown> {
     this.#isClosed = true;
     return this.#underWay;

@@ -10,7 +10,7 @@ import { type Stall, type StoreWork, WORKS, type Work } from "./store-work.ts";
 
 export interface StallWatchOptions {
   readonly work: Pick<StoreWork, "findStall">;
-  /** It is undefined if the WAL has no remote replica. */
+  /** The remote replica of this broker's WAL, or undefined if the WAL has none. */
   readonly sides: Pick<RemoteSides, "getStallMs"> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -20,7 +20,7 @@ export interface StallWatchOptions {
 export const CHECK_INTERVAL_MS = 1_000;
 /** The time without success from which requests count as stalled. Retries and changes of the WAL replica fix most failures sooner. */
 const STALLED_MS = 2_000;
-/** The duration from which a stall is logged. It is longer than a single failure counts as a stall. */
+/** A stall is logged once it has lasted this long. A single failed request counts as a stall for a shorter time, so it is not logged. */
 const LOG_AFTER_MS = 15_000;
 
 const NAMES: Readonly<Record<Work, string>> = {
@@ -59,7 +59,7 @@ export class StallWatch {
     return { text, cause: findStoreCause(stall.trouble) ?? "store" };
   }
 
-  /** Call it every CHECK_INTERVAL_MS. */
+  /** Updates the duration of each stall, and logs when a long stall begins or ends. Call it every `CHECK_INTERVAL_MS`. */
   check(): void {
     const { logger } = this.#options;
     for (const [work, meter] of this.#meters) {
@@ -74,7 +74,10 @@ export class StallWatch {
     }
   }
 
-  /** A mirrored WAL may move its replica away from a failing bucket, so only the WAL knows whether acknowledgements wait. */
+  /**
+   * Returns the current stall of this kind of request. For WAL writes, the duration comes from the WAL itself. A WAL may move its remote
+   * replica away from a failing bucket, so only the WAL knows whether acknowledgements are waiting.
+   */
   #measure(work: Work): Stall | undefined {
     const stall = this.#options.work.findStall(work);
     if (work !== "wal") return stall;

@@ -1,7 +1,10 @@
 /** Says whether a trouble comes from the object store, for the problems and warnings of a broker. */
 import { Trouble } from "../../base/trouble.ts";
 
-/** A full store also counts as the cause of another trouble, such as that of a request which was held back. */
+/**
+ * Returns "store-full" if the error or any of its causes is a full object store, for example for a request that was held back because of
+ * it. Returns "store" for other errors of the object store, and otherwise undefined.
+ */
 export function findStoreCause(trouble: unknown): "store" | "store-full" | undefined {
   if (!(trouble instanceof Trouble)) return undefined;
   if (trouble.code === "store-full") return "store-full";

@@ -1,6 +1,7 @@
 /**
- * Asks another broker to try the object store requests that fail here, because a broker cannot tell its own failure from an outage for all.
- * That broker also writes the cordon (mark), which replaces a controller that cannot write.
+ * Asks another broker to try the object store requests that fail here, because a broker cannot tell its own failure from an outage for all
+ * brokers. The other broker also writes this broker's cordon to the metadata log. If the controller cannot write, the other broker replaces
+ * it in doing so.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -26,11 +27,14 @@ export interface Check {
   readonly side?: string | undefined;
   /** For a read check, the key of the object to read. */
   readonly key?: string | undefined;
-  /** If set, the receiver sends no probe, and cordons this registration of the sender. `count` is as in `Quarantine`. */
+  /**
+   * If set, the receiver does not probe the object store, but cordons the sender if its broker epoch is still `brokerEpoch`. `count` is the
+   * number of times in a row that the sender has been cordoned.
+   */
   readonly verdict?: { readonly brokerEpoch: number; readonly count: number } | undefined;
 }
 
-/** The reply is true if the receiver's probe has succeeded, or if it has written the mark. */
+/** The request that another broker probe the object store, or cordon the sender. The response is true if that has succeeded. */
 export const CHECK: PeerCall<Check, boolean> = peerCall("check");
 
 export interface StoreChecksOptions {
@@ -46,7 +50,7 @@ export interface StoreChecksOptions {
 
 const ASKED_AT_MOST = 3;
 const WAY_MS = 1_000;
-/** The timeout for writing the mark. It includes the wait for a controller that cannot write. */
+/** The timeout for writing a cordon to the metadata log. It includes the wait for a controller that cannot write. */
 const MARK_WITHIN_MS = 8_000;
 
 export class StoreChecks {
@@ -81,7 +85,7 @@ export class StoreChecks {
     return true;
   }
 
-  /** Asks that broker to write the mark. The image shows whether it was written. */
+  /** Asks the broker `nodeId` to cordon this broker. The caller sees in the cluster metadata whether that has happened. */
   async orderMark(nodeId: number, check: Check): Promise<void> {
     await this.#ask(nodeId, check, MARK_WITHIN_MS);
   }
@@ -90,7 +94,7 @@ export class StoreChecks {
     const { metadata, peers, nodeId: ownId } = this.#options;
     const { image } = metadata;
     const others = listServing<BrokerState>(image).filter(({ nodeId }) => nodeId !== ownId && isAnswering(peers.getState(nodeId)));
-    // A neighbour has the same credentials and routes, so it probably fails too.
+    // // Ask a broker on the same machine late. It has the same credentials and routes, so it probably fails too.
     const rankAmongOthers = (broker: BrokerState): number =>
       isFaulty(image, broker) ? 4 : shareMachine(image, ownId, broker.nodeId) ? 3 : 2;
     const rankOf = (broker: BrokerState): number =>
@@ -102,7 +106,7 @@ export class StoreChecks {
       .map(({ nodeId }) => nodeId);
   }
 
-  /** A broker of an earlier release does not know the call. */
+  /** Sends the check to another broker. Returns false if the request fails, as it does if that broker's release is too old to know it. */
   async #ask(nodeId: number, check: Check, withinMs: number): Promise<boolean> {
     return (await this.#options.peers.request(nodeId, CHECK, check, withinMs + WAY_MS).catch(ignoreTrouble)) ?? false;
   }
@@ -116,7 +120,10 @@ export class StoreChecks {
     return failure === undefined;
   }
 
-  /** Writes the mark and the quarantine in one slot of the metadata log. */
+  /**
+   * Cordons the broker `from`. After a write failure, the same entry of the metadata log also records its `Quarantine`, which outlasts a
+   * restart.
+   */
   async #mark(from: number, { mark, bytes }: Check, verdict: NonNullable<Check["verdict"]>): Promise<boolean> {
     const { metadata } = this.#options;
     const broker = metadata.image.getBroker(from);
@@ -127,7 +134,11 @@ export class StoreChecks {
   }
 }
 
-/** The image does not know the members of pages. Any settled object may be one. */
+/**
+ * Returns whether the key may be that of a segment object in use. The cluster metadata in memory does not list the objects that have moved
+ * to pages (index objects in the bucket). So any object that is safe from the cleanup of abandoned uploads (`isSettled`) may be one of
+ * those.
+ */
 function mayBeLive(image: ClusterImage, key: string): boolean {
   return image.getObject(key) !== undefined || (allows(image, "pages") && writerEpochOf(key) !== undefined && isSettled(image, key));
 }

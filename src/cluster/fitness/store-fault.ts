@@ -1,12 +1,13 @@
 /**
- * Tracks one failure of this broker to write to or read from the object store: from the first stall to the broker's cordon (mark), and to
- * the end of that cordon.
+ * Tracks one failure of this broker to write to or read from the object store, from the first stall until the broker's cordon ends.
  *
- * 1. Work is stalled, or a probe has failed. The broker asks others to try the same, every 2 s.
- * 2. One other broker has succeeded `successes` times in a row over `aloneMs`, and the last 12 probes of this one have failed. Two are
- *    enough if they hang. The fault is then its own, and it is marked. If the bucket also fails now and then for all, no broker may
- *    succeed that often in a row. So after 24 failures of this broker, or 6 that hang, the other one may fail in a third of its probes.
- * 3. The mark ends when probes have succeeded at both ends of a hold without a stall. The hold is 5 s, then 60 s, and doubles with each relapse.
+ * 1. Requests are stalled, or a probe has failed. Every 2 s, this broker asks other brokers to try the same request.
+ * 2. The probes of one other broker have succeeded `successes` times in a row over `aloneMs`, and the last 12 probes of this broker have
+ * failed. Two are enough if they hang. The fault is then this broker's own, and it is cordoned. If the bucket also fails now and then for
+ * all, no broker may succeed that often in a row. So after 24 failures of this broker, or 6 that hang, the other one may fail in a third of
+ * its probes.
+ * 3. The cordon ends when probes have succeeded at the start and the end of a waiting period without a stall. The period is 5 s for the
+ * first cordon and 60 s for the second, and doubles with each further one.
  *
  * A bucket that rejects a share of all requests must not pass step 2 by chance. For example, at 50 % a broker makes 24 requests without a
  * failure once in 17 million attempts. At a higher share that is rarer still. At a lower share, 12 failures in a row are rare instead.
@@ -29,9 +30,9 @@ export interface StoreFaultOptions {
   /** Describes the probe that this broker and the others must run. */
   readonly makeCheck: () => Check;
   readonly probe: (check: Check) => Promise<ProbeFailure | undefined>;
-  /** Whether a broker with the mark must go on asking. */
+  /** Returns whether this broker, although already cordoned, must keep asking other brokers to probe the object store. */
   readonly needsOthers: () => boolean;
-  /** Returns whether a cordoned broker needs another broker to write its mark again. */
+  /** Returns whether this broker, although already cordoned, needs another broker to write the cordon to the metadata log again. */
   readonly needsSlot: () => boolean;
   readonly getFirstAskedId: () => number | undefined;
   /** Called once for each cordon, with the broker whose probes have succeeded. */
@@ -43,7 +44,8 @@ export interface StoreFaultOptions {
 }
 
 /**
- * The time for which a successful probe excuses a stall. After an outage for all brokers, a hung request is given up and retried within it.
+ * If this broker's own probes succeed, a stall counts as its own fault only after this time. After an outage for all brokers, a hung
+ * request is given up and retried within this time.
  */
 const EXCUSED_MS = 70_000;
 /**
@@ -54,7 +56,10 @@ const EXCUSED_MS = 70_000;
 const GRACE_MS = 7_500;
 /** `count` probes of this broker must fail in a row. `slowCount` are enough if they have taken `slowMs` together. */
 const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
-/** After this number of failures in a row, the other broker's probes may fail too. The additional failures make up for the weaker proof. */
+/**
+ * After this many failed probes of this broker in a row, some of the other broker's probes may fail too (`WITH_FAILURES`). That is weaker
+ * proof that the fault is this broker's own, so more failures are required than in `OWN_FAILURES`.
+ */
 const LASTING_FAILURES = { count: 24, slowCount: 6, slowMs: 18_000 };
 const WITH_FAILURES = { successes: 24, failures: 12 };
 /** The number of probes in one step. A proof is spread over several steps, so that one good or bad second does not decide. */
@@ -65,7 +70,7 @@ const RELAPSE_HOLD = { firstPauseMs: 60_000, maxPauseMs: 1_800_000 };
 const RELAPSE_WITHIN_MS = 600_000;
 const UNMARK_WITHIN_MS = 5_000;
 
-/** The state while another broker can do what this one cannot. */
+/** The state while another broker's probes of the object store succeed, and this broker's requests fail. */
 interface Alone {
   readonly sinceMs: number;
   ableId: number;
@@ -127,7 +132,7 @@ export class StoreFault {
     this.#probeDueMs ??= 0;
   }
 
-  /** Rejects with a Trouble. The next step tries again. */
+  /** Runs the probes that are due, and has this broker cordoned or uncordoned. Rejects with a Trouble, and the next call tries again. */
   async step(): Promise<void> {
     const { clock, needsOthers, needsSlot } = this.#options;
     this.#followMark();
@@ -165,7 +170,8 @@ export class StoreFault {
       if (this.ableId === undefined) this.#alone = undefined;
       return;
     }
-    // The best of several brokers would succeed by chance more often than one does.
+    // // Start the proof again if a different broker has succeeded this time. The best of several brokers would succeed by chance more
+    // often than a single one.
     if (this.#alone?.isProven === false && this.#alone.ableId !== ableId) this.#alone = undefined;
     this.#alone ??= { sinceMs: clock.monotonicMs(), ableId, successes: 0, isProven: false, ableMs: 0, hasMissed: false };
     const alone = this.#alone;
@@ -180,12 +186,15 @@ export class StoreFault {
     await checks.orderMark(ableId, { ...makeCheck(), verdict });
   }
 
-  /** Adds to the proof, after the other broker has succeeded once more. */
+  /**
+   * Runs more probes on both brokers, to prove that the fault is this broker's own. It is called after the other broker has succeeded once
+   * more.
+   */
   async #gatherProof(alone: Alone): Promise<void> {
     const { checks, makeCheck, aloneMs, successes, clock } = this.#options;
     const forMs = clock.monotonicMs() - alone.sinceMs;
     const missing = Math.max(0, successes - alone.successes - 1);
-    // Probes that hang make each step long. The last step then asks for all that is missing.
+    // // Probes that hang make each step long. So once `aloneMs` has passed, the other broker runs all its remaining probes in one step.
     const count = forMs >= aloneMs && this.#keepsFailing ? missing : Math.min(missing, PROBES_PER_STEP - 1);
     const [isAble] = await Promise.all([checks.isAble(alone.ableId, makeCheck(), count), this.#probeAgain()]);
     if (!isAble) {
@@ -200,12 +209,15 @@ export class StoreFault {
   async #proveDespiteFailures(alone: Alone): Promise<void> {
     const { checks, makeCheck } = this.#options;
     const isAble = await checks.isAble(alone.ableId, makeCheck(), WITH_FAILURES.successes, WITH_FAILURES.failures);
-    // An outage for all may have ended meanwhile.
+    // // Probe here once more, because an outage for all brokers may have ended while the other broker was probing.
     if (isAble) await this.#probe();
     alone.isProven = isAble && this.#hasFailed(LASTING_FAILURES);
   }
 
-  /** After a failure, each step begins with a probe. Further ones follow only while they fail quickly. */
+  /**
+   * Runs this broker's remaining probes of the current step. After a failure, `step` has already run the first one. Further probes follow
+   * only while they fail quickly.
+   */
   async #probeAgain(): Promise<void> {
     if (this.#failure === undefined) await this.#probe();
     for (let done = 1; done < PROBES_PER_STEP && this.#failure !== undefined && !this.#keepsFailing; done++) {

@@ -1,14 +1,17 @@
 /**
  * What a broker does when it cannot use the object store and the other brokers can.
  *
- * | What fails      | Mark         | Its partitions                                                                              |
- * |-----------------|--------------|---------------------------------------------------------------------------------------------|
- * | the WAL's side  | `unwritable` | It yields: it says in its pings that it is cut off, and does not answer the suspicion.      |
- * | uploads         | `unwritable` | With a remote side it yields after 30 s, or when its WAL is full. Otherwise they must stay. |
- * | the log alone   | `unwritable` | They stay. Another broker is the controller.                                                |
- * | reads           | `unreadable` | It hands them over (`shedding.ts`).                                                         |
+ * | What fails              | Cordon       | Its partitions                                                                        |
+ * |-------------------------|--------------|---------------------------------------------------------------------------------------|
+ * | writes of a WAL replica | `unwritable` | They fail over.                                                                       |
+ * | uploads                 | `unwritable` | With a remote WAL replica they fail over after 30 s, or when the WAL is full.         |
+ * |                         |              | Without one they must stay.                                                           |
+ * | only the metadata log   | `unwritable` | They stay. Another broker is the controller.                                          |
+ * | reads                   | `unreadable` | The broker hands them over (`shedding.ts`).                                           |
  *
- * Nothing here is needed for safety. Neighbours: `store-fault.ts` decides whose fault it is, and `../takeover/` runs the takeover.
+ * To be failed over, the broker "yields". Its pings say that it is cut off, and it does not respond when it is suspected of having failed.
+ *
+ * Nothing here is needed for safety. `store-fault.ts` decides whose fault it is, and `../takeover/` runs the failover.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -47,8 +50,8 @@ export interface StoreFitnessOptions {
 const WRITES: readonly Work[] = ["wal", "uploads", "log"];
 const STEP_MS = { calm: 1_000, troubled: 2_000 };
 /**
- * The minimum time for which only this broker must fail. A broker that cannot read gives all its partitions away at once, so it waits
- * longer.
+ * The minimum time for which this broker must fail while another succeeds, before it is cordoned. A broker that cannot read hands over all
+ * its partitions at once, so it waits longer.
  */
 const ALONE_MS = { writes: 4_000, reads: 10_000 };
 /** The number of probes that another broker must pass in a row. Both amount to 24 requests, because a write probe has at least two. */
@@ -113,8 +116,8 @@ export class StoreFitness {
   }
 
   /**
-   * True if the broker asks to be taken over. Only the holder of a peer replica can take it over, so the holder must be the broker that can
-   * write.
+   * True if this broker asks for a failover of its partitions, because it cannot write to the object store. If its WAL replica is on
+   * another broker, only that broker can run the failover. So that broker must be the one whose write probes have succeeded.
    */
   get isYielding(): boolean {
     const { ableId, isMarked } = this.#writes;
@@ -123,7 +126,8 @@ export class StoreFitness {
   }
 
   /**
-   * True if this broker cannot store records. Its evacuator would only fence the failed broker, and keep better recovering brokers waiting.
+   * True if this broker cannot write records to the object store, so that it must not run the failover of another broker. It would only
+   * fence the failed broker, and delay the brokers that can do the recovery.
    */
   get cannotEvacuate(): boolean {
     return this.#writes.isMarked && this.#cannotStoreRecords;
@@ -138,10 +142,11 @@ export class StoreFitness {
     return this.#writes.isTroubled || this.#reads.isTroubled;
   }
 
-  /** Call it when the broker serves. */
+  /** Starts the periodic checks. Call it when the broker begins to serve. */
   start(): void {
     const { metadata } = this.#options;
-    // Probe at once. The first upload would come too late, because a broker that cannot upload cannot give partitions back.
+    // // Probe writes at once, before partitions move here. A broker that cannot upload cannot hand partitions back, so the first upload
+    // would reveal the fault too late.
     if (listServing(metadata.image).length > 1) this.#writes.probeSoon();
     const run = (fault: StoreFault, step: () => Promise<void>): void =>
       void this.#tasks.nowAndEvery(
@@ -219,7 +224,8 @@ export class StoreFitness {
     const isRecoveringBroker = [...metadata.image.remoteWals()].some(
       (each) => isInUse(each) && each.attempt?.recoveringBroker?.nodeId === nodeId,
     );
-    // This broker's evacuator is slow, and has the same access to the bucket.
+    // // This broker has been recovering a failed broker's WAL since the previous step. That is slow, so probe the bucket, to which the
+    // recovering process has the same access.
     if (isRecoveringBroker && this.#wasRecoveringBroker) this.#writes.probeSoon();
     this.#wasRecoveringBroker = isRecoveringBroker;
     await this.#writes.step();

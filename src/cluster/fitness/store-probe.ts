@@ -28,8 +28,8 @@ export interface ProbeFailure {
 
 const MAX_BYTES = 8 * 1024 * 1024;
 /**
- * The timeouts of a broker's own probe, and of one for another broker. A bucket that takes 1 to 4 s is slow, and a broker then blames
- * neither itself nor another one.
+ * The timeouts of a broker's own probe, and of a probe on behalf of another broker. If the bucket takes 1 to 4 s, the first succeeds and
+ * the second fails, so no broker is blamed for a bucket that is just slow.
  */
 export const PROBE_MS = { own: 4_000, forOther: 1_000 };
 const SLOWEST_BYTES_PER_MS = 1_000;
@@ -52,7 +52,7 @@ export class StoreProbe {
    * have succeeded.
    */
   async write(side: string | undefined, bytes: number, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
-    // Some stores accept only one write a second for each key.
+    // // The key changes with each probe, because some object stores accept only one write a second for each key.
     const number = this.#options.nodeId + this.#writeCount++;
     const create = (work: Work, place: string | undefined, key: string, length: number) =>
       this.#try(work, place, length, withinMs, (store, options) => createAndDelete(store, key, length, options));
@@ -80,7 +80,7 @@ export class StoreProbe {
     const progress = bandwidth.watch("metadata", limitSize(bytes));
     const timeout = new CallTimeout(clock, withinMs, undefined, () => noAnswer(withinMs), progress);
     try {
-      // Retries would favour an idle broker, because a busy one has used up its budget for them.
+      // // A probe is not retried. Retries would favour an idle broker, because a busy one has used up its retry budget.
       await call(await getFolder(place), { signal: timeout.signal, priority: "metadata", progress, isSingleAttempt: true });
       return undefined;
     } catch (error) {

@@ -13,7 +13,10 @@ import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore
 import { WAL_PREFIX } from "../../storage/wal/sides/bucket-keys.ts";
 
 export const WORKS = ["wal", "uploads", "log", "reads"] as const;
-/** PUTs of the WAL's objects, of segment objects and of slots, and GETs of segment objects. */
+/**
+ * The kinds of object store requests that are watched: PUTs of WAL objects, of segment objects and of metadata log entries, and GETs of
+ * segment objects.
+ */
 export type Work = (typeof WORKS)[number];
 
 export interface StoreRequest {
@@ -58,7 +61,7 @@ export class StoreWork {
     this.#clock = clock;
   }
 
-  /** `store` has the folders of clusters at its top. */
+  /** Wraps `store`, so that the outcomes of its requests are recorded. Its keys must begin with the folder of a cluster. */
   watch(store: ObjectStore): ObjectStore {
     return new WorkingStore(store, this);
   }
@@ -67,7 +70,7 @@ export class StoreWork {
     const nowMs = this.#clock.monotonicMs();
     const { open, succeededMs } = this.#outcomes[work];
     const failure = this.#findFailure(work, nowMs);
-    // The retry of a request that has broken on a slow network takes long again.
+    // // A retry that is slow but still sending bytes is not a stall. On a slow network it takes as long as the attempt that broke.
     const isRetrying = failure?.trouble.retryable === true && open.values().some(({ progress }) => isSendingSlowly(progress));
     if (failure !== undefined && !isRetrying) return { ...failure, forMs: nowMs - failure.sinceMs };
     // A request that is still queued is not stalled, and must not hide one that is.
@@ -128,7 +131,7 @@ class WorkingStore extends StoreDecorator {
   }
 }
 
-/** `key` is within the cluster's folder. */
+/** Returns the watched kind that a request belongs to, if any. `key` is relative to the cluster's folder. */
 function findWork(operation: StoreCall["operation"], key: string): Work | undefined {
   if (operation === "createOnce" || operation === "put") return WRITTEN.find(([prefix]) => key.startsWith(prefix))?.[1];
   return (operation === "get" || operation === "getTail") && key.startsWith(DATA_PREFIX) ? "reads" : undefined;

@@ -44,7 +44,10 @@ export class TakenAddress {
     return undefined;
   }
 
-  /** Rejects with a Trouble. The next step tries again. */
+  /**
+   * Cordons this broker while the address conflict lasts, and uncordons it afterwards. Rejects with a Trouble, and the next call tries
+   * again.
+   */
   async step(): Promise<void> {
     const { metadata, nodeId, logger } = this.#options;
     const [{ problem }, own] = [this, { nodeId, brokerEpoch: metadata.brokerEpoch }];

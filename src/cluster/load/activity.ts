@@ -5,9 +5,12 @@ export const NO_ACTIVITY: Activity = { writes: 0, reads: 0 };
 export const DIRECTIONS = ["writes", "reads"] as const;
 
 const ALL_SAMPLES = 2 ** 30 - 1;
-/** The minimum activity of regular clients. Less could be one burst. */
+/** Clients count as regular if they were active in `activeSamples` samples that span at least `spanSamples`. Less could be one burst. */
 const REGULAR = { activeSamples: 3, spanSamples: 5 };
-/** The number of idle samples that are allowed for a slow hand-over, which holds clients back before their activity is passed on. */
+/**
+ * The number of extra idle samples that regular clients are allowed. A slow hand-over blocks a partition's clients before the old leader
+ * sends their activity to the new one.
+ */
 const HAND_OVER_SAMPLES = 2;
 
 export function addSample(bits: number, isActive: boolean): number {
@@ -19,8 +22,8 @@ export function isActiveWithin(bits: number, samples: number): boolean {
 }
 
 /**
- * Returns the longest pause of regular clients, in samples. Returns undefined if they are not regular, or have been silent for clearly
- * longer.
+ * Returns the longest pause in a partition's client activity (`bits`), in samples. Returns undefined if the clients are not regular, or if
+ * their current silence is clearly longer than their earlier pauses.
  */
 export function findLongestPause(bits: number): number | undefined {
   const samples = bits.toString(2);

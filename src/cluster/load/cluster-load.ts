@@ -14,7 +14,10 @@ export interface ClusterLoadOptions {
   readonly metrics: Metrics;
 }
 
-/** The time for which loads are kept for placement. The load of a failed broker is needed until its takeover has ended. */
+/**
+ * The time for which a broker's reported load is kept for choosing partition leaders. The load of a failed broker is needed until its
+ * failover has ended.
+ */
 const PLACEMENT_MS = 30_000;
 
 export class ClusterLoad {
@@ -42,7 +45,7 @@ export class ClusterLoad {
 
   note(stats: ClusterStats): void {
     const atMs = this.#options.clock.monotonicMs();
-    // A new planner knows nothing at its first survey.
+    // // Ignore empty stats. They come from a broker that has just become the planner, and has not polled the brokers' load yet.
     if (stats.loads.length > 0) this.#heard = { stats, atMs };
     for (const { nodeId, work, capacity } of stats.loads) this.#loads.set(nodeId, { work, capacity, atMs });
     for (const [nodeId, load] of this.#loads) if (this.#ageOf(load) > PLACEMENT_MS) this.#loads.delete(nodeId);

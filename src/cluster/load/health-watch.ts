@@ -1,4 +1,7 @@
-/** Collects the health that this broker reports: its capacity (`flow/saturation.ts`), the time of its commits, and what holds it up. */
+/**
+ * Collects the health that this broker reports to the balancer: its capacity (`flow/saturation.ts`), the latency of its WAL writes, and
+ * whether its WAL is full or its uploads fail.
+ */
 import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { Saturation, type SaturationOptions } from "../../flow/saturation.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
@@ -16,7 +19,7 @@ export interface HealthWatchOptions extends Omit<SaturationOptions, "leastCapaci
   /** Returns undefined if the WAL has no remote replica. */
   readonly getSideKind: () => SidePlace["kind"] | undefined;
   readonly isUploadFailing: () => boolean;
-  /** As in `ClusterStats`. */
+  /** Returns true if the object store slows down the cluster, so that no single broker is to blame. */
   readonly isStoreTroubled: () => boolean;
 }
 
@@ -32,7 +35,8 @@ export class HealthWatch {
     const { wal, volume, getSideKind } = options;
     this.#options = options;
     this.#saturation = new Saturation({ ...options, leastCapacity: 10 * IDLE_WORK });
-    // A commit also waits for the peer that holds the replica, whose problems are not this broker's. So only the device counts then.
+    // // A WAL write also waits for the broker that stores the replica, whose problems are not this broker's. So with such a replica, only
+    // the latency of the local device is recorded.
     wal.onCommitTime((tookMs) => {
       if (getSideKind() !== "peer") this.#commitTimes.note(tookMs);
     });
@@ -49,7 +53,8 @@ export class HealthWatch {
     const sideKind = getSideKind() ?? "alone";
     return {
       ...this.#describeCapacity(),
-      // Earlier releases say "peer", and their times include the holder.
+      // // The kind is not called "peer", so that this broker is not compared with earlier releases. They report "peer", and their
+      // latencies include the wait for the replica.
       walKind: `${walKind} ${sideKind === "peer" ? "device" : sideKind}`,
       ...(volume?.isSlow === true ? { isVolumeSlow: true } : {}),
       commitP99Ms: this.#commitP99Ms,
@@ -58,19 +63,19 @@ export class HealthWatch {
     };
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** A warning if this broker is saturated, for /readyz and `weir cluster`. */
   get warning(): string | undefined {
     return this.#saturation.warning;
   }
 
-  /** Call it every 2 s with the short average of the broker's work. */
+  /** Updates the broker's capacity and WAL latency. Call it every 2 s with the broker's load in bytes a second, averaged over 10 s. */
   sample(work: number): void {
     const { wal, bandwidth, isUploadFailing, isStoreTroubled } = this.#options;
     this.#waitsForRoom = this.#hasBeenFull || wal.state.kind === "full";
     this.#hasBeenFull = false;
     this.#saturation.sample(work, { waitsForRoom: this.#waitsForRoom, isStoreFailing: isUploadFailing() || isStoreTroubled() });
     const commitP99Ms = this.#commitTimes.endPeriod();
-    // A broker with a busy network is not slower than the others. It has more to do.
+    // // The WAL latency is not reported while the network is congested. Such a broker is not slower than the others, but has more to do.
     this.#commitP99Ms = this.#saturation.isWarm && !bandwidth.isCongested ? commitP99Ms : undefined;
   }
 

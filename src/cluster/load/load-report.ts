@@ -1,14 +1,17 @@
 /**
- * What brokers tell each other about their load. It travels over the peer connections, and is stored nowhere. All work is in bytes a
- * second, as `partition/traffic.ts` counts it.
+ * The messages in which brokers report their load to each other. They are sent over the connections between brokers, and are stored
+ * nowhere. All load ("work") is in bytes a second, as `partition/traffic.ts` counts it.
  */
 import { peerCall } from "../../peer/peer-call.ts";
 
-/** The base load of every partition outside the coordinators' topics. By it, idle partitions are spread by count. */
+/**
+ * The base load, in bytes a second, that is added to every partition of a non-internal topic. It makes the balancer spread idle partitions
+ * by count.
+ */
 export const IDLE_WORK = 10_000;
 /** The utilization at which autoscalers aim. */
 export const TARGET_USE = 0.6;
-/** The age from which a report or a figure counts as missing. */
+/** The age from which a broker's load report, or the cluster's stats, count as missing. */
 export const FRESH_MS = 6_000;
 export const SURVEY_EVERY_MS = 2_000;
 
@@ -24,7 +27,10 @@ export interface WorkTotals {
   readonly work: Averages;
   /** The load of its busiest partition. */
   readonly hottest: Averages;
-  /** The short average, with no partition above TARGET_USE. More brokers would not help such a partition. */
+  /**
+   * The broker's load over 10 s, with each partition capped at `TARGET_USE` of the broker's capacity. More brokers would not help a
+   * partition above that cap.
+   */
   readonly divisibleWork: number;
   /** The short average of the load that the broker relays, which is not part of the other fields. Earlier releases do not report it. */
   readonly relayedWork?: number | undefined;
@@ -32,20 +38,26 @@ export interface WorkTotals {
 
 export interface Health {
   readonly capacity: number;
-  /** True if the capacity is lower than its setting. */
+  /** True if the broker could not keep up with its load, so that `capacity` is lower than the configured `broker.capacity`. */
   readonly isSaturated: boolean;
-  /** The capacity as a part of its setting, if the network or the volume has shown it. Earlier releases do not report it. */
+  /**
+   * The measured capacity divided by the configured one. It is set only if the broker has reached the limit of its network or volume.
+   * Earlier releases do not report it.
+   */
   readonly measuredShare?: number | undefined;
   /** True if a period of lowered capacity has just ended, and its cause was brief or has gone. Earlier releases do not report it. */
   readonly wasStrainHiccup?: boolean | undefined;
-  /** Brokers of one kind are expected to commit equally fast. */
+  /** The kind of the broker's WAL and of its remote replica. Brokers of one kind are expected to have the same WAL write latency. */
   readonly walKind: string;
   /**
    * The p99 of WAL commits over the last 10 s, without the wait for the replica's holder. It is absent if the broker has few commits or has
    * just started.
    */
   readonly commitP99Ms?: number | undefined;
-  /** As in `volume-watch.ts`. Earlier releases do not report it. */
+  /**
+   * True if the broker has found its WAL's volume much slower than those of other brokers (`volume-watch.ts`). Earlier releases do not
+   * report it.
+   */
   readonly isVolumeSlow?: boolean | undefined;
   readonly waitsForRoom: boolean;
   readonly isUploadFailing: boolean;
@@ -54,37 +66,44 @@ export interface Health {
 export interface LoadReport extends WorkTotals, Health {
   /** The newest slot of the metadata log that the broker has read. */
   readonly slot: number;
-  /** `auto.leader.rebalance.enable` */
+  /** The broker's setting `auto.leader.rebalance.enable`. */
   readonly isBalanced: boolean;
   /**
-   * The progress of filling a new broker. With "wanted", it has joined and received no partitions yet. With "begun", it has received some.
+   * How far a new broker is in receiving its fair share of the partitions. With "wanted", it has joined and received none yet. With
+   * "begun", it has received some. With "taken", it needs no more.
    */
   readonly share: "wanted" | "begun" | "taken";
   /** True if the broker is draining, or has partitions to move. */
   readonly isMoving: boolean;
-  /** As `OverheadMeter.share`. Earlier releases do not report it. */
+  /** The share of the broker's event loop that requests without records take, from 0 to 1. Earlier releases do not report it. */
   readonly overhead?: number | undefined;
-  /** The reason why the broker wants no partitions now, although it may have no mark. Earlier releases do not report it. */
+  /** The reason why the broker wants no partitions now, although it may not be cordoned. Earlier releases do not report it. */
   readonly doubt?: string | undefined;
 }
 
 export interface ScalingStats {
   readonly use: number;
   readonly brokersWanted: number;
-  /** The time since `brokersWanted` brokers were last needed. The next planner continues the window with it. */
+  /**
+   * The time since `brokersWanted` brokers were last needed. If another broker becomes the planner, it uses this to continue
+   * `scaling.window.ms` instead of restarting it.
+   */
   readonly wantedAgoMs: number;
 }
 
-/** What the planner has concluded from the last reports. */
+/** The stats that the planner (the broker that runs the balancer) has computed from the last load reports. */
 export interface ClusterStats {
-  /** It is absent while reports of brokers are missing. */
+  /** The figures for autoscalers, for the cluster and for each zone. They are absent while the load report of a broker is missing. */
   readonly scaling?: { readonly cluster: ScalingStats; readonly zones: ReadonlyMap<string, ScalingStats> } | undefined;
   readonly loads: readonly { readonly nodeId: number; readonly work: number; readonly capacity: number }[];
   /** True if the object store holds brokers back, so that no single broker is to blame. */
   readonly isStoreTroubled: boolean;
 }
 
-/** In which of the last samples clients have written and read, as in `activity.ts`. */
+/**
+ * Bit masks that show in which of the last 30 samples clients have written to and read from a partition. The lowest bit is the newest
+ * sample.
+ */
 export interface Activity {
   readonly writes: number;
   readonly reads: number;
@@ -94,7 +113,7 @@ export interface Activity {
 export interface PartitionWork extends Averages, Partial<Activity> {
   readonly topicId: string;
   readonly partition: number;
-  /** As in `Traffic`. */
+  /** True if a producer has sent records that it had held back, which shows that it has waited for a leader. See `Traffic.hasWaited`. */
   readonly hasWaited?: boolean;
 }
 
@@ -108,9 +127,12 @@ export interface TopicInflow {
 
 /** The planner's request for a broker's load. The reply is null while the broker is still opening its partitions. */
 export const SURVEY = peerCall<ClusterStats, LoadReport | null>("survey");
-/** The planner asks a broker that is to give partitions for its busiest ones. */
+/** The planner's request for a broker's busiest partitions. It is sent to brokers that partitions may move away from. */
 export const WORK = peerCall<null, readonly PartitionWork[]>("work");
-/** Before a plan in several zones, the planner asks every broker for its busiest topics. */
+/**
+ * The planner's request for a broker's busiest topics, and how much of their traffic comes from its own zone. It is sent to every broker
+ * before a plan, if the cluster has several zones.
+ */
 export const INFLOW = peerCall<null, readonly TopicInflow[]>("inflow");
 /**
  * Sends the load averages of partitions from their former leader to the next one, which leads them from `slot` on. `listeners` are those

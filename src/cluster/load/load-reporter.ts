@@ -80,7 +80,8 @@ export class LoadReporter {
     const { work, relayedWork = 0 } = yield* meter.sumTotals(watch.health.capacity);
     this.#work = work.short;
     this.#relayedWork = relayedWork;
-    // A saturated relay would otherwise seem to have only the capacity for its own partitions.
+    // // Relayed load counts towards the measured capacity. A saturated broker would otherwise seem able to carry only the load of its own
+    // partitions.
     watch.sample(work.short + relayedWork);
   }
 }

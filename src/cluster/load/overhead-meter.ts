@@ -1,23 +1,27 @@
 /**
- * Estimates a broker's overhead: the share of its event loop that goes to requests without records, such as empty fetches, commits,
+ * Estimates a broker's overhead: the share of its event loop that goes to requests without records, such as empty fetches, offset commits,
  * heartbeats and logins.
  *
- * The busy share itself is no measure of load. A loop that writes each record at once is busy long before its limit, because more records
- * only make its WAL commits larger. So the busy share is divided between records and other requests, and each request weighs as much as a
- * batch. For example, a loop that is 80 % busy with 2,000 small batches and 6,000 empty fetches a second has an overhead of 60 %.
+ * The share of time in which the event loop is busy is no measure of load by itself. A loop that writes each record at once is busy long
+ * before its limit, because more records only make its WAL writes larger. So the busy share is divided between records and other requests,
+ * and each request weighs as much as a batch. For example, a loop that is 80 % busy with 2,000 small batches and 6,000 empty fetches a
+ * second has an overhead of 60 %.
  *
- * The lowest estimate of the last minute counts. So a listing or a storm of logins adds no broker, and clients that have left stop
- * counting within 20 s.
+ * The lowest estimate of the last minute counts. So a short burst of listings or logins does not make an autoscaler add a broker, and
+ * clients that have left stop counting within 20 s.
  */
 import type { Clock } from "../../base/clock.ts";
 import { FIXED_BYTES } from "../../partition/traffic.ts";
 
 export interface OverheadMeterOptions {
-  /** As `LoopBusy.readShare`. */
+  /** Returns the share of time in which the event loop was recently busy, or undefined if it is unknown. */
   readonly readBusyShare: () => number | undefined;
   /** The requests without records since the start. */
   readonly getRequestCount: () => number;
-  /** As `WorkMeter.recordWorkBytes`. */
+  /**
+   * Returns the total load, in bytes, that records of non-internal topics have caused since the broker's start. It includes relayed
+   * records.
+   */
   readonly getRecordWorkBytes: () => number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -31,8 +35,8 @@ const PERIODS = 6;
  */
 const MOST_REQUEST_MS = 0.25;
 /**
- * The share of overhead that `broker.capacity` already allows for. An estimate counts in full from twice this share on, and in part between
- * the two.
+ * The share of the event loop for requests without records that `broker.capacity` already allows for. For example, an estimate of 0.1
+ * counts as 0, one of 0.15 as 0.1, and one of 0.2 or more in full.
  */
 const ORDINARY_SHARE = 0.1;
 
@@ -53,7 +57,7 @@ export class OverheadMeter {
     return Math.round(1_000 * Math.max(0, Math.min(lasting, 2 * (lasting - ORDINARY_SHARE)))) / 1_000;
   }
 
-  /** Call it after each sample of the work. */
+  /** Adds a new estimate of the overhead if `PERIOD_MS` has passed. Call it after each sample of the partitions' load. */
   sample(): void {
     const [last, now] = [this.#last, this.#getTotals()];
     const elapsedMs = now.atMs - last.atMs;

@@ -11,7 +11,7 @@ export interface OwnMarksOptions {
   readonly clock: Pick<Clock, "wallMs">;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Called when the broker's last mark has ended. */
+  /** Called when the last of this broker's cordons has ended. */
   readonly onCleared: () => void;
 }
 
@@ -41,7 +41,7 @@ export class OwnMarks {
     this.#follow();
   }
 
-  /** A failed removal is left to the next call. */
+  /** Removes one expired cordon of this broker from the metadata log. If that fails, the next call tries again. */
   async removeExpired(): Promise<void> {
     const { metadata, clock } = this.#options;
     const expired = this.#marks.find(
@@ -52,7 +52,7 @@ export class OwnMarks {
 
   #follow(): void {
     const { metadata, logger, onCleared } = this.#options;
-    // A takeover removes the marks of this registration.
+    // // Ignore the cordons once this broker's registration has been replaced. A failover removes them, which must not count as their end.
     if (metadata.image.getBroker(this.#options.nodeId)?.brokerEpoch !== metadata.brokerEpoch) return;
     const before = this.#marks;
     this.#marks = listMarks(metadata.image, getOwnRegistration(this.#options));

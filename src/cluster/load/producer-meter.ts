@@ -16,7 +16,7 @@ const LEAST_LISTED = 100;
 const MAX_LISTED = 1_000;
 
 interface Entry {
-  /** The counts at the last sample. */
+  /** The topic's total produced bytes at the last sample: those from this broker's zone, and all. */
   localBytes: number;
   allBytes: number;
   /** Their moving averages, in bytes a second. */

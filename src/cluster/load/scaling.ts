@@ -4,11 +4,14 @@ import { type ClusterStats, type ScalingStats, TARGET_USE } from "./load-report.
 export interface ScaledBroker {
   readonly zone: string | undefined;
   readonly work: number;
-  /** As in `WorkTotals`. */
+  /** The broker's load without the part of hot partitions that more brokers would not relieve. See `WorkTotals.divisibleWork`. */
   readonly divisibleWork: number;
   readonly capacity: number;
   readonly isMarked: boolean;
-  /** Both as in `Health`. */
+  /**
+   * `isSaturated` means that the broker's capacity is lowered because it could not keep up. `wasStrainHiccup` means that such a period has
+   * just ended, and its cause was brief or has gone.
+   */
   readonly isSaturated?: boolean | undefined;
   readonly wasStrainHiccup?: boolean | undefined;
 }
@@ -18,16 +21,19 @@ type Scaled = NonNullable<ClusterStats["scaling"]>;
 export class Scaling {
   readonly #windowMs: number;
   readonly #inherited: Scaled | undefined;
-  /** The windows by zone. The whole cluster has the key undefined. */
+  /** The recent numbers of wanted brokers, by zone. The whole cluster has the key undefined. */
   #windows = new Map<string | undefined, Window>();
 
-  /** `inherited`: the stats of the former planner. Without them a window begins with the present number of brokers. */
+  /**
+   * `inherited` has the stats of the broker that computed them before this one. Without them, the number of wanted brokers starts at the
+   * present number of brokers.
+   */
   constructor(windowMs: number, inherited: Scaled | undefined) {
     this.#windowMs = windowMs;
     this.#inherited = inherited;
   }
 
-  /** `brokers` is not empty. */
+  /** Returns the utilization and the number of wanted brokers, for the cluster and each zone. `brokers` must not be empty. */
   update(brokers: readonly ScaledBroker[], nowMs: number): Scaled {
     const windows = new Map<string | undefined, Window>();
     const isLowered = brokers.some(({ isSaturated }) => isSaturated);
@@ -63,14 +69,14 @@ function findWanted(brokers: readonly ScaledBroker[]): number {
 }
 
 /**
- * Tracks the highest recent number of wanted brokers. A number counts when two surveys in a row reach it, because one survey may see a
- * moving partition twice.
+ * Tracks the highest recent number of wanted brokers. A number counts only when two polls of the brokers' load in a row reach it, because
+ * one poll may count a moving partition twice.
  */
 class Window {
   readonly #lengthMs: number;
-  /** The time at which each number of brokers last counted. */
+  /** The time at which each number of brokers was last wanted. */
   readonly #seenMs = new Map<number, number>();
-  /** The same for numbers that rest on the lower capacity of a saturated broker. */
+  /** The time at which each number of brokers was last wanted while a saturated broker had a lowered capacity. */
   readonly #loweredSeenMs = new Map<number, number>();
   #previous: number;
 

@@ -34,7 +34,10 @@ export interface VolumeWatchOptions {
 }
 
 export const SLOW_WRITE = { leastMs: 20, timesOthers: 3 };
-/** The window, and the numbers of slow and of quick samples that begin and end a verdict. A sample covers 2 s. */
+/**
+ * The volume counts as slow after `slow` slow samples among the last `window`. That ends after `quick` quick samples in a row. A sample
+ * covers 2 s.
+ */
 const SAMPLES = { window: 40, slow: 30, quick: 5 };
 /** The write delay that is slow for any kind of volume. No healthy volume takes this time for a write. */
 const SLOW_FOR_ANY_MS = 100;
@@ -53,7 +56,7 @@ export class VolumeWatch {
   #last: LoopTime;
   /** The median of the last sample that had writes. */
   #writeMs: number | undefined;
-  /** Whether each sample was slow, the newest last. */
+  /** Whether the volume was much slower than the other brokers' volumes in each recent sample, the newest last. */
   #samples: boolean[] = [];
   /** Whether each sample was slow by SLOW_FOR_ANY_MS, whatever the other volumes took. */
   #lateSamples: boolean[] = [];
@@ -81,15 +84,16 @@ export class VolumeWatch {
   }
 
   /**
-   * The write time that pings report, or undefined before the first write. A slow volume reports the time of its last slow sample. It may
-   * be quick only because its replicas have left, and their owners would otherwise return at once from the cluster's bucket.
+   * The volume's write latency that this broker reports in pings, or undefined before the first write. A volume that counts as slow reports
+   * its last slow sample. It may be quick now only because other brokers have moved their WAL replicas away, and they would otherwise move
+   * them back at once.
    */
   get pulse(): VolumePulse | undefined {
     if (this.#verdict !== undefined) return { writeMs: this.#verdict.writeMs, isSlow: true };
     return this.#writeMs === undefined ? undefined : { writeMs: this.#writeMs };
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** A warning if the volume is slow, for /readyz and `weir cluster`. */
   get warning(): string | undefined {
     if (this.#verdict === undefined) return this.#describeSharedSlowness();
     const { writeMs, othersMs } = this.#verdict;
@@ -104,11 +108,11 @@ export class VolumeWatch {
     this.#onDelay = listener;
   }
 
-  /** Call it every 2 s. */
+  /** Compares this volume's write latency with that of the other brokers, and decides whether it counts as slow. Call it every 2 s. */
   sample(): void {
     const { listOthers, probe, processor, clock } = this.#options;
     const now = { atMs: clock.monotonicMs(), busyMs: processor.readBusyMs() };
-    // A busy event loop sees the end of a write late.
+    // // A sample does not count as slow if the event loop was busy, because a busy loop sees the end of a write late.
     const isBusy = wasLoopBusy(this.#last, now);
     this.#last = now;
     const [writeMs, delayMs] = [this.#times.endPeriod(), this.#delays.endPeriod()];
@@ -117,7 +121,8 @@ export class VolumeWatch {
       .map((other) => other.writeMs)
       .sort((left, right) => left - right);
     if (this.isSlow || Math.max(this.#writeMs ?? 0, othersMs.at(-1) ?? 0) >= SLOW_WRITE.leastMs) probe();
-    // The lower median lets one good volume of three show two slow ones.
+    // // With an even number of other brokers, take the lower median. So if two of three volumes are slow, both are compared with the good
+    // one.
     const usualMs = othersMs[(othersMs.length - 1) >> 1];
     const isSlow = !isBusy && usualMs !== undefined && (delayMs ?? 0) >= Math.max(SLOW_WRITE.leastMs, SLOW_WRITE.timesOthers * usualMs);
     this.#samples = [...this.#samples.slice(1 - SAMPLES.window), isSlow];
@@ -134,7 +139,10 @@ export class VolumeWatch {
     return `a write to the volume of this broker's WAL takes ${this.#writeMs} ms, and no other broker is known to be much quicker; ${remedy}`;
   }
 
-  /** Returns whether this volume is about as quick as the others. Their times at the verdict count, unless they have become quicker. */
+  /**
+   * Returns whether this volume is about as quick as the others. It is compared with their latency when it was last found slow, or with
+   * their current latency if that is lower.
+   */
   #isLike(writeMs: number, usualMs: number | undefined): boolean {
     return writeMs < 2 * Math.min(usualMs ?? Number.POSITIVE_INFINITY, this.#verdict?.othersMs ?? 0);
   }
@@ -161,7 +169,7 @@ export class VolumeWatch {
     this.#options.logger.info("wal.volume-quick", "the volume of this broker's WAL is as quick as the others again", { slowMs });
   }
 
-  /** Returns the minimum remaining duration of a verdict. */
+  /** Returns for how much longer the volume counts as slow even if it is quick again. That time grows each time it becomes slow again. */
   #getHoldMs(sinceMs: number): number {
     return this.#relapseCount === 0 ? 0 : sinceMs + longestPauseMs(RELAPSE, this.#relapseCount) - this.#options.clock.monotonicMs();
   }

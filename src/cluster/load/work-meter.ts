@@ -1,6 +1,6 @@
 /**
- * The moving averages of the load (work) of this broker's partitions. Averages move with their partitions. Otherwise a broker would look
- * busy after it has given load away, and would give the same load twice.
+ * Keeps moving averages of the load ("work") of this broker's partitions. When a partition moves, its averages are sent to the new leader.
+ * Otherwise a broker would still look busy after partitions have left, and the balancer would move the same load away twice.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -39,18 +39,21 @@ export interface WorkMeterOptions {
 
 const SHORT_MS = 10_000;
 const LONG_MS = 60_000;
-/** The weight of a guessed load, as the length of an equivalent measurement. */
+/** A partition that arrives without a measured load gets a guessed one. The guess weighs as much as a measurement of this length. */
 const GUESS_MS = 2_000;
 /** The load below which a partition's averages are dropped. */
 const NEGLIGIBLE_WORK = 100;
 /** The maximum number of partitions in a response. The planner treats the other partitions as idle. */
 const MAX_LISTED = 5_000;
 /**
- * The number of partitions in one step. The first steps run at once, so a broker with up to 400 busy partitions is sampled without
- * yielding.
+ * The number of partitions that are processed between two chances to yield to the event loop. The first few steps run at once, so a broker
+ * with up to 400 busy partitions is sampled without yielding.
  */
 const ENTRIES_IN_STEP = 100;
-/** The attempts to send averages to a new leader, which cannot check the move without them. The attempts outlast a half-open connection. */
+/**
+ * The number and timeout of the attempts to send a partition's load and client activity to its new leader. That leader needs them to check
+ * that clients follow the partition. Together the attempts last longer than a half-open connection.
+ */
 const TELL = { attempts: 15, withinMs: 2_000 };
 
 type Measured = Omit<PartitionWork, "topicId" | "partition">;
@@ -61,7 +64,7 @@ interface Entry extends PartitionWork {
   writes: number;
   reads: number;
   hasWaited?: boolean;
-  /** The client activity since the last sample, as in `Traffic.takeUses`. */
+  /** Flags that say whether clients have written to or read from the partition since the last sample. */
   uses: number;
   /** For how long the averages have been measured. */
   knownMs: number;
@@ -71,15 +74,18 @@ interface Entry extends PartitionWork {
 
 export class WorkMeter {
   readonly #options: WorkMeterOptions;
-  /** By topic id, then partition. Idle partitions have no entry. */
+  /** The load averages by topic id, then by partition. Idle partitions have no entry. */
   readonly #entries = new Map<string, Map<number, Entry>>();
-  /** The same entries, because each sample visits all. */
+  /** The values of `#entries` as a flat set, because each sample visits all of them. */
   readonly #all = new Set<Entry>();
-  /** Since when a partition without an entry counts as idle. A broker that restarts with busy partitions must not look idle beside others. */
+  /**
+   * The time since which a partition without measured load is assumed to have been idle. It is the broker's start if other brokers serve,
+   * because a broker that restarts with busy partitions must not look idle beside them.
+   */
   readonly #idleSinceMs: number;
   #sampledMs: number;
   readonly #relayed = { short: 0, counted: 0 };
-  /** The averages that have not reached their new owners. Each sample tries again. */
+  /** The retries of requests that failed to send load averages to the partitions' new leaders. They run at the next sample. */
   readonly #retries: (() => void)[] = [];
   #silentSamples = 0;
   #recordWorkBytes = 0;
@@ -95,7 +101,7 @@ export class WorkMeter {
     ownership.onChange((change) => this.#follow(change));
     peers.handle(AVERAGES, async (_from, { slot, partitions, listeners = [] }) => {
       await metadata.reach(slot);
-      // The averages arrive twice if a response was lost.
+      // // Skip partitions that already have full averages. The request arrives twice if its response was lost.
       const own = partitions.filter(
         (told) => ownership.leaderEpochOf(told.topicId, told.partition) !== undefined && (this.#find(told)?.knownMs ?? 0) < LONG_MS,
       );
@@ -109,7 +115,7 @@ export class WorkMeter {
     return this.#silentSamples;
   }
 
-  /** The work of ordinary topics and of relaying from the start to the last sample. The records of coordinators are left out. */
+  /** The total load, in bytes, of non-internal topics and of relaying, from the broker's start to the last sample. */
   get recordWorkBytes(): number {
     return this.#recordWorkBytes;
   }
@@ -129,7 +135,7 @@ export class WorkMeter {
 
   /**
    * Counts the record bytes and requests that this broker has relayed for a leader in another zone. They count for autoscalers only. This
-   * load follows the owners, so a balancer that saw it would chase its own moves.
+   * load changes whenever leaders move, so a balancer that saw it would chase its own moves.
    */
   countRelayed(bytes: number, requests: number): void {
     this.#relayed.counted += bytes + requests * FIXED_BYTES;
@@ -235,7 +241,8 @@ export class WorkMeter {
       if (ownerId >= 0) this.#tell(ownerId, image.slot, partitions, TELL.attempts);
     }
     for (const id of lost) this.#remove(id);
-    // After a takeover no broker sends the averages. A partition of leader epoch 0 is new.
+    // // Guess the load of partitions that have moved here, because after a failover no broker sends their averages. A partition with
+    // leader epoch 0 was just created, and has no load yet.
     const arrived = gained.filter((id) => image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0);
     for (const [topicId, ids] of Map.groupBy(arrived, (id) => id.topicId)) {
       const guess = this.#findMean(topicId, ids.length);

@@ -5,20 +5,20 @@ const BUCKETS_PER_DOUBLING = 4;
 const BUCKET_COUNT = 65;
 
 export interface Percentile {
-  /** How many periods count. */
+  /** The number of recent periods over which the percentile is computed. */
   readonly periods: number;
   readonly leastWrites: number;
   /** Returns how many of `total` writes may be slower than the percentile. */
   readonly countSlower: (total: number) => number;
 }
 
-/** At least one write is left out, so that a single hiccup does not decide. */
+/** The p99 over five periods. At least the slowest write is left out, so that a single hiccup does not decide. */
 export const P99_OF_FIVE_PERIODS: Percentile = { periods: 5, leastWrites: 10, countSlower: (total) => Math.ceil(total / 100) };
 export const MEDIAN_OF_A_PERIOD: Percentile = { periods: 1, leastWrites: 1, countSlower: (total) => total >> 1 };
 
 export class WriteTimes {
   readonly #percentile: Percentile;
-  /** The newest period is last. */
+  /** One histogram of write latencies for each period, the newest last. */
   readonly #periods = [new Uint32Array(BUCKET_COUNT)];
 
   constructor(percentile: Percentile) {

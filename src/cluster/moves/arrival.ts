@@ -1,13 +1,13 @@
 /**
  * Keeps partitions away from a broker whose advertised address does not lead to it yet, as after a restart behind a DNS cache or a load
- * balancer. The broker holds the mark `unproven` meanwhile. No client waits for this check.
+ * balancer. The broker is cordoned as `unproven` meanwhile. No client waits for this check.
  *
- * - Brokers with partitions try the listeners that their clients use. A failure counts only if this broker reaches the same listener of that
- *   broker. Otherwise the network keeps brokers from client listeners, and the failure says nothing.
- * - If its name had another machine before, it also waits for the caches that only clients have.
- * - The mark expires. After that, `../fitness/reachability.ts` judges the broker by its clients.
+ * - Brokers with partitions connect to this broker, on the listeners that their clients use. A failure counts only if this broker reaches
+ *   the same listener of that broker. Otherwise the network keeps brokers from client listeners, and the failure says nothing.
+ * - If this broker's host name belonged to another machine before, it also waits until the clients' DNS caches have expired.
+ * - The cordon expires. After that, `../fitness/reachability.ts` judges the broker by whether clients connect.
  *
- * The mark `unreachable` ends by the same check. Decision 48 has the reasons.
+ * The cordon `unreachable` ends by the same check. Decision 48 in docs/decisions has the reasons.
  */
 import type { Clock } from "../../base/clock.ts";
 import { formatHostAndPort, tryParseAddress } from "../../base/ip-address.ts";
@@ -34,15 +34,15 @@ export interface ArrivalOptions {
   readonly peers: Pick<PeerNetwork, "getState" | "request" | "handle">;
   readonly nodeId: number;
   readonly predecessor: Predecessor;
-  /** `advertised.dns.ttl.ms` */
+  /** How long clients may cache the address of a broker's host name, from `advertised.dns.ttl.ms`. */
   readonly dnsTtlMs: number;
-  /** `machine.brokers`. A rolling restart stops that many at a time. */
+  /** The number of brokers on this machine, from `machine.brokers`. A rolling restart stops that many at a time. */
   readonly brokersPerMachine: number;
   /** Whether that broker responds at the listener's advertised address. */
   readonly dial: (nodeId: number, listener: Listener, withinMs: number) => Promise<boolean>;
   /** The listeners that clients have used after that time. Default: within the last seconds. */
   readonly listReached: (sinceMs?: number) => readonly string[];
-  /** Returns true if another broker has this address. That case has a mark of its own. */
+  /** Returns true if another broker advertises this broker's address. `../fitness/taken-address.ts` cordons this broker in that case. */
   readonly isAddressTaken: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -52,7 +52,7 @@ export interface ArrivalOptions {
 /** The receiver tries the sender's listeners of these names, or else those that its own clients use. It responds with those that failed. */
 export const DIAL = peerCall<{ readonly slot: number; readonly names?: readonly string[] | undefined }, readonly string[]>("dial");
 
-/** Times are of the monotonic clock. */
+/** This broker's wait until its advertised address works. The times are those of the monotonic clock. */
 interface Wait {
   readonly mark: "unproven" | "unreachable";
   readonly sinceMs: number;
@@ -70,7 +70,10 @@ const MARK_WITHIN_MS = 5_000;
 const EVERY_MS = { untried: 100, waiting: 1_000 };
 /** The time after which the check is given up if no other broker has responded. */
 const TRIED_WITHIN_MS = 5_000;
-/** The minimum wait before the broker gives its partitions away, so that one failed attempt does not cause that. */
+/**
+ * The minimum time for which this broker's advertised address must fail before it hands its partitions over, so that one failed connection
+ * does not cause that.
+ */
 const SHED_AFTER_MS = 2_500;
 /** The time for which a listener counts as used after a client last reached it. It allows for clients that pause. */
 const USED_WITHIN_MS = 600_000;
@@ -81,7 +84,10 @@ const LONGEST_WAIT_MS = 300_000;
  */
 const LONGEST_UNREADY_MS = 115_000;
 
-/** Call it before the registration, which may replace that of the predecessor. */
+/**
+ * Finds out who advertised this broker's addresses before. Call it before this broker registers, which may replace the former broker's
+ * registration.
+ */
 export function findPredecessor(image: ClusterImage, own: readonly Pick<Listener, "host" | "port">[], peerHost: string): Predecessor {
   const listShared = ({ listeners }: BrokerState) =>
     own.filter(({ host, port }) => listeners.some((its) => its.host === host && its.port === port));
@@ -109,7 +115,10 @@ export class Arrival {
   readonly #tasks: PeriodicTasks;
   #steps: PeriodicTask | undefined;
   #wait: Wait | undefined;
-  /** The broker stays ready once it has been. Otherwise it would leave its load balancer when the next broker restarts. */
+  /**
+   * True once the broker has been ready during this wait. It then stays ready, because it would otherwise drop out of its load balancer
+   * when the next broker restarts.
+   */
   #hasBeenReady = false;
   /** True if the last wait has ended although the address did not work. */
   #hasWaitedInVain = false;
@@ -121,12 +130,13 @@ export class Arrival {
     peers.handle(DIAL, async (from, { slot, names }) => {
       await metadata.reach(slot);
       const used = listReached(clock.monotonicMs() - USED_WITHIN_MS);
-      // This broker may have received its partitions a moment ago, so that their clients have not come yet.
+      // // If no client has used any listener here, try all of the sender's listeners. This broker may have received its partitions a
+      // moment ago, so that their clients have not come yet.
       return this.#listFailing(from, names ?? (used.length > 0 ? used : undefined));
     });
   }
 
-  /** Call it when the broker serves. */
+  /** Starts checking that this broker's advertised address leads to it. Call it when the broker begins to serve. */
   start(): void {
     const { metadata, predecessor, dnsTtlMs, clock } = this.#options;
     if (allows(metadata.image, "balance") && this.#listOwners().length > 0) {
@@ -142,20 +152,24 @@ export class Arrival {
     this.#tasks.close();
   }
 
-  /** Sets the mark `unreachable`. It ends after `pauseMs`, or later when the address works. Rejects with a Trouble. */
+  /**
+   * Cordons this broker as `unreachable`. The cordon ends after `pauseMs`, or later when the advertised address works. Rejects with a
+   * Trouble.
+   */
   async markUnreachable(pauseMs: number): Promise<void> {
     const sinceMs = this.#options.clock.monotonicMs();
     const wait: Wait = { mark: "unreachable", sinceMs, notBeforeMs: sinceMs + pauseMs, failing: undefined, isMarked: false };
     try {
       await this.#mark(wait);
     } finally {
-      // A write that has timed out may still set the mark, so the wait begins in any case. It also ends a mark `unproven`.
+      // // A write that has timed out may still set the cordon, so the wait begins in any case. The end of this wait also removes a cordon
+      // `unproven`.
       this.#wait = wait;
       this.#steps?.wake();
     }
   }
 
-  /** As in `LoadReport`. */
+  /** The reason why the balancer should move no partitions to this broker for now, or undefined if there is none. */
   get doubt(): string | undefined {
     return this.#wait?.isMarked === false ? "other brokers are trying its advertised address" : undefined;
   }
@@ -167,14 +181,18 @@ export class Arrival {
     return (wait.failing?.length ?? 0) > 0 && this.#listReached().length > 0;
   }
 
-  /** Whether the mark `unreachable` only waits for the address. The broker must be ready then, or its load balancer might never serve it. */
+  /**
+   * True if this broker is cordoned as `unreachable`, and only its address still has to work. The broker must report ready then, or its
+   * load balancer might never send it a connection.
+   */
   get awaitsReadiness(): boolean {
     const wait = this.#wait;
     return wait?.mark === "unreachable" && !this.#hasWaitedInVain && this.#options.clock.monotonicMs() >= wait.notBeforeMs;
   }
 
   /**
-   * The reason for /readyz. It pauses a rolling restart for as long as the next stop would be too much for the brokers that clients reach.
+   * The reason why /readyz fails, if this broker is still waiting for its advertised address to work. That pauses a rolling restart, for as
+   * long as stopping the next machine would leave too few brokers that clients can reach.
    */
   get problem(): string | undefined {
     const { metadata, nodeId } = this.#options;
@@ -205,7 +223,7 @@ export class Arrival {
     const { metadata, listReached, isAddressTaken, clock, logger } = this.#options;
     const [wait, own] = [this.#wait, getOwnRegistration(this.#options)];
     if (wait === undefined) return;
-    // The mark has expired, or an operator has removed it.
+    // // The cordon has expired, or an operator has removed it.
     if (wait.isMarked && !hasMark(metadata.image, own, wait.mark)) return this.#end(wait);
     const isEarly = clock.monotonicMs() < wait.notBeforeMs;
     if (!isEarly || wait.isMarked) wait.failing = (await this.#tryAddress(wait))?.filter((name) => !listReached().includes(name));
@@ -227,7 +245,7 @@ export class Arrival {
     wait.isMarked = true;
   }
 
-  /** Ends the wait and removes its mark, including one whose write had timed out. */
+  /** Ends the wait for the advertised address and removes its cordon, including one whose write had timed out. */
   async #end(wait: Wait): Promise<void> {
     const { metadata, isAddressTaken } = this.#options;
     const own = getOwnRegistration(this.#options);
@@ -239,7 +257,10 @@ export class Arrival {
     if (this.#wait === wait) this.#wait = undefined;
   }
 
-  /** Asks other brokers to try this broker's address, and returns the next value of `failing`. */
+  /**
+   * Asks other brokers to connect to this broker's advertised addresses. Returns the names of the listeners that do not work, or undefined
+   * if no broker has tried them yet.
+   */
   async #tryAddress({ sinceMs, failing: names }: Wait): Promise<readonly string[] | undefined> {
     const { metadata, peers, nodeId: ownId, clock } = this.#options;
     const owners = this.#listOwners();
@@ -251,10 +272,10 @@ export class Arrival {
       return failed.filter((name) => !closed.includes(name));
     };
     const answering = owners.filter(({ nodeId }) => isAnswering(peers.getState(nodeId)));
-    // A connection from this machine passes no firewall.
+    // // Prefer brokers on other machines, because a connection from this machine passes no firewall.
     const remote = answering.filter(({ nodeId }) => !shareMachine(metadata.image, ownId, nodeId));
     const asked = (remote.length > 0 ? remote : answering).slice(0, ASKED_BROKERS);
-    // Brokers of earlier releases do not know the call.
+    // // A broker of an earlier release does not know this request. In the first check, that counts as finding no failing listener.
     const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
     const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));
     if (responses.some((failed) => failed !== undefined)) return [...new Set(responses.flatMap((failed) => failed ?? []))];

@@ -1,6 +1,7 @@
 /**
- * A broker that stops while others live gives them its partitions first, while it goes on serving. Clients follow without an error. Then its registration ends,
- * and only after that does it refuse connections. Meanwhile, the owners of the replicas that it holds change to other sides.
+ * The graceful shutdown of a broker while others keep running. It hands over its partitions while it keeps serving, so clients follow
+ * without an error. Then its registration ends, and only after that does it refuse connections. Meanwhile, the brokers whose WAL replicas
+ * it stores move them elsewhere.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -29,9 +30,9 @@ export interface Giver {
 }
 
 export interface DepartureOptions extends Giver {
-  /** The result of `releaseReplicas`. */
+  /** Resolves with true when this broker no longer stores another broker's WAL replica, or with false if that took too long. */
   readonly whenReleased: Promise<boolean>;
-  /** Hand-overs that began before the drain. Their partitions cannot be part of another one. */
+  /** Resolves when the hand-overs that began before the drain have ended. A partition cannot be in two hand-overs at once. */
   readonly underWay: Promise<unknown>;
   /**
    * After its last hand-over, the broker keeps directing its clients to the other brokers for `forMs`, but not beyond `untilMs` on the
@@ -39,7 +40,10 @@ export interface DepartureOptions extends Giver {
    */
   readonly linger: { readonly forMs: number; readonly untilMs: number; readonly isAwaited?: (() => boolean) | undefined };
   readonly clock: Clock;
-  /** Ends the work that needs the other brokers. They refuse a broker that has left. */
+  /**
+   * Ends the background work that needs the other brokers. It is called before this broker leaves the cluster, because they reject its
+   * requests afterwards.
+   */
   readonly beforeLeaving?: (() => Promise<void>) | undefined;
 }
 
@@ -66,7 +70,8 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
     const waitedMs = await awaitReachedReceiver(options);
     for (let round = 0; round < MAX_ROUNDS && listAnswering(options).length > 0; round++) {
       if (!isEmpty(options) && !hasReceivers(options)) break;
-      // The broker stops in any case. If one slow PUT ended the hand-over, its clients would wait for a failover instead.
+      // // The hand-over may pause partitions for all the remaining time, because the broker stops in any case. If one slow PUT aborted the
+      // hand-over, clients would wait for a failover instead.
       await handOverAll(options, () => true, options.linger.untilMs - options.clock.monotonicMs());
       await linger(options, waitedMs);
       if (!(await whenReleased)) break;
@@ -83,7 +88,10 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
   return false;
 }
 
-/** Waits while all other brokers are `unproven`, for at most as long as it may linger. Returns how long it has waited. */
+/**
+ * Waits while clients may not yet reach any broker that could receive partitions, which the cordon `unproven` shows. It waits until
+ * `linger.untilMs` at most, and returns how long it has waited.
+ */
 async function awaitReachedReceiver(options: DepartureOptions): Promise<number> {
   const { metadata, clock, logger } = options;
   const isUnproven = (id: number): boolean => hasMark(metadata.image, metadata.image.getBroker(id)!, "unproven");
@@ -141,7 +149,10 @@ function listAnswering({ metadata, peers, nodeId }: Giver): readonly number[] {
     .filter((id) => isAnswering(peers.getState(id)));
 }
 
-/** Pings already keep partitions away, so a drain does not wait for its mark. */
+/**
+ * Cordons this broker as `leaving`, without waiting for the metadata log. Its pings already say that it is draining, which keeps partitions
+ * away.
+ */
 function markInBackground(giver: Giver): void {
   const own = getOwnRegistration(giver);
   if (!hasReceivers(giver) || isLeaving(giver.metadata.image, own)) return;
@@ -149,8 +160,8 @@ function markInBackground(giver: Giver): void {
 }
 
 /**
- * Waits for the WAL replicas on this broker to move away. Returns false if the metadata log still lists one after `withinMs`. The broker
- * cannot leave then, and only signs off.
+ * Waits for the other brokers' WAL replicas on this broker to move away. Returns false if the metadata log still lists one after
+ * `withinMs`. This broker then cannot leave the cluster, and is only recorded as stopped.
  */
 export async function releaseReplicas({ metadata, holder, nodeId, clock }: ReleaseOptions, withinMs: number): Promise<boolean> {
   const timeout = new CallTimeout(clock, withinMs, undefined);

@@ -2,13 +2,13 @@
  * What a broker does between the cloud's notice that its machine will be terminated and its shutdown. It serves all the while, and each
  * step ends if the notice is withdrawn.
  *
- * 1. It sets the mark `leaving`, and its pings say that it is draining. It receives no partitions and no replicas.
- *    A neighbour on its machine that has not read the notice soon after gets the mark `notice`, so that nothing moves there.
- * 2. It waits while nobody can receive. It also waits while the others would be overloaded, until a minute is left.
+ * 1. It cordons itself as `leaving`, and its pings say that it is draining. It receives no partitions and no WAL replicas. Another broker
+ * on its machine that has not read the notice soon after is cordoned as `notice`, so that nothing moves there.
+ * 2. It waits while no broker can receive its partitions. It also waits while the others would be overloaded, until a minute is left.
  * 3. It hands its partitions over, and tries again after a failure.
- * 4. The drain is due when it has owned nothing for 6 s, or when 15 s are left.
+ * 4. Its shutdown (the drain) is due when it has led no partition for 6 s, or when 15 s are left.
  *
- * Neighbours: `broker/life/life.ts` gives the order and runs the drain, which ends in `departure.ts`.
+ * `broker/life/life.ts` passes the notice in and runs the drain, which ends in `departure.ts`.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -20,9 +20,9 @@ import { listNeighbours, shareMachine } from "../../metadata/machines.ts";
 import { type Giver, handOverAll, hasReceivers, isEmpty, listReceivers, MARK_WITHIN_MS } from "./departure.ts";
 
 export interface LeavingOptions extends Giver {
-  /** Returns the utilization that the brokers without the mark would have with the whole load, or undefined if it is unknown. */
+  /** Returns the utilization that the brokers that are not leaving would have with the whole load, or undefined if it is unknown. */
   readonly getUseOfStaying: () => number | undefined;
-  /** `cluster.brokers=many` */
+  /** True if the cluster may have other brokers (`cluster.brokers=many`). */
   readonly isShared: boolean;
   readonly clock: Clock;
   readonly onBug: (error: unknown) => void;
@@ -33,7 +33,8 @@ export interface LeaveOrder {
   /** When the machine ends, by the monotonic clock. */
   readonly endsMs: number;
   /**
-   * True if the machine continues after some seconds. That is shorter than a stop, so the broker leaves only if another one can take over.
+   * True if the machine is only paused for some seconds. That is a shorter outage than a restart, so the broker leaves only if another one
+   * can take its partitions.
    */
   readonly isPause: boolean;
 }
@@ -42,16 +43,19 @@ const MAX_USE = 0.9;
 const REPLACEMENT_UNTIL_LEFT_MS = 60_000;
 const SERVE_UNTIL_LEFT_MS = 15_000;
 /**
- * The delay before the first hand-over. Brokers with the same notice read it up to a second apart. They should all be marked before one of
- * them chooses receivers.
+ * The delay before the first hand-over. Brokers with the same termination notice read it up to a second apart. They should all be cordoned
+ * before one of them chooses new leaders for its partitions.
  */
 const SETTLE_MS = 1_500;
 /**
- * The time for which the empty broker keeps serving. Group members ask their former coordinator within it, and learn of the new one without
- * a refused connection.
+ * The time for which a broker keeps serving after its last partition has moved. Members of consumer groups ask their former coordinator
+ * within it, and learn of the new one without a refused connection.
  */
 const LINGER_MS = 6_000;
-/** A machine may end a little later than announced. If it goes on, the mark of a neighbour ends by itself after this time. */
+/**
+ * The other brokers on this machine stay cordoned for this long after its announced termination, which may come a little late. If the
+ * machine keeps running, their cordons then expire.
+ */
 const MARKED_AFTER_END_MS = 60_000;
 const CHECK_EVERY_MS = 200;
 /** The backoff after a failed attempt. Each attempt may pause the partitions. */
@@ -68,13 +72,13 @@ export class Leaving {
   #settledMs = 0;
   #lastMoment: TimerHandle | undefined;
   /**
-   * The state of the mark `leaving`. It is "unknown" because a change that has timed out may still be written. "asked" also covers a
-   * cluster whose format has no marks.
+   * Whether this broker has written its cordon `leaving` to the metadata log. "unknown" means that a write has begun, which may succeed
+   * even after it has timed out. "asked" means that it has ended, also if the cluster's format has no cordons.
    */
   #mark: "none" | "unknown" | "asked" = "none";
-  /** The wall-clock end of the mark `notice`, or undefined if that mark need not be set. */
+  /** The wall-clock time until which this broker should be cordoned as `notice`, or undefined if no such cordon waits to be written. */
   #avoidUntilMs: number | undefined;
-  /** The neighbours that this broker has marked. */
+  /** The other brokers on this machine that this broker has cordoned because of the termination notice, by node id. */
   readonly #marked = new Map<number, BrokerState>();
   #retryMs = 0;
   #lingersUntilMs = 0;
@@ -122,14 +126,14 @@ export class Leaving {
     this.#steps.wake();
   }
 
-  /** Sets the cordon (mark) `notice` for the next `forMs`. */
+  /** Cordons this broker as `notice` for the next `forMs`, because the cloud may soon take its machine back. */
   avoidFor(forMs: number): void {
     if (!this.#options.isShared) return;
     this.#avoidUntilMs = this.#options.clock.wallMs() + forMs;
     this.#steps.wake();
   }
 
-  /** Returns the hand-over that is under way. It does not reject. */
+  /** Stops acting on the termination notice. Returns a promise that resolves when the current hand-over has ended, and never rejects. */
   close(): Promise<unknown> | undefined {
     this.#tasks.close();
     this.#lastMoment?.cancel();
@@ -189,7 +193,10 @@ export class Leaving {
     if (isEmpty(this.#options) && clock.monotonicMs() >= this.#lingersUntilMs && this.#order !== undefined) this.#due.resolve(this.#order);
   }
 
-  /** A neighbour may be unable to read notices, as in a container. Marking it is of no use unless another machine can receive. */
+  /**
+   * Cordons the other brokers on this machine, which may be unable to read the cloud's notices, as in a container. It does nothing unless a
+   * broker on another machine can receive partitions.
+   */
   async #markNeighbours({ endsMs }: LeaveOrder): Promise<void> {
     const { metadata, nodeId, clock } = this.#options;
     const { image } = metadata;
@@ -201,7 +208,8 @@ export class Leaving {
   }
 
   /**
-   * Returns the other brokers' utilization if it is a reason to wait. Without the mark, this broker's own capacity would count as theirs.
+   * Returns the utilization that the other brokers would have without this one, if it is so high that this broker should wait for a
+   * replacement. It waits only once it is cordoned as `leaving`, because until then that figure includes its own capacity.
    */
   #findOverload({ endsMs }: LeaveOrder): number | undefined {
     const { metadata, clock, getUseOfStaying } = this.#options;

@@ -28,7 +28,7 @@ export interface MoveQueueOptions {
   readonly ownership: Pick<Ownership, "leaderEpochOf">;
   readonly handOver: Pick<HandOver, "handOver">;
   readonly metadata: Pick<BrokerMetadata, "pin"> & { readonly image: Pick<BrokerMetadata["image"], "getBroker" | "getConfigs"> };
-  /** `balance.pin.ms` */
+  /** How long the balancer leaves a partition on the broker to which an operator has moved it, from `balance.pin.ms`. */
   readonly pinMs: number;
   readonly nodeId: number;
   readonly clock: Clock;
@@ -45,7 +45,7 @@ const PIN_WITHIN_MS = 3_000;
  */
 const BEFORE_COORDINATORS_MS = 750;
 
-/** One batch of the balancer. */
+/** A group of partition moves that the balancer has planned, and that are handed over together. */
 interface Plan {
   readonly expiresMs: number;
   readonly why: string;
@@ -54,9 +54,9 @@ interface Plan {
 }
 
 interface QueuedMove extends PartitionMove {
-  /** Moves of one origin share a batch. */
+  /** Who has requested the move. Only moves with the same origin are handed over together. */
   readonly origin: "operator" | "drain" | Plan;
-  /** A planned move is dropped if the partition has another leader epoch. */
+  /** The partition's leader epoch when the balancer planned the move. The move is dropped if the epoch has changed. */
   readonly leaderEpoch?: number;
 }
 
@@ -73,7 +73,7 @@ export class MoveQueue {
   /** The moves that are being handed over now. They are in `#waiting` too. */
   #batch: readonly QueuedMove[] = [];
   #batchEnd: Promise<void> = Promise.resolve();
-  /** No planned batch of coordinators begins before this time. */
+  /** The balancer's moves of coordinator partitions do not begin before this time. */
   #coordinatorsFromMs = 0;
   #isRunning = false;
   #isClosed = false;
@@ -98,7 +98,7 @@ export class MoveQueue {
     return this.#isClosed;
   }
 
-  /** Resolves when the batch that is being handed over has moved or stays. */
+  /** Resolves when the current hand-over of partitions has ended, whether or not they have moved. */
   get whenBatchEnds(): Promise<void> {
     return this.#batchEnd;
   }
@@ -127,7 +127,10 @@ export class MoveQueue {
     return true;
   }
 
-  /** Pins partitions that an operator has moved to the broker that owns them already. */
+  /**
+   * Pins partitions to this broker, so that the balancer leaves them here. It is used when an operator reassigns partitions to the broker
+   * that leads them already.
+   */
   async pinStaying(ids: readonly StreamId[]): Promise<void> {
     const { metadata, pinMs, clock, logger } = this.#options;
     const partitions = ids.filter((id) => this.#isOwn(id)).map(({ topicId, partition }) => ({ topicId, partition }));
@@ -179,7 +182,7 @@ export class MoveQueue {
     this.#waiting.clear();
   }
 
-  /** Ends the plans that have no queued move left. */
+  /** Tells the balancer that nothing has moved, for each of its plans whose moves have all been dropped from the queue. */
   #endDroppedPlans(): void {
     const waiting = new Set(Array.from(this.#waiting.values(), ({ origin }) => origin));
     for (const plan of this.#plans) if (!waiting.has(plan) && this.#plans.delete(plan)) plan.end([]);
@@ -281,7 +284,7 @@ export class MoveQueue {
   async #move(batch: readonly QueuedMove[]): Promise<readonly StreamId[]> {
     const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;
-    // Without a target the controller would choose one.
+    // // The target must be set, because the controller would otherwise choose one.
     assert(
       toNodeId !== undefined && (toNodeId !== nodeId || isPlanned(batch[0])),
       `broker ${nodeId} moves partitions to broker ${toNodeId}`,

@@ -14,8 +14,9 @@ import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
 export type UploadImage = ReplicaImage & Pick<ClusterImage, "getWal">;
 
 /**
- * Uploads the replicas that the metadata log lists, and rescues records from those of ended WALs. `header` is that of the device's own WAL.
- * Returns true if it has rescued records. Rejects with a Trouble.
+ * Uploads the replicas of other brokers' WALs on this device that the metadata log still lists. From the replica of a WAL that is no longer
+ * in use, it saves any records that the failover has missed (a rescue). `header` is that of the device's own WAL. Returns true if it has
+ * rescued records. Rejects with a Trouble.
  */
 export async function saveReplicas(
   device: WalDevice,
@@ -43,7 +44,10 @@ export interface HolderRescue extends UploadTools {
   readonly signal: AbortSignal;
 }
 
-/** Retries the rescue of a replica on a running broker until it succeeds. Returns false if `signal` was aborted first. */
+/**
+ * Saves any records that the failover of a WAL has missed from this broker's replica of it, and retries until that succeeds. Returns false
+ * if `signal` was aborted first.
+ */
 export async function rescueUntilDone({ region, header }: HeldReplica, step: HolderRescue): Promise<boolean> {
   const { rescue, metadata, signal, clock, random, logger, crc32c } = step;
   const attempt = async (): Promise<void> => {
@@ -62,7 +66,10 @@ export async function rescueUntilDone({ region, header }: HeldReplica, step: Hol
   }
 }
 
-/** Rejects with a Trouble of the device or the store. */
+/**
+ * Uploads a replica of another broker's WAL to the bucket, so that a failover does not need this device. Rejects with a Trouble of the
+ * device or the object store.
+ */
 export async function uploadListed(region: Region, header: ReplicaHeader, image: UploadImage, tools: UploadTools): Promise<void> {
   const { walId, claimedBy, side } = header;
   const fields = { peer: claimedBy?.nodeId, walId, side: side.number };

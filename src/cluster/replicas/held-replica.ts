@@ -1,6 +1,7 @@
 /**
- * One replica of another broker's WAL in one region of this broker's device, from its header to its erasure. A replica is open only while
- * the stream that began it lives. One that was found at the start has no stream, so a seal needs no durable state.
+ * One replica of another broker's WAL in one region of this broker's device, from the write of its header to its erasure. A replica accepts
+ * writes only over the connection that created it. A replica that is found after a restart has no connection, so fencing (sealing) a
+ * replica needs no durable state.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -11,11 +12,11 @@ import { ReplicaWriter } from "../../storage/wal/regions/replica-writer.ts";
 import type { LogFields, Logger } from "../../telemetry/telemetry.ts";
 import { REPLICA_FAILURES } from "./replicas.ts";
 
-/** The holder's end of the owner's stream, as a replica uses it. */
+/** This broker's end of the replication connection from the WAL's broker (the owner), as the replica uses it. */
 export interface ReplicaOwner {
   /** Called when the replica's header is durable. */
   begun(writer: ReplicaWriter): void;
-  /** As in `ReplicaWriterOptions`. */
+  /** Called when writes to the replica have finished, so that more of it may be durable and its writer may have room again. */
   progressed(): void;
   askToMove(): void;
   /** Rejects the stream. Nothing is written or acknowledged after this call. */
@@ -57,7 +58,7 @@ export class HeldReplica {
     return { peer: claimedBy?.nodeId, walId, side: side.number, region: this.region.index };
   }
 
-  /** `memory` and `prewrites`: as in `ReplicaWriterOptions`. */
+  /** Writes the replica's header, and then accepts writes from `owner`. `memory` and `prewrites` are passed to the `ReplicaWriter`. */
   begin(owner: ReplicaOwner, memory: Uint8Array, prewrites: boolean): void {
     const { region, header, crc32c } = this.#options;
     assert(!this.isOpen && this.#writer === undefined, "a replica is begun twice", header.walId);
@@ -77,9 +78,9 @@ export class HeldReplica {
   }
 
   /**
-   * Closes the replica. The owner's stream is rejected before this returns. Resolves when no write to the region is in flight. The header
-   * then says where the replica ends, so a scan need not search beyond that place, and knows that a break before it is damage. If that
-   * write fails, the scan searches.
+   * Closes the replica. The replication connection is rejected before this returns. Resolves when no write to the region is in flight, and
+   * the replica's end has been written to its header. A later scan then need not search beyond that end, and knows that a gap before it is
+   * damage. If the header cannot be written, the scan searches for the end.
    */
   close(code: string, reason: string): Promise<void> {
     const { region, header, crc32c, logger, onClosed } = this.#options;

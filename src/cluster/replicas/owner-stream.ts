@@ -22,7 +22,7 @@ export interface OwnerStreamOptions {
   readonly discard: (walId: string, numbers: readonly number[]) => void;
 }
 
-/** The period after which a stream without any data is closed. An owner sends something every second. */
+/** A replication connection without any data for this long is closed. The WAL's broker sends something every second. */
 const SILENCE_MS = 30_000;
 /** The maximum number of responses that the WAL's broker may leave unread. Above it, the connection is closed. */
 const WAITING_ANSWERS_MAX = 4096;

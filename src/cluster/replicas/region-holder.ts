@@ -1,11 +1,12 @@
 /**
- * Gives the regions of this broker's device to the replicas of other brokers' WALs, and takes them back.
+ * Assigns the regions of this broker's device to the replicas of other brokers' WALs, and frees them again.
  *
  * Invariants:
- * - A region is freed only if no image can ever list its replica (`replica-status.ts`), or if the owner says that none will.
- * - The replica of a WAL that has ended is freed only after its rescue.
- * - A replica begins with a side number that the log has not reached, and is never begun twice. So nobody can write to a listed replica
- *   except through the stream that began it.
+ * - A region is freed only if the metadata log can never list its replica again (`replica-status.ts`), or if the WAL's broker says that it
+ *   never will.
+ * - The replica of a WAL that is no longer in use is freed only after any records that the failover has missed are saved (its rescue).
+ * - Each replica of a WAL has a number. A new replica must have a higher number than the one in the metadata log, and is never created
+ *   twice. So nobody can write to a listed replica except over the connection that created it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -28,13 +29,16 @@ export interface RegionHolderOptions {
   readonly metadata: { readonly image: ReplicaImage; onChange(listener: () => void): void };
   /** The device's regions for replicas. There may be none. */
   readonly regions: readonly Region[];
-  /** As in `SealedReplica`. */
+  /** The location of this broker's device, from which the process that runs a failover reads a replica. See `SealedReplica`. */
   readonly devicePlace: string;
   /** If false, no new replica is accepted, and the regions are kept only for the replicas that they still have. */
   readonly takesReplicas: boolean;
-  /** As in `OpenWalOptions`. */
+  /** Set this if the device is a file whose blocks were never written. Zeros are then written ahead of each replica's write position. */
   readonly prewrites: boolean;
-  /** Retries `Rescue.run` until it has succeeded. Returns false if this broker stops first, and the replica must stay. */
+  /**
+   * Saves any records that a failover has missed from the replica, and retries until that succeeds. Returns false if this broker stops
+   * first, in which case the replica must be kept.
+   */
   readonly rescue: (replica: HeldReplica) => Promise<boolean>;
   /** Called when a replica has been closed. */
   readonly onClosed: () => void;
@@ -50,7 +54,7 @@ interface Place {
   replica: HeldReplica | undefined;
   /** Resolves when the region's last replica has finished with the region and the memory. */
   whenFree: Promise<void>;
-  /** Allocated for the region's first replica, and kept. */
+  /** The write buffer of the region's replica. It is allocated for the first replica, and reused for later ones. */
   memory: Uint8Array | undefined;
 }
 
@@ -76,7 +80,10 @@ export class RegionHolder {
     return this.#places.flatMap(({ replica }) => replica ?? []);
   }
 
-  /** The replicas of ended WALs that are being rescued. They may have records that exist nowhere else. */
+  /**
+   * The replicas of WALs that are no longer in use, and that are being searched for records that the failover has missed. Such records
+   * exist nowhere else.
+   */
   get replicasInRescue(): readonly HeldReplica[] {
     return [...this.#inRescue];
   }

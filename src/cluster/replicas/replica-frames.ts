@@ -3,14 +3,14 @@
  * of its own. The first byte of a frame is its type.
  *
  * A commit is sent as it is stored (`storage/wal/wal-format.ts`), without the zeros that pad it. Its magic begins with the type, and its
- * header has the length. So it goes from the owner's ring to the socket without a replica. Every other frame is a message: the type, the
+ * header has the length. So it goes from the owner's ring to the socket without a copy. Every other frame is a message: the type, the
  * length of the body in two bytes, little-endian, and the body in the encoding of `metadata/byte-codec.ts`.
  *
  * | type | from   | frame     | body                                        | meaning                                                   |
  * |------|--------|-----------|---------------------------------------------|-----------------------------------------------------------|
  * | 1    | owner  | begin     | header block                                | takes a region; once, and before the first commit         |
  * | 2    | owner  | discard   | WAL id string, count varint, number varints | the metadata log will never list these sides              |
- * | 3    | owner  | confirm   |                                             | asks whether the replica is still open                       |
+ * | 3    | owner  | confirm   |                                             | asks whether the replica is still open                    |
  * | 87   | owner  | commit    |                                             | follows the commit before it                              |
  * | 4    | holder | begun     |                                             | the header is durable                                     |
  * | 5    | holder | durable   | LSN varint                                  | all commits below it are durable                          |
@@ -32,11 +32,11 @@ export type ReplicaMessage =
   | { readonly type: "durable"; readonly lsn: number }
   | { readonly type: "refused"; readonly code: string; readonly reason: string };
 
-/** The `bytes` of a commit and of its entries are valid until the reader is called again. */
+/** A frame of WAL replication between brokers. The `bytes` of a "commit" or "entries" frame are valid until the reader is called again. */
 export type ReplicaFrame =
   | ReplicaMessage
   | { readonly type: "commit"; readonly header: CommitHeader; readonly bytes: Uint8Array }
-  /** A part of the commit. As many follow as its header announces. */
+  /** A part of the body of a WAL commit. Such frames follow until the length in the commit's header is reached. */
   | { readonly type: "entries"; readonly bytes: Uint8Array };
 
 const TYPES = ["begin", "discard", "confirm", "begun", "durable", "confirmed", "move", "refused"] as const;
@@ -95,7 +95,7 @@ export class ReplicaFrameReader {
   readonly #gathered = Buffer.alloc(PREFIX_BYTES + BODY_BYTES_MAX);
   readonly #commitHeader = this.#gathered.subarray(0, COMMIT_HEADER_BYTES);
   #gatheredBytes = 0;
-  /** The missing bytes of the commit whose header was the last frame. */
+  /** The number of bytes of the current WAL commit that have not been returned yet. */
   #missingBytes = 0;
 
   /** `recycle` receives each chunk when nothing refers to it any more. */
@@ -146,7 +146,7 @@ export class ReplicaFrameReader {
     return decodeMessage(type, new ByteReader(this.#gathered, PREFIX_BYTES, PREFIX_BYTES + bodyBytes));
   }
 
-  /** Whether the first `wantedBytes` of the frame are there. */
+  /** Copies received bytes into `#gathered` until it has the first `wantedBytes` of the frame. Returns false if more must arrive first. */
   #gather(wantedBytes: number): boolean {
     while (this.#gatheredBytes < wantedBytes) {
       const chunk = this.#findUnread();

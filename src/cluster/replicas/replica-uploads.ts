@@ -1,7 +1,7 @@
 /**
  * Uploads the closed replicas of other brokers' WALs that the metadata log still lists (`storage/wal/sides/uploaded-replica.ts`). From then
- * on a takeover does not need this broker, and an owner that returns with a damaged device has both sides. Most closed replicas are never
- * uploaded, because their owner changes sides or this broker takes it over within the delay.
+ * on a failover does not need this broker, and a broker that returns with a damaged device can read the replica too. Most closed replicas
+ * are never uploaded, because within `DELAY_MS` their broker switches to a new replica, or this broker fails it over.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { isGivenUp } from "../../metadata/takeovers/remote-wals.ts";
@@ -30,7 +30,7 @@ export class ReplicaUploads {
   readonly #closedMs = new WeakMap<HeldReplica, number>();
   readonly #uploads = new WeakMap<HeldReplica, Promise<void>>();
   readonly #uploaded = new WeakSet<HeldReplica>();
-  /** Call it when a replica has been closed or listed. */
+  /** Checks whether a replica must be uploaded. Call it when a replica has been closed, or the metadata log has begun to list one. */
   readonly wake: () => void;
 
   constructor(options: ReplicaUploadsOptions) {
@@ -45,7 +45,7 @@ export class ReplicaUploads {
     this.wake = () => checks.wake();
   }
 
-  /** The replicas for which the device must be kept. */
+  /** Lists the replicas that the metadata log needs and that are not uploaded yet. This broker's device must be kept for them. */
   listNeeded(): readonly HeldReplica[] {
     return this.#options.listReplicas().filter((replica) => this.#isListed(replica) && !this.#uploaded.has(replica));
   }

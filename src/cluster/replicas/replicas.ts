@@ -1,17 +1,23 @@
 /** Why a WAL replica on another broker fails. `README.md` has the rules of WAL replication between brokers. */
 
-/** The codes of the Troubles with which a peer side fails. There is also SIDE_SEALED, when the holder has seen the owner's fence. */
+/**
+ * The error codes with which a WAL replica on another broker fails. There is also `SIDE_SEALED`, if that broker has seen that the WAL's
+ * broker is fenced.
+ */
 export const REPLICA_FAILURES = {
   /** The connection could not be made, or is lost, or the holder has been silent for 10 s. */
   unreachable: "wal-copy-unreachable",
-  /** That broker has neither `peer:` nor `auto:` in its `wal`. */
+  /**
+   * The broker that was asked to store the replica has neither `peer:` nor `auto:` in its setting `wal`, so its device has no room for
+   * replicas.
+   */
   noHolder: "wal-copy-no-holder",
   tooLarge: "wal-copy-too-large",
   noFreeRegion: "wal-copy-no-region",
   draining: "wal-copy-draining",
   /**
-   * The holder accepts no more writes for this replica. It may have sealed it for a takeover, with which a change of replicas then
-   * competes.
+   * The broker that stores the replica accepts no more writes for it. It may have closed the replica to run a failover. An attempt to
+   * switch to a new replica then races with that failover.
    */
   closed: "wal-copy-closed",
 } as const;

@@ -1,8 +1,9 @@
 /**
- * Sends this broker's WAL commits to the broker that stores the replica (the holder). The stream is never opened
- * again, so the holder's replica has no hole.
+ * Sends this broker's WAL commits to the broker that stores the replica (the holder). A lost connection is never opened again, so the
+ * replica has no gap.
  *
- * The holder answers nothing after it has sealed the replica. So every answer proves that the replica was open when its request was sent.
+ * The holder sends no responses after it has fenced (sealed) the replica. So every response proves that the replica was open when its
+ * request was sent.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -35,7 +36,8 @@ export interface StreamSideOptions {
   readonly crc32c: Crc32c;
   readonly logger: Logger;
   /**
-   * The discarded replicas. They are sent before `begin`, so that the holder does not reject it for lack of a region that it could free.
+   * A message that lists this WAL's discarded replicas on the same broker. It is sent before `begin`, so that this broker's new replica is
+   * not rejected for lack of a region that could be freed.
    */
   readonly discarded: ReplicaMessage | undefined;
   readonly onDiscarded: () => void;
@@ -43,7 +45,7 @@ export interface StreamSideOptions {
 
 interface Request extends PromiseWithResolvers<void> {
   readonly sentMs: number;
-  /** The end LSN, which is set only for a commit. */
+  /** The WAL position (LSN) at which the write ends. It is 0 for requests that are not writes. */
   readonly endLsn: number;
   readonly bytes: number;
   /** The progress watch, which is created on first use. */
@@ -76,7 +78,7 @@ export class StreamSide implements WalSide {
   #confirming: Request | undefined;
   #nextConfirm: PromiseWithResolvers<void> | undefined;
   #confirmedAtMs = Number.NEGATIVE_INFINITY;
-  /** Where the next commit begins. Undefined until the header is durable. */
+  /** The WAL position (LSN) at which the next write must begin. It is undefined until the replica's header is durable. */
   #headLsn: number | undefined;
   #firstLsn = 0;
   #connection: TransportConnection | undefined;
@@ -158,7 +160,10 @@ export class StreamSide implements WalSide {
     return request.promise;
   }
 
-  /** Nothing needs to be done, because a replica is a ring like the owner's device, and is overwritten in the same places. */
+  /**
+   * Freeing WAL space needs no action here, because the replica is a ring buffer like this broker's device, and is overwritten in the same
+   * places.
+   */
   noteCut(): void {}
 
   trim(): void {}
@@ -176,7 +181,7 @@ export class StreamSide implements WalSide {
     this.#failureListeners.push(listener);
   }
 
-  /** Called once when the holder drains. The side goes on working meanwhile. */
+  /** Registers a listener that is called once when the broker that stores the replica drains. The replica keeps working meanwhile. */
   onAskedToMove(listener: () => void): void {
     if (this.#isAskedToMove) this.#options.clock.defer(listener);
     else this.#moveListeners.push(listener);
@@ -189,7 +194,10 @@ export class StreamSide implements WalSide {
     this.#fail(REPLICA_FAILURES.closed, "the WAL's broker has closed it");
   }
 
-  /** Closes the side, and frees its region. Only for a side that was never proposed, or whose `set-side` was certainly refused. */
+  /**
+   * Closes the replica, and asks the other broker to free its region. Call it only if the metadata log can never list this replica, because
+   * it was never proposed there or was certainly refused.
+   */
   discard(): void {
     this.close();
     this.#options.onDiscarded();
@@ -232,7 +240,7 @@ export class StreamSide implements WalSide {
         );
       }
       this.#scheduleTick();
-      // The failure is reported to the listeners.
+      // // An idle replica is checked at each tick. The rejection is ignored here, because the `onFailed` listeners receive the failure.
       if (!isWaiting) this.confirm().catch(() => {});
     });
   }

@@ -10,7 +10,7 @@ export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "b
   readonly metadata: { readonly image: Pick<ClusterImage, "getRemoteWal"> };
 }
 
-/** For how long the stream that brings a discard stays open. Closing it at once could lose the frame. */
+/** How long a connection stays open after it has sent the list of discarded replicas. Closing it at once could lose that message. */
 const DISCARD_MS = 2_000;
 /**
  * The number of discarded replicas that are remembered for each holder. The holder knows of older ones, or has never begun them, because
@@ -21,7 +21,10 @@ const DISCARDS_KEPT = 64;
 export class StreamSides {
   readonly #options: StreamSidesOptions;
   #sides: readonly StreamSide[] = [];
-  /** Side numbers by the holder's node id. A discard is mostly due to a lost connection, so the first notice may well be lost too. */
+  /**
+   * The numbers of the discarded replicas, by the node id of the broker that stores them. They are kept to be sent again, because a replica
+   * is mostly discarded after a lost connection, so the first notice may be lost too.
+   */
   readonly #discarded = new Map<number, readonly number[]>();
 
   constructor(options: StreamSidesOptions) {
@@ -29,15 +32,15 @@ export class StreamSides {
   }
 
   /**
-   * The latest time, by the monotonic clock, at which the listed peer side was certainly not sealed. Each answer of the holder raises it,
-   * and an idle side asks once a second. -Infinity: the metadata log lists no peer side that is open.
+   * The latest monotonic time at which this WAL's replica on another broker was certainly not fenced (sealed). Each response of that broker
+   * raises it, and an idle replica is checked once a second. It is -Infinity if the metadata log lists no open replica on another broker.
    */
   get confirmedAtMs(): number {
     const listed = this.#getListedNumber();
     return this.#sides.find((side) => side.isOpen && side.listing.number === listed)?.confirmedAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** `listing.place` is a peer. Nothing is sent before `begin`. */
+  /** Creates the sender for a new replica. `listing.place` must name another broker. Nothing is sent before `begin`. */
   open(listing: SideListing): StreamSide {
     const holderId = tryHolderId(listing.place) ?? -1;
     this.#forgetSuperseded();
@@ -52,7 +55,9 @@ export class StreamSides {
     return metadata.image.getRemoteWal(walId)?.side.number ?? 0;
   }
 
-  /** A holder frees a side by itself when the log lists a higher one. */
+  /**
+   * Forgets the discarded replicas with a lower number than the one in the metadata log. The broker that stores them frees those by itself.
+   */
   #forgetSuperseded(): void {
     const listed = this.#getListedNumber();
     for (const [holderId, numbers] of this.#discarded) if (numbers.every((number) => number < listed)) this.#discarded.delete(holderId);

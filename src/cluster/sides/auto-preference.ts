@@ -1,9 +1,11 @@
 /**
- * Chooses the place of the WAL's remote replica for `wal=mirror:DEVICE,auto:`. `replica-choice.ts` says whether a peer or a zone bucket is
- * wanted, and the preferences of `peer:` and `express:` choose which one. If the wanted kind is unavailable, the other one is taken.
+ * Chooses the place of the WAL's remote replica for `wal=mirror:DEVICE,auto:`. `replica-choice.ts` says whether another broker (a peer) or
+ * a zone bucket is wanted, and the preferences of `peer:` and `express:` choose which one. If the wanted kind is unavailable, the other one
+ * is taken.
  *
- * Both kinds are sound places, so nothing is urgent about a working replica. It moves at most once in two windows, by default 20 minutes.
- * Only a surge moves it at once, and it may return as soon as the load after the surge is known. After a second surge it stays for an hour.
+ * Both kinds are safe, so moving a working replica is never urgent. It moves at most once in twice `wal.auto.window.ms`, by default 20
+ * minutes. Only a surge, a sudden high load, moves it to a zone bucket at once. It may return as soon as the load after the surge is known.
+ * After a second surge it stays for an hour.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Trouble } from "../../base/trouble.ts";
@@ -16,18 +18,18 @@ export interface AutoPreferenceOptions {
   readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "check">;
   /** Returns true if the network is saturated, so that produced bytes queue in it. */
   readonly isNetworkFull: () => boolean;
-  /** As `PeerPreference.hasSlowWrites`. */
+  /** Returns whether the last writes of the broker at `place` were slow, whether from load or from a fault. */
   readonly hasSlowWrites: (place: SidePlace) => boolean;
   readonly hasZoneBuckets: boolean;
-  /** `wal.auto.window.ms` */
+  /** The period over which the costs of the two kinds of replica are compared, from `wal.auto.window.ms`. */
   readonly windowMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
 const WINDOWS_BETWEEN_MOVES = 2;
 /**
- * The number of places that one move tries. A place that declines is avoided only for a moment, so the next ones are tried at once. Later
- * it would rank first again.
+ * The number of places that one move of the replica tries in a row. A place that declines is avoided only for a moment, so the next ones
+ * are tried at once. After a pause, the one that declined would be chosen again.
  */
 const ATTEMPTS_OF_A_MOVE = 3;
 const SECOND_SURGE = { withinWindows: 12, staysWindows: 6 };
@@ -38,9 +40,9 @@ export class AutoPreference implements SidePreference {
   readonly #options: AutoPreferenceOptions;
   /** A working replica is not moved before this time. */
   #nextMoveMs = Number.NEGATIVE_INFINITY;
-  /** The same limit for a move in a surge. */
+  /** A working replica is not moved before this time even in a surge, a sudden high load. */
   #nextSurgeMoveMs = Number.NEGATIVE_INFINITY;
-  /** When a surge has last brought the replica to a zone bucket. */
+  /** The last time at which a sudden high load (a surge) moved the replica to a zone bucket. */
   #surgedMs = Number.NEGATIVE_INFINITY;
   /** The last place that `takeBetter` has named, and how many attempts that move has had. */
   #attempt: { readonly place: SidePlace; readonly count: number; readonly isSurge: boolean } | undefined;
@@ -110,7 +112,7 @@ export class AutoPreference implements SidePreference {
     return this.#at(place).findFault(place, sinceAnswerMs);
   }
 
-  /** The replica does not return at once to a kind that has just failed. */
+  /** Records that the replica at `place` has failed. The replica then does not return at once to the same kind of place. */
   noteLost(place: SidePlace): void {
     const { windowMs, clock } = this.#options;
     const returnMs = clock.monotonicMs() + windowMs / SLICES;
@@ -128,7 +130,10 @@ export class AutoPreference implements SidePreference {
     this.#at(place).noteDeclined(place, trouble);
   }
 
-  /** With zone buckets there is no misfit, because the replica can leave the cluster's bucket without a peer. */
+  /**
+   * Returns a message if the WAL is too large for every other broker. With zone buckets that is no problem, because one of them can store
+   * the replica.
+   */
   findMisfit(): string | undefined {
     return this.#options.hasZoneBuckets ? undefined : this.#options.preferences.peer.findMisfit?.();
   }

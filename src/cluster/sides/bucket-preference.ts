@@ -12,7 +12,7 @@ import { FailureSeries } from "./failure-series.ts";
 import type { SidePreference } from "./side-preference.ts";
 
 export interface WantedBucket {
-  /** As in `SidePlace`. */
+  /** The bucket's location, in the form in which the metadata log stores it (`SidePlace`). */
   readonly store: string;
   /** For messages, such as "the bucket of zone b". */
   readonly name: string;
@@ -25,7 +25,7 @@ export interface BucketPreferenceOptions {
   readonly whyNone?: string;
   /** Why the bucket must not be used although it may work. It is asked before each probe. */
   readonly findObstacle?: (store: string) => Promise<string | undefined>;
-  /** While this returns true, `findObstacle` is also called for the buckets that work. */
+  /** Returns true while the results of `findObstacle` rest on a guess, and may change. It is then also called for the buckets that work. */
   readonly isProvisional?: () => boolean;
   /** Proves that the bucket takes conditional writes. Rejects with a Trouble, or with the reason of `signal`. */
   readonly probe: (store: string, signal: AbortSignal) => Promise<unknown>;
@@ -38,7 +38,7 @@ interface Candidate extends WantedBucket {
   obstacle: string | undefined;
   /** The last result of `findObstacle`. */
   ban?: string | undefined;
-  /** True if that result may still change. */
+  /** True if `ban`, the last result of `findObstacle`, rests on a guess and may still change. */
   isProvisional?: boolean | undefined;
   readonly failures: FailureSeries;
   /** The time of its quickest probe. */
@@ -78,7 +78,10 @@ export class BucketPreference implements SidePreference {
     return this.#find(place) !== undefined;
   }
 
-  /** It waits for the first response of a better bucket, because a replica that works is never moved. */
+  /**
+   * Returns the best usable bucket, or the reason why there is none. If a better bucket has not responded to its first probe yet, none is
+   * returned, because a replica that works is never moved.
+   */
   choose(isUrgent = false): SidePlace | string {
     const nowMs = this.#options.clock.monotonicMs();
     const best = this.#candidates.find(
@@ -116,7 +119,7 @@ export class BucketPreference implements SidePreference {
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
     const { clock, probe, findObstacle, isProvisional } = this.#options;
     if (candidate.failures.isPaused(clock.monotonicMs())) return;
-    // The guess behind a provisional result may be replaced just after `findObstacle` has used it.
+    // // Call `isProvisional` both before and after `findObstacle`, because the guess that `findObstacle` uses may be replaced in between.
     const wasProvisional = isProvisional?.();
     candidate.ban = findObstacle && (await findObstacle(candidate.store));
     candidate.isProvisional = wasProvisional || isProvisional?.();

@@ -1,7 +1,7 @@
 /**
- * Decides for how long a place that has failed is not used for a WAL replica. The pause doubles from 0.5 s with each failure of a series,
- * but only up to 3 s during the first minute. A hiccup of that length thus leaves the WAL in the slow cluster's bucket for 3 s at most.
- * Later the limit is a twentieth of the series' age, up to 60 s.
+ * Decides for how long a broker or bucket that has failed is not used for a WAL replica. The pause doubles from 0.5 s with each failure of
+ * a series, but only up to 3 s during the first minute. So after an outage of up to a minute, the replica stays in the slower fallback, the
+ * cluster's bucket, for at most 3 s more. Later the limit is a twentieth of the series' age, up to 60 s.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 
@@ -16,8 +16,8 @@ export class FailureSeries {
   #untilMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * `isUrgent` means that acknowledgements are waiting. Places that fail one after another would keep them waiting, so each is then tried
-   * only once in a series.
+   * Returns whether the place must still be avoided. `isUrgent` means that produce acknowledgements are waiting for a replica. Retrying
+   * places that keep failing would prolong that wait, so each is then tried only once in a series of failures.
    */
   isPaused(nowMs: number, isUrgent = false): boolean {
     return nowMs < this.#untilMs + (isUrgent ? SERIES_GAP_MS : 0);

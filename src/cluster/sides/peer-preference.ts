@@ -1,8 +1,9 @@
 /**
  * Chooses the broker that stores the WAL replica (the holder) for `wal=mirror:DEVICE,peer:`. It is a serving broker in another zone and on
- * another machine, with the fewest replicas. A broker without `broker.rack` is in a zone that consists of its machine.
- * A broker that is cordoned or has a slow volume is the last resort. Its neighbours come just before it, because the cause is often their
- * machine's. For example, the brokers of a machine read a spot notice up to a second apart.
+ * another machine, with the fewest replicas. For a broker without `broker.rack`, its machine counts as its zone.
+ *
+ * A broker that is cordoned or has a slow volume is the last resort. The other brokers on its machine come just before it, because they
+ * often share the cause. For example, the brokers of a machine read a spot notice up to a second apart.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -30,12 +31,15 @@ export interface PeerPreferenceOptions {
 }
 
 /**
- * The ping delay from which a broker is not chosen as holder. When a zone is lost, its brokers have been silent for slightly different
- * times, and none of them may replace the first one.
+ * A broker whose ping has been unanswered for this long is not chosen to store the WAL replica. When a zone is lost, its brokers have been
+ * silent for slightly different times, and the replica must not move from one of them to another.
  */
 const CANDIDATE_SILENCE_MS = 400;
 
-/** The cordons (marks) of a holder, the worst first. A slow volume is worse than all of them, because it delays producers now. */
+/**
+ * The cordons that make a broker a poor choice for storing a WAL replica, the worst first. A slow volume is worse than all of them, because
+ * it delays producers now.
+ */
 const CORDONS = [
   ["leaving", "is leaving"],
   ["operator", "is kept empty"],
@@ -50,12 +54,15 @@ const LASTING_REFUSALS: ReadonlySet<string> = new Set([
   REPLICA_FAILURES.noHolder,
 ]);
 
-/** The time between two checks whether the replica should move to an emptier holder. A move copies the part of the WAL that is in use. */
+/**
+ * The interval between checks whether the WAL replica should move to a broker that stores fewer replicas. A move copies the part of the WAL
+ * that is in use.
+ */
 const SPREAD_EVERY_MS = 2_000;
 
 interface Candidate {
   readonly broker: BrokerState;
-  /** That of its drawback, or 0. */
+  /** How poor a choice the broker is because of a cordon or a slow volume. It is 0 if the broker has neither. */
   readonly rank: number;
   readonly hasTroubledNeighbour: boolean;
   readonly hasSlowWrites: boolean;
@@ -68,13 +75,13 @@ interface Avoidance {
   /** The epoch of the avoided broker. Its next process is not avoided. */
   readonly brokerEpoch: number;
   readonly failures: FailureSeries;
-  /** Its last failure, if that needs an operator. */
+  /** The broker's last rejection of a WAL replica, if only an operator can fix its cause. */
   refusal?: Trouble | undefined;
 }
 
 export class PeerPreference implements SidePreference {
   readonly #options: PeerPreferenceOptions;
-  /** By node id. */
+  /** The brokers that have recently lost or declined this WAL's replica, by node id. */
   readonly #avoided = new Map<number, Avoidance>();
   #nextSpreadMs = 0;
 
@@ -106,11 +113,12 @@ export class PeerPreference implements SidePreference {
     const holderId = holderOf(place);
     const holder = this.#options.metadata.image.getBroker(holderId);
     if (holder === undefined || !isServing(holder)) return "the broker that stores the WAL replica has stopped";
-    // Only the holder could take this WAL over.
+    // // Only the broker that stores the replica could run this broker's failover, and it would need to write to the object store.
     if (hasMark(this.#options.metadata.image, holder, "unwritable"))
       return "the broker that stores the WAL replica cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
-    // A late ping proves nothing on a saturated network, or while the holder acknowledges writes. A replica that moves no byte does.
+    // // A late ping proves nothing on a saturated network, or while the other broker acknowledges writes. A replica that transfers no
+    // bytes is detected by its stalled writes instead.
     if (isAnswering(state)) return undefined;
     const isExcused = state?.isConnected === true && (sinceAnswerMs < SILENCE_MS || this.#mayBeCongested(holderId));
     return isExcused ? undefined : "the broker that stores the WAL replica does not respond";
@@ -121,8 +129,9 @@ export class PeerPreference implements SidePreference {
   }
 
   /**
-   * Spreads the replicas of one machine. They all go to the first broker of another machine that serves, whose volume then writes them all.
-   * Of those on one holder, the one with the highest node id moves, if a broker stores at least two replicas fewer.
+   * Returns another broker for the WAL replica if that spreads the replicas of this machine's brokers. At first they all go to the first
+   * serving broker on another machine, whose volume then writes them all. Of the brokers that share it, the one with the highest node id
+   * moves its replica, if another broker stores at least two replicas fewer.
    */
   takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
     const { metadata, nodeId, clock } = this.#options;
@@ -183,7 +192,8 @@ export class PeerPreference implements SidePreference {
           machineReplicaMean: machine.reduce((sum, each) => sum + countReplicas(each), 0) / machine.length,
         }));
     });
-    // Owners that choose at the same moment must spread out. Each machine begins after its lowest node id, and its brokers take turns.
+    // // Brokers that choose at the same moment must not all pick the same candidate. So equal candidates are ordered by node id, starting
+    // after this machine's lowest. This machine's first broker takes the first, its second broker the second, and so on.
     const ownIds = [nodeId, ...listNeighbours(image, nodeId).map((other) => other.nodeId)].sort((left, right) => left - right);
     const isBefore = ({ broker }: Candidate): number => Number(broker.nodeId < ownIds[0]!);
     candidates.sort((left, right) => compare(left, right) || isBefore(left) - isBefore(right) || left.broker.nodeId - right.broker.nodeId);
@@ -213,7 +223,8 @@ export class PeerPreference implements SidePreference {
   }
 
   /**
-   * Only a sender notices a saturated network. So a holder whose network is saturated by replicas does not report it, but their owners do.
+   * Returns whether the network to the broker `holderId` may be saturated. Only a sender notices that. So a broker that is flooded with WAL
+   * replicas does not report it, but the brokers that send them do.
    */
   #mayBeCongested(holderId: number): boolean {
     const { metadata, peers } = this.#options;
@@ -225,7 +236,7 @@ export class PeerPreference implements SidePreference {
   #isAvailable({ nodeId, brokerEpoch, walId }: BrokerState, isUrgent: boolean): boolean {
     const { metadata, peers } = this.#options;
     if (this.#isAvoided({ nodeId, brokerEpoch }, isUrgent)) return false;
-    // A device-only WAL has no regions.
+    // // A broker whose own WAL has no remote replica has no room on its device for the replicas of others.
     if (!isInUse(metadata.image.getRemoteWal(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
     if (hasMark(metadata.image, { nodeId, brokerEpoch }, "unwritable")) return false;
     const state = peers.getState(nodeId);
@@ -244,7 +255,7 @@ export class PeerPreference implements SidePreference {
   }
 }
 
-/** Orders the better holder first. */
+/** Compares two candidates for storing the WAL replica. The better one sorts first. */
 function compare(left: Candidate, right: Candidate): number {
   return (
     left.rank - right.rank ||

@@ -1,13 +1,15 @@
 /**
- * Decides for `auto:` whether a WAL's replica belongs on a peer or in a zone bucket. A peer costs a fee for each byte between zones. A zone
- * bucket costs mostly its PUTs, at most 200 a second. With AWS's prices the bucket is cheaper from about 13.5 MB/s.
+ * Decides for `auto:` whether a WAL's replica belongs on another broker (a peer) or in a zone bucket. A peer costs a fee for each byte
+ * between zones. A zone bucket costs mostly its PUTs, at most 200 a second. With AWS's prices the bucket is cheaper from about 13.5 MB/s.
  *
- * The window is divided into ten slices. At the end of each, the load of the whole window is priced both ways. The choice changes if the
- * other place would have saved 5 %. Example: 14 MB/s cost $726 a month on a peer and $702 in a bucket, so either choice stays.
+ * The window (`wal.auto.window.ms`) is divided into ten slices. At the end of each, the load of the whole window is priced both ways. The
+ * choice changes if the other place would have saved 5 %. Example: 14 MB/s cost $726 a month on a peer and $702 in a bucket, so either
+ * choice stays.
  *
- * A surge does not wait for the window. It is a load that, for 6 s, is far cheaper in a bucket or overloads the holder's volume. It may be only
- * clients that catch up, so it is left out of the window, and the load after it is priced as after a start.
- * For two hours after a surge, only such an overload makes another one. So the window prices regular bursts together with the pauses between them.
+ * A surge changes the choice without waiting for the window. It is a load that, for 6 s, is far cheaper in a bucket or overloads the peer's
+ * volume. It may be only clients that catch up, so it is left out of the window, and the load after it is priced as after a start. For two
+ * hours after a surge, only an overloaded volume counts as another one. So the window prices regular bursts together with the pauses
+ * between them.
  */
 import type { Clock } from "../../base/clock.ts";
 import { perMonth, priceReplica, type ZoneBucketPriceFields } from "../../protocol/cost-report.ts";
@@ -16,7 +18,7 @@ import { WalObjectCount } from "../../storage/wal/sides/object-count.ts";
 export type ReplicaKind = "peer" | "express";
 
 export interface ReplicaChoiceOptions {
-  /** `wal.auto.window.ms` */
+  /** The period over which the costs of the two kinds of replica are compared, from `wal.auto.window.ms`. */
   readonly windowMs: number;
   /** The settings that limit the PUT rate of a WAL in a zone bucket. */
   readonly timing: { readonly intervalMs: number; readonly sendBytes: number };
@@ -36,19 +38,25 @@ interface Slice {
 
 export const SLICES = 10;
 /**
- * The number of slices that are needed before the load counts as known. In the first minutes after a start, partitions arrive and clients
- * catch up.
+ * The number of slices (tenths of `wal.auto.window.ms`) that must be measured before the load counts as known. In the first minutes after a
+ * start, partitions arrive and clients catch up.
  */
 const LEAST_SLICES = 3;
-/** The smallest saving that changes the choice. The cost model uses it too. */
+/**
+ * The smallest saving, as a share of the current cost, for which the WAL replica moves between a peer and a zone bucket. The cost model
+ * uses it too.
+ */
 export const LEAST_SAVING = 0.05;
 /**
- * The number of windows for which a peer is avoided after the network was saturated. While the replica is in a zone bucket, the broker
- * cannot see whether a peer would saturate the network again.
+ * After the network was saturated, the WAL replica is kept off other brokers for this many times `wal.auto.window.ms`. While the replica is
+ * in a zone bucket, the broker cannot see whether a peer would saturate the network again.
  */
 const FULL_WINDOWS = 6;
 
-/** The thresholds of a surge. With AWS's prices, both minimum savings are reached at about 25 MB/s. */
+/**
+ * The thresholds of a surge, a sudden high load that moves the WAL replica to a zone bucket at once. With AWS's prices, both minimum
+ * savings are reached at about 25 MB/s.
+ */
 const SURGE = { periodMs: 2_000, periods: 3, leastSaving: 1 / 3, leastDollarsAMonth: 500, restWindows: 12 };
 /**
  * The share of a volume's throughput from which a replica can saturate it. A holder writes its own WAL and a replica, and reads for
@@ -59,11 +67,11 @@ const HEAVY_SHARE = 0.3;
 export class ReplicaChoice {
   readonly #options: ReplicaChoiceOptions;
   readonly #count: WalObjectCount;
-  /** The oldest first. */
+  /** The WAL's load in each of the last ten slices of `wal.auto.window.ms`, the oldest first. */
   readonly #slices: Slice[] = [];
   #open: { sinceMs: number; puts: number; bytes: number; checks: number; fullChecks: number };
   #period: { readonly sinceMs: number; readonly puts: number; readonly bytes: number };
-  /** How many periods in a row had the load of a surge. */
+  /** The number of 2 s periods in a row whose load was high enough to move the replica to a zone bucket at once (a surge). */
   #surgePeriods = 0;
   #surgeEndMs = Number.NEGATIVE_INFINITY;
   #hasOverloadedHolder = false;
@@ -91,7 +99,7 @@ export class ReplicaChoice {
     return this.#surgePeriods >= SURGE.periods;
   }
 
-  /** True if producers wait for the peer. */
+  /** True if the replica on another broker delays producers, because the network or that broker's volume is overloaded. */
   get isPeerOverloaded(): boolean {
     return this.avoidsPeers || (this.isSurging && this.#hasOverloadedHolder);
   }
@@ -100,7 +108,7 @@ export class ReplicaChoice {
     return this.avoidsPeers ? "the network was full, and a replica on a peer also uses that peer's network" : this.#costs;
   }
 
-  /** Hot path. */
+  /** Counts one WAL write of `usedBytes` for the cost estimate. It is on the hot path. */
   noteCommit(usedBytes: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.#endSliceIfOver(nowMs);
@@ -119,7 +127,7 @@ export class ReplicaChoice {
     if (isFull) this.#open.fullChecks += 1;
   }
 
-  /** True for some windows after the network was saturated. */
+  /** True for `FULL_WINDOWS` times `wal.auto.window.ms` after a replica on another broker has saturated the network. */
   get avoidsPeers(): boolean {
     return this.#options.clock.monotonicMs() < this.#fullUntilMs;
   }
@@ -138,7 +146,8 @@ export class ReplicaChoice {
     const isSurge = (isFarCheaper && isRested) || wouldOverload;
     if (this.isSurging && !isSurge) this.#surgeEndMs = nowMs;
     this.#surgePeriods = isSurge ? this.#surgePeriods + 1 : 0;
-    // If the window wants a zone bucket too, it has seen enough load without this surge, and is kept.
+    // // A surge normally discards the measured slices. They are kept if they already favour a zone bucket, because they then show enough
+    // load without this surge.
     if (!this.isSurging || (isFarCheaper && this.#cheaper === "express" && this.#slices.length >= LEAST_SLICES)) return;
     this.#hasOverloadedHolder = wouldOverload;
     this.#cheaper = "express";
@@ -152,7 +161,8 @@ export class ReplicaChoice {
     const [open, { puts, bytes }] = [this.#open, this.#count];
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
     this.#open = { sinceMs: nowMs, puts, bytes, checks: 0, fullChecks: 0 };
-    // No sample was taken while the cluster's bucket was the fallback. Its low request rate would hide most of the PUTs.
+    // // Skip a slice without samples, during which the replica had fallen back to the cluster's bucket. That bucket's low request rate
+    // would hide most of the PUTs.
     if (open.checks === 0) return;
     if (open.fullChecks > 0.8 * open.checks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
     this.#slices.push({ puts: puts - open.puts, bytes: bytes - open.bytes, elapsedMs: nowMs - open.sinceMs });

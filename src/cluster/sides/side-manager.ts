@@ -2,9 +2,11 @@
  * Decides when the remote replica (side) of a mirrored WAL moves, and to which broker or bucket. `RemoteSides` makes each change safe, so
  * nothing here can lose a record.
  *
- * A side that fails, stalls for 1 s or asks to be left is replaced: by another preferred place if there is one, and otherwise by the
- * cluster's bucket. The mirror is degraded there, and leaves as soon as a preferred place is available. It never runs on its device alone.
- * A side that works moves only to a better place: away from a drawback such as a slow or drained holder, or as `auto:` wants it.
+ * A replica is replaced if it fails or stalls for 1 s, or if the broker that stores it drains. It moves to another place that the setting
+ * `wal` allows (a preferred place), and otherwise to the cluster's bucket. There the WAL counts as degraded, and the replica leaves as soon
+ * as a preferred place is available. The WAL never runs on its device alone.
+ *
+ * A replica that works moves only to a better place: away from a slow or cordoned broker, or where `auto:` wants it.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -19,7 +21,7 @@ import type { Drawback, SidePreference } from "./side-preference.ts";
 import { StallMeter } from "./stall-meter.ts";
 
 export interface NewSide extends WalSide {
-  /** Frees the space of a side that the log has never listed, and never will. It is closed already. */
+  /** Frees the space of a WAL replica that the metadata log has never listed, and never will. The replica is already closed. */
   discard?(): void;
   /** Calls the listener when the replica's holder drains. The replica keeps working until it is replaced. */
   onAskedToMove?(listener: () => void): void;
@@ -29,13 +31,13 @@ export interface SideManagerOptions {
   readonly sides: RemoteSides;
   readonly preference: SidePreference;
   readonly makeSide: (listing: SideListing) => NewSide;
-  /** As `BrokerMetadata.setSide`. */
+  /** Records the WAL's new remote replica in the metadata log. Resolves with the reason if that is refused. */
   readonly setSide: (listing: SideListing) => Promise<string | undefined>;
   /** Returns true if the metadata log says that all records of this WAL are in segment objects. The WAL then needs no replica any more. */
   readonly isRetired: () => boolean;
   /**
-   * Returns true if this broker asks to be taken over. Its holder seals the replica for that, and a change of replicas would undo the
-   * takeover.
+   * Returns true if this broker asks to be failed over. The broker that stores its WAL replica fences that replica for the failover, and
+   * switching to a new replica would cancel the failover.
    */
   readonly isYielding: () => boolean;
   /** Returns true if the metadata log was read a moment ago. */
@@ -56,16 +58,19 @@ const UNAWAITED_STALL_LIMIT_MS = 5_000;
 /** The backoff between a failed change to the cluster's bucket and the next attempt. */
 const FALLBACK_PAUSE_MS = 1_000;
 /**
- * The limits for moving a replica that works, which is not worth a pause or a full WAL. No space of the WAL is freed while a new replica is
- * filled.
+ * The limits for moving a replica that works, which is not worth pausing producers or filling the WAL. No WAL space is freed while a new
+ * replica catches up. So a move begins only while the WAL is less than half full, and is given up at three quarters.
  */
 const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4, longestPauseMs: 200 };
 /**
- * The write times at which a volume is slower than the cluster's bucket, where a commit takes 50 to 200 ms. From `surelyMs` on, the replica
- * moves to that bucket. From `perhapsMs` on, it does not leave the bucket for that volume.
+ * The write latencies at which another broker's volume is slower than the cluster's bucket, where a WAL write takes 50 to 200 ms. From
+ * `surelyMs` on, the replica moves to that bucket. From `perhapsMs` on, it does not leave the bucket for that volume.
  */
 const SLOWER_THAN_FALLBACK = { surelyMs: 200, perhapsMs: 100 };
-/** The time after which a degraded mirror is logged. A starting broker reaches its preferred replica sooner, and so logs no warning. */
+/**
+ * A warning is logged once the WAL's replica has been faulty or outside its configured place for this long. A starting broker gets its
+ * configured replica sooner, and so logs no warning.
+ */
 const WARN_AFTER_MS = 2_000;
 
 export class SideManager {
@@ -75,13 +80,13 @@ export class SideManager {
   readonly #newStall: StallMeter;
   readonly #changes: ChangeCounters;
   readonly #askedToMove = new WeakSet<WalSide>();
-  /** The failures of changes that move the replica away from a drawback. */
+  /** The recent failures of attempts to move the replica away from a slow or cordoned broker. */
   readonly #failedEscapes = new FailureSeries();
   /** The reason why the listed replica does not work, as of the last poll. */
   #fault: string | undefined;
   #isChanging = false;
   #nextFallbackMs = 0;
-  /** When the mirror was last seen with a working side at a preferred place. */
+  /** The last time at which the WAL had a working replica in a place that the setting `wal` allows. */
   #soundMs: number;
   #hasWarned = false;
   #isDraining = false;
@@ -98,7 +103,7 @@ export class SideManager {
     this.#tasks.nowAndEvery(CHECK_INTERVAL_MS, () => this.#check());
   }
 
-  /** For /readyz. */
+  /** A warning for /readyz if the WAL's replica is faulty, is outside its configured place, or cannot move to a better one. */
   get warning(): Condition | undefined {
     if (this.#isDegraded) {
       const fallback = this.#options.preference.findMisfit?.() === undefined ? "side-fallback" : "side-too-large";
@@ -118,7 +123,10 @@ export class SideManager {
     return this.#isDegraded ? undefined : preference.explain?.(sides.listed.side.listing.place);
   }
 
-  /** The reason why the replica stays at a place with a drawback. It is undefined if the place has none, or if there is a better place. */
+  /**
+   * The reason why the WAL's replica stays on a slow or cordoned broker. It is undefined if that is not the case, or if a better place
+   * exists.
+   */
   get obstacle(): string | undefined {
     const drawback = this.#isDegraded ? undefined : this.#findDrawback(this.#options.sides.listed.side.listing.place);
     if (drawback === undefined || this.#findEscape(drawback) !== undefined) return undefined;
@@ -177,17 +185,21 @@ export class SideManager {
       this.#changeIfBetter();
       return;
     }
-    // If the cluster's bucket has the fault, there is no fallback, so a place that has just failed may be tried again.
+    // // Choosing urgently skips places that have just failed, in favour of the cluster's bucket. If that bucket itself has the fault,
+    // there is no fallback, so those places may be tried again.
     const choice = this.#choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
-    // A second side in the cluster's bucket would stall as the first one does.
+    // // A new replica in the cluster's bucket would stall as the current one does.
     if (isFallback(place) && isFallback(side.listing.place) && failure === undefined) return;
     if (isFallback(place) && clock.monotonicMs() < this.#nextFallbackMs) return;
     const reason = this.#fault ?? (isAskedToMove ? "its holder drains" : "the configured place for the WAL replica is available");
     this.#change(place, reason).catch(onBug);
   }
 
-  /** As `SidePreference.choose`, but without a place that is slower than the cluster's bucket, unless that bucket has the fault. */
+  /**
+   * Returns the best place for a new replica, or the reason why there is none. A place that may be slower than the cluster's bucket is
+   * rejected, unless the replica in that bucket is failing.
+   */
   #choose(isUrgent: boolean): SidePlace | string {
     const { sides, preference } = this.#options;
     const choice = preference.choose(isUrgent);
@@ -201,7 +213,7 @@ export class SideManager {
     return preference.isPreferred(place) ? preference.findDrawback?.(place) : undefined;
   }
 
-  /** Returns a place that is better than one with this drawback. */
+  /** Returns a better place for a replica that is on a slow or cordoned broker, or undefined if there is none. */
   #findEscape({ rank, slowWriteMs = 0 }: Drawback): SidePlace | undefined {
     const choice = this.#options.preference.choose();
     if (typeof choice !== "string" && (this.#findDrawback(choice)?.rank ?? 0) < rank) return choice;
@@ -215,7 +227,7 @@ export class SideManager {
     const drawback = this.#findDrawback(place);
     const refuge = drawback && mayMove && !this.#failedEscapes.isPaused(clock.monotonicMs()) ? this.#findEscape(drawback) : undefined;
     if (drawback !== undefined && refuge !== undefined) {
-      // Producers wait for a slow holder anyway.
+      // // The move may pause producers for one slow write longer, because they already wait that long for the slow broker.
       const longestPauseMs = OPTIONAL_CHANGE.longestPauseMs + (drawback.slowWriteMs ?? 0);
       this.#change(refuge, drawback.reason, longestPauseMs, this.#failedEscapes).catch(onBug);
       return;
@@ -238,7 +250,10 @@ export class SideManager {
     return isLogAvailable() ? undefined : "the metadata log cannot be read";
   }
 
-  /** Gives up a new side that stalls, unless nothing better could follow it. Also gives up a fallback that is no longer needed. */
+  /**
+   * Checks a running move of the replica. It abandons the move if the new replica stalls, unless no better place could be tried next. It
+   * also abandons an optional move that is no longer needed or affordable.
+   */
   #watchChange({ to, step }: ChangeStatus, stallMs: number): void {
     const { sides } = this.#options;
     const isOptional = !this.#isDegraded && !this.#askedToMove.has(sides.listed.side);
@@ -279,7 +294,7 @@ export class SideManager {
       trouble = await sides.changeTo(side, () => setSide(side.listing), longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      // The broker's epoch has ended. That is no failure at the end of a drain.
+      // // This broker's registration has ended. That fails the WAL, unless the WAL was retired at the end of a drain.
       if (!isRetired()) sides.fail(error);
       return;
     }

@@ -9,7 +9,10 @@ export interface BetterPlace {
   readonly mayPause: boolean;
 }
 
-/** Why a place that works should be left for one with a lower `rank`, or without a drawback. */
+/**
+ * The reason to move a working WAL replica elsewhere, such as a slow or cordoned broker. A place with a lower `rank`, or without a
+ * drawback, is better.
+ */
 export interface Drawback {
   /** The severity, from 1 upwards. */
   readonly rank: number;
@@ -19,19 +22,22 @@ export interface Drawback {
 }
 
 export interface SidePreference {
-  /** Returns false for the fallback, which is the cluster's bucket. */
+  /**
+   * Returns whether the setting `wal` asks for a replica in this place. It returns false for the cluster's bucket if that is only the
+   * fallback.
+   */
   isPreferred(place: SidePlace): boolean;
   /**
-   * Returns a preferred place that can take a new replica now, or the reason why there is none. The place has a drawback only if all have
-   * one. `isUrgent` means that acknowledgements are waiting for it.
+   * Returns a place that the setting `wal` allows and that can take a new replica now, or the reason why there is none. It returns a slow
+   * or cordoned broker only if all candidates are. `isUrgent` means that produce acknowledgements are waiting for the replica.
    */
   choose(isUrgent?: boolean): SidePlace | string;
-  /** Why the side at a preferred place should be left, although none of its writes may have failed. */
+  /** Returns a reason why the WAL replica at `place` must be replaced, although none of its writes may have failed. */
   findFault(place: SidePlace, sinceAnswerMs: number): string | undefined;
   findDrawback?(place: SidePlace): Drawback | undefined;
-  /** The listed side at a preferred place has failed or stalled. */
+  /** Records that the WAL's current replica, which is at `place`, has failed or stalled. */
   noteLost(place: SidePlace): void;
-  /** A change to a preferred place has not succeeded. */
+  /** Records that an attempt to move the WAL's replica to `place` has failed. */
   noteDeclined(place: SidePlace, trouble?: Trouble): void;
   /** Returns a message with the sizes if all peers have rejected the WAL as too large. */
   findMisfit?(): string | undefined;
@@ -40,7 +46,7 @@ export interface SidePreference {
    * tries that move.
    */
   takeBetter?(place: SidePlace, mayMove: boolean): BetterPlace | undefined;
-  /** Why the side is at this preferred place and at no other. */
+  /** Returns why the WAL's replica is at `place` and not at another place that the setting `wal` allows. */
   explain?(place: SidePlace): string;
   /** True if the replica has long been unable to move to a better place. */
   readonly isStuck?: boolean;

@@ -1,11 +1,14 @@
-/** Keeps what this broker's evacuators have said about their waits and failures, for the status of the cluster. It decides nothing. */
+/**
+ * Keeps the waits and errors that this broker's evacuators (the child processes that recover a failed broker's WAL) have reported. They are
+ * only shown in the cluster's status.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { TroubleReport } from "../../base/trouble.ts";
 import type { EvacuationStatus, SideWait } from "../../machine/evacuator-process.ts";
 
 interface Attempts {
   sideWait?: (SideWait & { readonly atMs: number }) | undefined;
-  /** The error that the newest evacuator has reported. Its message may arrive after its exit code. */
+  /** The error that the newest recovery process has reported. Its message may arrive after its exit code. */
   said?: TroubleReport | undefined;
   /** The error of the last failed evacuator, or this broker's own description if that process has reported none. */
   failure?: TroubleReport;
@@ -13,7 +16,9 @@ interface Attempts {
 
 export class AttemptReports {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** By WAL id, because each attempt changes the epoch of the failed broker. */
+  /**
+   * What is known about the recovery attempts for each WAL. The key is the WAL id, because each attempt changes the failed broker's epoch.
+   */
   readonly #attempts = new Map<string, Attempts>();
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
@@ -30,7 +35,10 @@ export class AttemptReports {
     if (status.kind === "trouble") Object.assign(attempts, { said: status.trouble, failure: status.trouble });
   }
 
-  /** Returns the cause of the failure. That is `seen`, unless the evacuator has named one. */
+  /**
+   * Records that an attempt to recover the WAL has failed, and returns the cause. That is the error which the recovery process has
+   * reported, or else `seen`.
+   */
   noteFailed(walId: string, seen: TroubleReport): TroubleReport {
     const attempts = this.#of(walId);
     attempts.sideWait = undefined;

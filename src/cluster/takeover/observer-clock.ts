@@ -18,8 +18,8 @@ const MAX_POLL_AGE_MS = 1_000;
 /** A broker that has not been able to read the metadata log for this long counts as cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
 /**
- * The time without a successful poll that counts as a gap. A bucket that responds within MAX_POLL_AGE_MS leaves no longer time between two
- * polls, so several polls in a row have failed.
+ * The time without a successful poll of the metadata log that counts as a short outage (a gap). If the bucket responds within
+ * `MAX_POLL_AGE_MS`, two polls are never further apart. So a longer time means that several polls in a row have failed.
  */
 const GAP_MS = 2_500;
 
@@ -63,7 +63,10 @@ export class ObserverClock {
     return this.#nowMs - this.#outageEndMs;
   }
 
-  /** As `sinceOutageMs`, but a few failed polls in a row count too. */
+  /**
+   * The time since the last gap in this broker's polls of the metadata log. Unlike for `sinceOutageMs`, a few failed polls in a row are
+   * enough for a gap.
+   */
   get sinceGapMs(): number {
     return this.#nowMs - this.#gapEndMs;
   }

@@ -89,7 +89,10 @@ export class OfflinePartitions {
     return isRunning(broker) && !this.isDown(broker.nodeId);
   }
 
-  /** The log message has only what this broker knows. `weir cluster` asks all brokers. */
+  /**
+   * Returns why the broker's partitions have no leader, for the log message. It uses only what this broker knows, whereas `weir cluster`
+   * asks all brokers.
+   */
   #findWait({ nodeId, walId }: BrokerState, reports: readonly PeerReport[], known: readonly KnownWait[]): WalWait {
     const { metadata, nodeId: ownId } = this.#options;
     const upNodeIds = [ownId, ...reports.filter(({ broker }) => this.#isUp(broker)).map(({ broker }) => broker.nodeId)];

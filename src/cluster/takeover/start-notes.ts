@@ -1,11 +1,11 @@
 /**
- * Lets a starting broker tell the running ones why the recovery of its former WAL waits. It has not registered yet, so it has no
- * connection to them. It leaves a note in the bucket, and repeats it while the wait lasts.
+ * Lets a starting broker tell the running ones why the recovery of its former WAL waits. It has not registered yet, so it has no connection
+ * to them. It leaves a note in the bucket, and repeats it while the wait lasts.
  *
- *   probe/recovery-<WAL id>   JSON: `atMs` by the writer's wall clock, and `wait`, a `WalWait`
+ * The note is the object `probe/recovery-<WAL id>`. It is JSON with `atMs`, by the writer's wall clock, and `wait`, a `WalWait`.
  *
- * Only the status reads a note, and only for 30 s. So a note that is lost, damaged or from a wrong clock costs nothing but that
- * explanation. The sweeps of every release delete what is left below `probe/`.
+ * A note is read only for the cluster's status, and only for 30 s. So a note that is lost, damaged or from a wrong clock costs nothing but
+ * that explanation. The garbage collection of every release deletes what is left below `probe/`.
  */
 import type { Clock } from "../../base/clock.ts";
 import { tryParseJson } from "../../base/text/json.ts";
@@ -33,7 +33,10 @@ const READ_WITHIN_MS = 700;
 
 const keyOf = (walId: string): string => `${PROBE_PREFIX}recovery-${walId}`;
 
-/** Returns the listener for the evacuators of one start. The start never waits for a note. */
+/**
+ * Returns a listener for the status of the WAL recovery during a broker's start. The listener writes that status to the bucket, for the
+ * running brokers. The start never waits for that write.
+ */
 export function makeStartNoter(
   { nodeId: by, walId }: { readonly nodeId: number; readonly walId: string },
   { store, clock, onBug }: NoteTools & { readonly onBug: (error: unknown) => void },

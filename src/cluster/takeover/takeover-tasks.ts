@@ -118,7 +118,9 @@ export class TakeoverTasks {
     return open !== undefined && open.leftMs <= PREPARE_MS && isInUse(remoteWal) && this.#findSideRank(report.broker, remoteWal) === 0;
   }
 
-  /** Returns the time until the attempt that the metadata log lists for that broker may be repeated, or undefined if it lists none. */
+  /**
+   * Returns the time until the last failover attempt for that broker may be repeated, or undefined if the metadata log lists no attempt.
+   */
   findRetryMs({ broker }: PeerReport): number | undefined {
     const attempt = this.#options.metadata.image.getRemoteWal(broker.walId)?.attempt;
     return attempt && this.#getPatienceMs(broker, attempt);
@@ -212,7 +214,7 @@ export class TakeoverTasks {
     return this.#getPatienceMs(broker, attempt) <= 0;
   }
 
-  /** The time until the last attempt may be followed by another one. */
+  /** Returns the time until the last attempt to fail over `broker` may be followed by another one. */
   #getPatienceMs(broker: BrokerState, attempt: TakeoverAttempt): number {
     const { metadata, observer } = this.#options;
     const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));

@@ -63,7 +63,7 @@ export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
    * (`../fitness/store-fitness.ts`).
    */
   readonly cannotEvacuate: () => boolean;
-  /** Whether this broker's requests to the cluster's bucket fail. Only the status uses it. */
+  /** Whether this broker's requests to the cluster's bucket fail. It is used only to report why a failover waits. */
   readonly isStoreUnavailable: () => boolean;
   readonly evacuators: Evacuators;
   readonly offline: Pick<OfflinePartitions, "update">;
@@ -183,7 +183,10 @@ export class Takeover {
     return this.#standby.getWarnings();
   }
 
-  /** What this broker does about the WALs of brokers that do not respond. It leaves out those that it could not recover. */
+  /**
+   * Returns the state of this broker's failover of each broker that does not respond. It leaves out the brokers whose WAL it could not
+   * read.
+   */
   listWaits(): readonly KnownWait[] {
     return this.#reports.flatMap((report) => {
       const wait = report.contact === "answering" ? undefined : this.#findWait(report);
@@ -468,7 +471,7 @@ export class Takeover {
   }
 }
 
-/** The cause of a failure that the evacuator has not explained. */
+/** Describes the failure of a WAL recovery process from its exit code, for the case that the process has reported no error. */
 function describeExit(exitCode: number, hasStalled: boolean): TroubleReport {
   const [code, message] = hasStalled
     ? ["evacuator-stalled", "its recovery process made no progress and was killed, perhaps because a bucket or a volume does not respond"]

@@ -1,6 +1,7 @@
 /**
- * Finds out why the partitions of a WAL have no leader. Only a broker that could recover a WAL knows how far its takeover is. So each
- * broker reports its own part (`Takeover.listWaits`), and the most telling one counts. If nobody has a part, the metadata log says why.
+ * Finds out why the partitions of a WAL have no leader. Only a broker that could recover a WAL knows the state of its failover. So each
+ * broker reports what it is doing (`Takeover.listWaits`), and the most informative report counts. If there is no report, the reason is
+ * derived from the metadata log.
  */
 import { isRunning, statusOf } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -21,7 +22,7 @@ export interface WaitEvidence {
   readonly known: readonly KnownWait[];
   /** The brokers that run, as far as this one knows. */
   readonly upNodeIds: readonly number[];
-  /** Those of them that have contributed to `known`. A broker of an earlier release does not. */
+  /** The running brokers that have reported what they know of failovers, for `known`. A broker of an earlier release does not. */
   readonly reportingNodeIds: readonly number[];
 }
 
