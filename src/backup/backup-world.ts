@@ -6,6 +6,6 @@ export interface BackupWorld extends AuditWorld {
   readonly blockCodecs: BlockCodecs;
   /** The memory for the objects that are being copied. The default keeps a command below 300 MB. */
   readonly bufferBytes?: number | undefined;
-  /** This may be called for each object. */
+  /** Reports the command's progress. It may be called for each object, so the text is built only on demand. */
   readonly onProgress: (text: () => string) => void;
 }

@@ -1,9 +1,10 @@
 /**
  * Opens a backup in its bucket: which cluster it belongs to, and which restore points it has (`point-format.ts`).
  *
- * A point exists if its manifest and its objects do. Pruning deletes no object of a point in the chain, in which each point names the one
- * before it, up to the newest. Other points are unverified, and their objects are looked up. Release 0.2.0 leaves such manifests below the
- * floor, and so does a slow command that creates a deleted number again.
+ * A point exists if its manifest and its objects do. Each point names the one before it. The unbroken sequence that ends with the newest
+ * point is called the chain, and pruning deletes no object of a point in it. Other points are called unverified, and count only if all
+ * their objects are found. Release 0.2.0 leaves the manifests of such points behind when it prunes. So does a slow command that creates a
+ * pruned point's number again.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { isObject, tryParseJson } from "../base/text/json.ts";
@@ -24,11 +25,14 @@ export interface PointList {
   readonly points: readonly Point[];
   /** The numbers of the points whose manifests are damaged. */
   readonly damaged: readonly number[];
-  /** Counts the oldest unverified points, which were not looked up because of the limit. */
+  /** The number of old points that may have lost objects, and were not checked because of `checkLimit`. */
   readonly unchecked: number;
 }
 
-/** Each list is sorted oldest first, and the unverified points are older than the chain. */
+/**
+ * The restore points of a backup, each list oldest first. `chain` is the unbroken sequence up to the newest point. `unverified` has the
+ * older points, whose objects may have been pruned.
+ */
 export interface Manifests extends Pick<PointList, "damaged"> {
   readonly unverified: readonly Point[];
   readonly chain: readonly Point[];
@@ -47,7 +51,7 @@ export class Backup {
     this.#world = world;
   }
 
-  /** Rejects with Trouble "backup-missing", or the store's. */
+  /** Opens an existing backup. Rejects with the Trouble "backup-missing", or with one of the object store. */
   static async open(store: ObjectStore, world: BackupWorld): Promise<Backup> {
     const bytes = await store.get(BACKUP_KEY);
     const ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
@@ -60,7 +64,8 @@ export class Backup {
    * store's.
    */
   static async openFor(clusterId: string, store: ObjectStore, world: BackupWorld): Promise<Backup> {
-    // The listing comes first, so the objects of a backup that another command begins are not taken for foreign ones.
+    // // List the bucket before reading `weir.backup`. Otherwise the objects of a backup that another command has just begun could be
+    // mistaken for foreign objects.
     const [other] = (await store.list("")).objects;
     const bytes = await store.get(BACKUP_KEY);
     let ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
@@ -74,13 +79,16 @@ export class Backup {
     throw mistake("backup-foreign", message, "give each cluster a prefix of its own; a restored cluster is a new one");
   }
 
-  /** A lifecycle rule deletes `weir.backup` first, because it is the oldest object. The points may still be whole. */
+  /**
+   * Returns the cluster id from the newest restore point, for a backup that has lost `weir.backup`. A lifecycle rule deletes that object
+   * first, because it is the oldest, and the points may still be complete.
+   */
   static async #findOwnerOfPoints(store: ObjectStore, world: BackupWorld): Promise<string | undefined> {
     const unnamed = new Backup(store, "", world);
     return (await unnamed.readNewest(await unnamed.listNumbers()))?.snapshot.clusterId;
   }
 
-  /** Resolves with the id that `weir.backup` has then. */
+  /** Creates `weir.backup` with this cluster's id, unless it exists. Resolves with the cluster id that the object then has. */
   async writeOwner(): Promise<string> {
     const { store, clusterId } = this;
     return decodeOwner(store, await createOrRead(store, BACKUP_KEY, Buffer.from(`${JSON.stringify({ clusterId })}\n`)));
@@ -122,7 +130,7 @@ export class Backup {
     const numbers = await this.listNumbers();
     const read = new Map<number, Point | null | undefined>();
     await forEachAtOnce(numbers, PARALLEL_READS, async (number) => read.set(number, await this.#read(number)));
-    // Pruning deletes the newest of a listing only after another point was added.
+    // // If the newest listed manifest is gone, another command has added a point and pruned this one since the listing. So start again.
     if (read.get(numbers.at(-1)!) === null && (await this.listNumbers()).at(-1) !== numbers.at(-1)) return this.readManifests();
     const damaged = numbers.filter((number) => read.get(number) === undefined);
     const points = numbers.flatMap((number) => read.get(number) ?? []);
@@ -130,12 +138,16 @@ export class Backup {
     const isLinked = (point: Point, next: Point | undefined): boolean =>
       next === undefined || (point.number >= floor && (follows(next, point) || damaged.includes(point.number + 1)));
     let start = points.findLastIndex((point, at) => !isLinked(point, points[at + 1])) + 1;
-    // A repeated PUT can bring back the very manifest that was pruned. Its image is deleted before any of its objects.
+    // // Remove points without a metadata image from the start of the chain. A retried PUT can bring back the manifest of a pruned point.
+    // Pruning deletes a point's image before any of its data objects, so a missing image reveals that.
     while (start < points.length - 1 && !(await this.#hasImage(points[start]!))) start += 1;
     return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
   }
 
-  /** `checkLimit` is the maximum number of unverified points that are checked. Each check reads the point's image. */
+  /**
+   * Lists the restore points that are complete. Old points that pruning may have damaged are checked by reading their metadata image, and
+   * `checkLimit` is the maximum number of such checks.
+   */
   async list(checkLimit = Number.POSITIVE_INFINITY): Promise<PointList> {
     const { unverified, chain, damaged } = await this.readManifests();
     const unchecked = Math.max(0, unverified.length - checkLimit);
@@ -200,12 +212,16 @@ export class Backup {
     const stored = await createOrRead(this.store, pointKey(point.number), bytes);
     if (Buffer.compare(stored, bytes) !== 0) return false;
     if ((await this.listNumbers()).at(-1) === point.number) return true;
-    // The number may have been taken and pruned meanwhile.
+    // // A newer point exists. This point counts only if the next one follows it, because another command may have used this number and
+    // pruned it meanwhile.
     const next = await this.tryRead(point.number + 1);
     return next !== undefined && next.floor <= point.number && follows(next, point);
   }
 
-  /** Rejects with Trouble "backup-point-pruned", "backup-damaged", or the store's. */
+  /**
+   * Reads the cluster metadata that a restore point has saved. Rejects with the Trouble "backup-point-pruned" or "backup-damaged", or with
+   * one of the object store.
+   */
   async loadImage(point: Point): Promise<ClusterImage> {
     try {
       return await rereadIfDamaged(() => readSnapshot(this.store, point.snapshot, this.#world.crc32c));

@@ -1,6 +1,7 @@
 /**
- * Decides what a backup point needs beyond its image, because brokers upload at different moments (decisions 0044 and 0052). Each step waits
- * for what was acknowledged before the step above it ended:
+ * Decides which later records a backup point needs beyond those in its metadata image, because brokers upload at different moments
+ * (decisions 0044 and 0052). Otherwise a point could have an application's committed offsets without the output that it wrote before. Each
+ * step waits for the records that were acknowledged before the step above it ended:
  *
  * 1. Committed offsets, the state of share groups and Connect's source offsets stay as the image has them.
  * 2. Changelogs and transactions are taken when each broker has uploaded once more.
@@ -32,7 +33,10 @@ export interface Completion extends Required<Pick<PointFacts, "timeMs" | "partia
 
 const TOPICS_NAMED = 10;
 
-/** Completes the point for the metadata log's current image. Rejects like `readBatches`, or with the signal's reason. */
+/**
+ * Adds to a backup point the later records that it needs to be consistent, starting from the metadata log's current image. Rejects like
+ * `readBatches`, or with the signal's reason.
+ */
 export async function completePoint(options: CompletionOptions, world: BackupWorld): Promise<Completion> {
   const { cluster, builder, hasWholeTransactions, readTimeMs } = options;
   const later = new LaterRanges(cluster.log.image);
@@ -40,7 +44,7 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   following.use(cluster.log.onImage((image, changedTopicIds) => later.follow(image, changedTopicIds)));
   const waiting = { ...options, later };
   const baseMs = readTimeMs();
-  // Connect's workers and Streams have groups too.
+  // // Without `__consumer_offsets`, no application has recorded its progress. Kafka Connect and Kafka Streams use consumer groups too.
   const hasApplications = later.base.getTopic(GROUPS_TOPIC) !== undefined;
   const unconfirmed = hasApplications ? [...(await new UploadWait(waiting, world).run())] : [];
 
@@ -49,7 +53,8 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   const lastWait = new UploadWait(waiting, world);
   const search = { ...waiting, baseMs, pointMs: readTimeMs() };
   const tracker = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
-  // A transaction may contain committed offsets.
+  // // Wait for one more upload if the point has gained changelog records or transactions. Both can record an application's progress,
+  // because a transaction may contain committed offsets.
   if (changelogRanges.length > 0 || (hasUploads && tracker?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
   following.dispose();
 

@@ -1,8 +1,9 @@
 /**
- * Adds a restore point to a backup: `weir backup create`. It only reads the cluster's bucket, while brokers write and delete there.
- * This file decides whether a point may be added, and under which number. `save-point.ts` copies its data.
+ * Adds a restore point to a backup: `weir backup create`. It only reads the cluster's bucket, while brokers write and delete there. This
+ * file decides whether a point may be added, and under which number. `save-point.ts` copies its data.
  *
- * An object never regains a reference. So what the image refers to, and the point before had a number for, is in the backup already.
+ * Segment objects are numbered in order, and an unreferenced object is never referenced again. So if the metadata refers to an object that
+ * already existed at the previous point, that object is in the backup already.
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
@@ -21,7 +22,7 @@ import { isOfOtherBucket, refuseOtherBucket } from "./source-bucket.ts";
 export interface CreateOptions {
   readonly cluster: AuditedCluster;
   readonly bucket: SourceBucket;
-  /** The number of the newest point, if the cluster has moved to `bucket` since then. */
+  /** The value of `--moved-after`. With it, the operator confirms that the cluster has moved to `bucket` since the point of that number. */
   readonly movedAfter?: number | undefined;
   readonly backup: Backup;
   /** The brokers' `upload.interval.ms`. */
@@ -41,8 +42,8 @@ export interface CreatedPoint {
 }
 
 /**
- * Rejects with Trouble "backup-other-bucket", "backup-source-damaged", "backup-set-back", "backup-damaged", "backup-too-slow", or that of a
- * store. No point is added then.
+ * Adds a restore point to the backup. Rejects with the Trouble "backup-other-bucket", "backup-source-damaged", "backup-set-back",
+ * "backup-damaged" or "backup-too-slow", or with one of an object store. No point is added then.
  */
 export async function createPoint(options: CreateOptions, world: BackupWorld): Promise<CreatedPoint> {
   const { cluster, bucket, movedAfter, backup, keepMs, repairs } = options;
@@ -54,7 +55,7 @@ export async function createPoint(options: CreateOptions, world: BackupWorld): P
     const previous = await backup.readNewest(numbers);
     if (previous !== undefined) refuseOtherBucket(previous, bucket, movedAfter);
     const number = (numbers.at(-1) ?? 0) + 1;
-    // The metadata log is read after the listing, so that the image is not older than that of any point.
+    // // Read the metadata log after listing the points, so that the new point's metadata is not older than that of any listed point.
     await cluster.log.readToEnd();
     const isAncestor = previous !== undefined && (await refuseSetBack(options, previous, world));
     const trusted =
@@ -77,8 +78,8 @@ function expiringBackup({ store }: Backup): Trouble {
 }
 
 /**
- * Detects with a few requests whether a lifecycle rule is deleting a part of the backup. Such a rule removes the oldest objects first, and
- * members before their page.
+ * Returns false if a lifecycle rule of the bucket seems to be deleting a part of the backup. It checks only the oldest objects, which such
+ * a rule removes first. They may be listed in pages (index objects), which are newer than the objects that they list.
  */
 async function isIntact(
   { source }: Point,

@@ -1,7 +1,7 @@
 /**
- * Continues the partitions of a backup point with batches that were uploaded after its image (`complete-point.ts`). All batches keep their
- * offsets. What the point must not have is neutralized on the way: the commit marker of a later transaction becomes an abort marker, and
- * later progress becomes an empty batch.
+ * Extends the partitions of a backup point with batches that were uploaded after its metadata image (`complete-point.ts`). All batches keep
+ * their offsets. Batches that the point must not have are neutralized. The commit marker of a later transaction becomes an abort marker.
+ * Later records of an application's progress, such as committed offsets, become an empty batch.
  */
 
 import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
@@ -26,19 +26,22 @@ import type { LaterRanges } from "./transactions/later-ranges.ts";
 import { groupByObject, type PartitionRange, readBatches } from "./transactions/range-batches.ts";
 
 export interface ExtensionStep {
-  /** The cluster's folder. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly store: ObjectStore;
   readonly builder: SegmentBuilder;
   readonly later: LaterRanges;
-  /** This is undefined if no later transaction belongs to the point. */
+  /** Tells which committed transactions belong to the backup point. It is undefined if none needs batches from later uploads. */
   readonly tracker: CommitTracker | undefined;
-  /** The later ranges of changelogs that belong to the point. */
+  /** The offset ranges of Kafka Streams changelog topics that were uploaded after the point's metadata image, and belong to the point. */
   readonly changelogRanges: readonly PartitionRange[];
   /** If this is false, partitions are continued only up to the last marker of a transaction that belongs to the point. */
   readonly takesOutput: boolean;
 }
 
-/** Resolves with the records that add the batches to the image. Rejects as `readBatches`. */
+/**
+ * Writes the later batches to the backup. Resolves with the metadata records that add them to the point's image. Rejects like
+ * `readBatches`.
+ */
 export async function extendPartitions(step: ExtensionStep, world: BackupWorld): Promise<readonly MetadataRecord[]> {
   const { store, builder, later, tracker, takesOutput } = step;
   const { base } = later;
@@ -52,7 +55,8 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
     return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
   };
   const isLeftOut = (topic: TopicView, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
-    // Without a tracker, the point may have no coordinator that would end the transaction.
+    // // Without a tracker, transactional batches are left out, because the point may have no coordinator state that would end their
+    // transaction.
     if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return tracker === undefined;
     if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);
     return isGroupLog(topic) || (isCompacted(topic) && hasConnectOffsets(bytes, unpack));

@@ -1,8 +1,9 @@
 /**
  * Copies the segment objects that a metadata image refers to from one bucket to another. It verifies them, and writes only those that the
- * target lacks. It serves a backup, its verification and a restore. Only the objects and pages in flight are held in memory.
+ * target lacks. It serves a backup, its verification and a restore. Only the objects in flight are held in memory.
  *
- * Invariant: a page is written after all its members. So a page in the target stands for everything below it.
+ * Invariant: a page (an index object that lists other objects) is written after all the objects that it lists. So a page in the target
+ * proves that those objects are there too.
  */
 import { describeReference, findReferences } from "../audit/references.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
@@ -21,16 +22,20 @@ import type { BackupWorld } from "./backup-world.ts";
 
 export interface CopyOptions {
   readonly from: ObjectStore;
-  /** If this is undefined, the objects are only verified. */
+  /** The target of the copy. If it is undefined, the objects are only verified. */
   readonly to: ObjectStore | undefined;
-  /** Returns true if the target is known to have this object and all below it, so that no request is needed. */
+  /**
+   * Returns true if the target is known to have this object, so that no request is needed. For a page, that includes all the objects that
+   * it lists.
+   */
   readonly isKnown?: (object: SegmentObject) => boolean;
   /**
-   * Which other objects count as present. With "pages" (the default), an object of the right size does, together with all below it. With
-   * "sizes", each object must have the right size. With "checksums", each object is read back.
+   * How to check whether the target already has an object for which `isKnown` is false. With "pages" (the default), the right size is
+   * enough, and a page vouches for the objects that it lists. With "sizes", each object must have the right size. With "checksums", each
+   * object is read back.
    */
   readonly trusts?: "pages" | "sizes" | "checksums";
-  /** If this is set, a page is written even if some of its members are faulty. */
+  /** If this is set, a page (an index object) is written even if some of the objects that it lists are missing or damaged. */
   readonly acceptsFaults?: boolean;
 }
 
@@ -39,7 +44,10 @@ export interface Fault {
   readonly object: SegmentObject;
   /** The damage, or undefined if the object is missing. */
   readonly damage: string | undefined;
-  /** The object of the image that is, or leads to, this one. */
+  /**
+   * The object that the metadata image refers to directly. It is the faulty object itself, or the topmost page (index object) that leads to
+   * it.
+   */
   readonly root: SegmentObject;
   /** The object's entry in its page. */
   readonly member: PageMember | undefined;
@@ -60,7 +68,10 @@ export interface CopyResult {
  * alone.
  */
 const BUDGET_BYTES = 132 * 1024 * 1024;
-/** An image with more objects than this takes half of that memory itself, if the command is to stay below 300 MB. */
+/**
+ * If the metadata image has more objects than this, only half of `BUDGET_BYTES` is used for copying. The image needs the other half, if the
+ * command is to stay below 300 MB.
+ */
 const LARGE_IMAGE_OBJECTS = 20_000;
 /** The size of a ranged GET. One connection to S3 carries about 90 MB/s, so a larger object is read in several ranges at once. */
 const RANGE_BYTES = 8 * 1024 * 1024;
@@ -76,7 +87,10 @@ export class ObjectCopier {
   readonly #world: BackupWorld;
   #budget = new MemoryBudget(BUDGET_BYTES);
   readonly #pool: BufferPool;
-  /** The numbers of the objects of images that this copier has finished. */
+  /**
+   * The numbers of the objects that this copier has already copied or found in the target. Only objects that an image refers to directly
+   * are included.
+   */
   readonly #finished = new Set<number>();
   #result = newResult();
   #passedBytes = 0;
@@ -88,7 +102,10 @@ export class ObjectCopier {
     this.#pool = new BufferPool({ clock: world.clock, retainedBytes: BUDGET_BYTES / 8, idleMs: 1_000 });
   }
 
-  /** Calls must not overlap. Rejects with a Trouble of a store, after all its requests have ended. */
+  /**
+   * Copies all objects that the image refers to. Calls must not overlap. Rejects with a Trouble of an object store, after all its requests
+   * have ended.
+   */
   async copy(image: ClusterImage): Promise<CopyResult> {
     [this.#result, this.#passedBytes, this.#failure] = [newResult(), 0, undefined];
     const isLarge = listReferenced(image).drop(LARGE_IMAGE_OBJECTS).next().done !== true;
@@ -107,7 +124,10 @@ export class ObjectCopier {
     return this.#result;
   }
 
-  /** Resolves with whether the target has the object and all below it. */
+  /**
+   * Copies one object unless the target has it. For a page, it first copies the objects that the page lists. Resolves with whether the
+   * target now has all of them.
+   */
   async #visit(object: SegmentObject, root: SegmentObject, member: PageMember | undefined, describe: () => string): Promise<boolean> {
     if (this.#failure !== undefined) return false;
     try {
@@ -209,7 +229,7 @@ async function readWhole(
   const count = Math.max(1, Math.round(sizeBytes / RANGE_BYTES));
   const errors: unknown[] = [];
   let isMissing = false;
-  // No read rejects, so that all of them have ended before `into` is used again.
+  // // Errors are collected instead of thrown, so that all reads have ended before the buffer `into` is reused.
   await forEachAtOnce(new Array(count).keys(), RANGES_AT_ONCE, async (index) => {
     if (isMissing || errors.length > 0) return;
     const [start, end] = [Math.floor((sizeBytes * index) / count), Math.floor((sizeBytes * (index + 1)) / count)];
@@ -229,7 +249,10 @@ async function readWhole(
   return { damage: `it has ${found.sizeBytes} bytes instead of ${sizeBytes}` };
 }
 
-/** Few pages are open at a time, because each of them starts many requests. */
+/**
+ * Visits the segment objects, many at a time, and then the pages (index objects). Only a few pages are visited at a time, because each
+ * starts many requests.
+ */
 async function visitAll<Item>(list: () => Iterable<Item>, objectOf: (item: Item) => SegmentObject, visit: (item: Item) => Promise<void>) {
   const select = (isPage: boolean) => Iterator.from(list()).filter((item) => (objectOf(item).page !== undefined) === isPage);
   await forEachAtOnce(select(false), OBJECTS_AT_ONCE, visit);

@@ -3,7 +3,7 @@
  *
  *   weir.backup                   the id of the cluster, as JSON. Created once
  *   points/<number>               the manifest of a point. Created once, and last
- *   set-back/<number>-<hash>      the bucket with that hash was set back to a state before that point (`set-back.ts`)
+ *   set-back/<number>-<hash>      the bucket with that hash was rolled back to a state before that point (`set-back.ts`)
  *   set-back/<number>             the same, from releases up to 0.3.0. It holds for every bucket
  *   images/<number>-<hash>        a chunk of an image (`metadata/log/snapshot-format.ts`), first written for that point
  *   data/...                      segment objects and pages, under their keys in the cluster
@@ -39,7 +39,10 @@ export interface PartialTransactions {
   readonly partitions: readonly string[];
 }
 
-/** A broker that may have had acknowledged records which the point lacks, although it has offsets that were committed after them. */
+/**
+ * A broker whose acknowledged records may be missing from a backup point, although the point has consumer offsets that were committed after
+ * those records were written.
+ */
 export interface UnconfirmedBroker {
   readonly nodeId: number;
   /** The first few topics that may lack records. */
@@ -57,30 +60,33 @@ export interface SourceBucket {
 
 export interface PointFacts {
   readonly number: number;
-  /** Points below this number may have lost objects. */
+  /** The number of the oldest point that the backup still retained. Points with a lower number may have lost objects to pruning. */
   readonly floor: number;
   /** The time of the previous point. Release 0.2.0 does not write it, and a first point has none. */
   readonly previousMs?: number | undefined;
   /** The `--keep` of the command that created the point, or null if it had none. Release 0.2.0 does not write it. */
   readonly keepMs?: number | null;
-  /** When the metadata log was last read for it. The point has nothing newer. */
+  /** The time at which the metadata log was last read for this point. The point has no newer records. */
   readonly timeMs: number;
   readonly topics: number;
   /** Counts all objects that the point needs. Points share most of them. */
   readonly objects: number;
   readonly bytes: number;
-  /** The cluster's image, before the backup has changed it. */
+  /** Identifies the cluster's metadata image from which the point was made, before the backup added anything to it. */
   readonly source: {
     readonly slot: number;
     readonly hash: string;
     readonly nextObjectNumber: number;
-    /** The incarnations of its brokers. */
+    /** The incarnation id of each broker in that image, which changes whenever a broker restarts. */
     readonly incarnations: readonly string[];
-    /** Releases up to 0.3.0 do not write it. */
+    /** The bucket from which the point was made. Releases up to 0.3.0 do not write it. */
     readonly bucket?: SourceBucket;
   };
   readonly partialTransactions: readonly PartialTransactions[];
-  /** This is undefined if release 0.2.0 has made the point, because that did not wait for the output of applications. */
+  /**
+   * The brokers whose latest records may be missing from the point. It is undefined if release 0.2.0 has made the point, because that
+   * release did not wait for their uploads.
+   */
   readonly unconfirmedBrokers?: readonly UnconfirmedBroker[];
 }
 
@@ -120,7 +126,7 @@ export function encodePoint({ snapshot, ...facts }: Point, crc32c: Crc32c): Uint
   return sealChecked(writer, crc32c);
 }
 
-/** Throws Trouble "metadata-damaged" or "metadata-format-unknown". */
+/** Decodes the manifest of a restore point. Throws the Trouble "metadata-damaged" or "metadata-format-unknown". */
 export function decodePoint(bytes: Uint8Array, key: string, crc32c: Crc32c): Point {
   try {
     const reader = openChecked(bytes, MAGIC, VERSION, crc32c);

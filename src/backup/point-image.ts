@@ -9,7 +9,10 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { imageKey } from "./point-format.ts";
 
-/** Without the garbage, a restored cluster misses neither the objects nor the pages of deleted records. */
+/**
+ * Applies `additions` to the cluster's metadata image, and removes the unreferenced objects. Those are not copied, so a restored cluster
+ * would otherwise report them as missing.
+ */
 export function makePointImage(source: ClusterImage, additions: readonly MetadataRecord[]): ClusterImage {
   const draft = new ImageDraft(source);
   for (const record of additions) draft.apply(record);
@@ -20,7 +23,10 @@ export function makePointImage(source: ClusterImage, additions: readonly Metadat
   return new ClusterImage({ ...parts, ...objects.done(), hash: hash.value });
 }
 
-/** `stored` has the chunks of the previous point. Only those may be reused, which pruning relies on. */
+/**
+ * Writes a point's metadata image to the backup, in chunks. `stored` has the chunks of the previous point, and unchanged ones are reused.
+ * Chunks of older points must not be reused, because pruning relies on that.
+ */
 export async function writePointImage(
   image: ClusterImage,
   { store, number, stored }: { readonly store: ObjectStore; readonly number: number; readonly stored: readonly SnapshotChunkRef[] },

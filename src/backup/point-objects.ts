@@ -15,10 +15,14 @@ import type { Point } from "./point-format.ts";
 const PAGES_AT_ONCE = 8;
 const COUNTS_PER_CHUNK = 8_192;
 
-/** Whether the cluster could no longer commit the key after the point. If the point does not reach such a key, no later one does. */
+/**
+ * Returns whether, as of the point, the object `key` could no longer be added to the cluster's metadata. If the point does not need such an
+ * object, no later point does.
+ */
 export function isClosedAt({ source }: Point, image: ClusterImage, key: string): boolean {
   const writer = parseWriterKey(key);
-  // The point's image is one slot ahead of the cluster's, and a broker may have registered in that slot.
+  // // Compare with the cluster's position in the metadata log, and not with the image's. The point's image is one entry ahead, and in the
+  // real log a broker may have registered in that entry.
   if (writer === undefined || writer.brokerEpoch > source.slot) return false;
   return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);
 }
@@ -52,7 +56,10 @@ export async function walkObjects(
   return missing;
 }
 
-/** `store` is the backup. Rejects with Trouble "backup-damaged" or `PAGE_DAMAGED`, or the store's. */
+/**
+ * Returns the keys of all objects that the image needs, including those listed in pages. `store` is the backup. Rejects with the Trouble
+ * "backup-damaged" or `PAGE_DAMAGED`, or with one of the object store.
+ */
 export async function findReached(image: ClusterImage, store: ObjectStore, world: BackupWorld): Promise<KeySet> {
   const reached = new KeySet();
   const [missing] = await walkObjects(image, store, world, ({ key }) => {
@@ -64,8 +71,8 @@ export async function findReached(image: ClusterImage, store: ObjectStore, world
 }
 
 /**
- * A set with one bit for each key, indexed by its writer's counter. Two keys with the same counter share a bit, so pruning can only keep
- * too much.
+ * A compact set of object keys, with one bit for each. A key contains its writer and a counter, which together select the bit. Two keys
+ * with the same writer and counter share a bit, which can only make pruning keep too much.
  */
 export class KeySet {
   readonly #chunks = new Map<string, Uint8Array>();

@@ -2,10 +2,11 @@
  * Deletes the expired points of a backup, and then the objects that only they have needed. It writes nothing, so it works in a full store.
  * It takes no lock, and other commands may add points meanwhile.
  *
- * Manifests are deleted first. A point whose manifest the store protects therefore keeps its objects.
+ * Manifests are deleted first. If the store refuses to delete a point's manifest, that point therefore keeps its objects.
  *
- * An object is deleted if the oldest point that is left does not reach it, and either shows that it can no longer be committed, or follows
- * a point that had it. It was garbage by then, and garbage never regains a reference, so no later point needs it.
+ * An object is deleted if the oldest remaining point does not need it, and no later point can. That is proven in one of two ways. Either
+ * the object could no longer be added to the cluster's metadata at that point, or an earlier point had it. In both cases it was garbage by
+ * then, and garbage is never referenced again.
  */
 import { ignoreTrouble, mistake } from "../base/trouble.ts";
 import { showAmount } from "../base/units.ts";
@@ -65,7 +66,8 @@ export async function pruneBackup(backup: Backup, options: PruneOptions, world: 
   const protectedKeys = await remove(keys);
   const points = keys.length - protectedKeys.size;
   const oldest = expired.find(({ number }) => protectedKeys.has(pointKey(number))) ?? first;
-  // The image of an unverified point may be newer than those of its successors. Objects stay until that point is deleted.
+  // // Objects are deleted only if the oldest remaining point is in the unbroken sequence (`chain`) up to the newest one. Any other point
+  // may have newer metadata than the points after it. The objects then stay until that point is deleted.
   const sweeps = chain.includes(oldest) && (points > 0 || isUrgent);
   const total = sweeps ? await sweep(backup, oldest, chain.slice(0, chain.indexOf(oldest)), remove, world) : { objects: 0, bytes: 0 };
   return { points, ...total, refused };
@@ -82,7 +84,8 @@ async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<b
  * was created with. So a schedule needs no consent after an outage, although all its points have expired.
  */
 function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
-  // Release 0.2.0 does not store its `--keep`. It was at least the age that a point above the floor had reached.
+  // // Release 0.2.0 does not store its `--keep`, so it is estimated from that release's newest point. It was at least the age that the
+  // points still retained then had reached.
   const unstated = all.findLast((point) => point.keepMs === undefined);
   // A schedule may create daily without `--keep`, and weekly with it. A daily point then counts with the last weekly `--keep`.
   const inherited = new Map<Point, number | undefined>();
@@ -100,7 +103,7 @@ function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs
   throw mistake("data-loss-not-accepted", message, "correct --keep, or run `weir backup prune` once with it and --accept-data-loss");
 }
 
-/** `gone` has the points before `oldest`. */
+/** Deletes the objects that no point from `oldest` on needs. `gone` has the pruned points before `oldest`. */
 async function sweep(
   backup: Backup,
   oldest: Point,
@@ -117,7 +120,8 @@ async function sweep(
   const committed = await findCommitted(backup, gone, (key) => isClosedAt(oldest, image, key));
   const chunks = new Set(oldest.snapshot.chunks.map(({ key }) => key));
   const isGarbage = (key: string): boolean => {
-    // A restored cluster has such keys from the backup of its original. All its images that need one reach it.
+    // // Keep every data object that the oldest point needs, even if its key names an earlier point. A restored cluster has such keys from
+    // the backup of its original. If a later point needs one, the oldest point does too.
     if (key.startsWith(DATA_PREFIX) && reached.has(key)) return false;
     const number = pointNumberOf(key);
     return number === undefined ? committed.has(key) || isClosedAt(oldest, image, key) : number < oldest.number && !chunks.has(key);
@@ -140,7 +144,8 @@ async function sweep(
 }
 
 /**
- * Returns the keys of `points` that are not closed. Brokers settle their keys late, and a full store cannot wait for a point that shows it.
+ * Returns the keys of objects that the pruned `points` had, and for which `isClosed` is false. Brokers record only late that a key can no
+ * longer be added to the metadata. A full store cannot wait for a point that shows this, so these points serve as the proof instead.
  */
 async function findCommitted(backup: Backup, points: readonly Point[], isClosed: (key: string) => boolean): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();

@@ -18,15 +18,16 @@ export interface Sample {
   readonly fault: string | undefined;
 }
 
-/** An object, and how many of the samples belong to it and to what is below it. */
+/** An object, and the number of samples that are allotted to it. For a page (an index object), they cover the objects that it lists. */
 type Share = readonly [SegmentObject, number];
 
 const MOST_SAMPLES = 2_000;
 const REQUESTS_AT_ONCE = 32;
 
 /**
- * Of a point with more than `mostSamples` objects, that many are chosen evenly by age. The oldest is among them, because a lifecycle rule
- * takes it first. Rejects with Trouble "backup-point-pruned", or the store's.
+ * Checks that a point's objects exist and have the right size. If it has more than `mostSamples` objects, that many are chosen evenly by
+ * age. The oldest is among them, because a lifecycle rule deletes it first. Rejects with the Trouble "backup-point-pruned", or with one of
+ * the object store.
  */
 export async function samplePoint(backup: Backup, point: Point, { crc32c }: BackupWorld, mostSamples = MOST_SAMPLES): Promise<Sample> {
   const { store } = backup;
@@ -61,7 +62,10 @@ export async function samplePoint(backup: Backup, point: Point, { crc32c }: Back
   return { objects, fault };
 }
 
-/** A page weighs as much as all its objects. Objects without a sample are left out. */
+/**
+ * Distributes `samples` evenly over the objects, in order of age. A page (an index object) weighs as much as all the objects that it lists.
+ * Objects that get no sample are left out.
+ */
 function spread(objects: readonly SegmentObject[], samples: number): Share[] {
   if (samples === Infinity) return objects.map((object) => [object, samples]);
   const weigh = ({ page }: SegmentObject): number => 1 + (page?.objectCount ?? 0);

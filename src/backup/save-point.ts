@@ -42,7 +42,7 @@ export interface SaveStep {
   readonly copied: { copiedObjects: number; copiedBytes: number };
 }
 
-/** Stores everything but the manifest. */
+/** Stores the data and the metadata image of a new restore point. The caller writes its manifest. */
 export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omit<Point, "number" | "floor">> {
   const { cluster, bucket, backup, number, trusted, isFirst, repairs, copied } = step;
   const isKnown = (object: SegmentObject): boolean => object.number < (trusted?.source.nextObjectNumber ?? 0);
@@ -69,10 +69,13 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
   }
 }
 
-/** `image` is the metadata log's current image. `completion` is undefined if an object has vanished. */
+/**
+ * Makes one attempt to copy everything that `image`, the current cluster metadata, refers to. In the result, `completion` is undefined if a
+ * broker has deleted a needed object meanwhile.
+ */
 async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
   const { cluster, backup, number, trusted, uploadIntervalMs } = step;
-  // The previous point has found each transaction whole, and nothing was uploaded since.
+  // // No search for partial transactions is needed if the previous point had none, and nothing was uploaded since.
   const hasWholeTransactions = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
   const stop = new AbortController();
   const complete = async () => {
@@ -81,7 +84,7 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
     const readTimeMs = (): number => readBackupTime(backup, world);
     return completePoint({ cluster, uploadIntervalMs, signal: stop.signal, builder, hasWholeTransactions, readTimeMs }, world);
   };
-  // The completion begins at once, because the uploads that it needs may be deleted before a long copy ends.
+  // // Collect the later records that the point needs while the copy runs. Brokers may delete those uploads before a long copy ends.
   const completing = Promise.allSettled([complete()]);
   let result: CopyResult | undefined;
   try {
@@ -96,7 +99,10 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
   throw completion.reason;
 }
 
-/** `newer` is an image that was read after the faults were found. What it still refers to was not deleted by a broker. */
+/**
+ * Throws if an object that was missing or damaged is still in use. `newer` is cluster metadata that was read after the faults were found,
+ * so an object that it still refers to was not deleted by a broker.
+ */
 function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
   const lost = faults.filter(({ root }) => newer.isReferenced(root.key));
   if (lost.length === 0) return;
@@ -106,7 +112,7 @@ function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
   throw nonRetryable("backup-source-damaged", message, remedy);
 }
 
-/** Notices when the passes do not get shorter. */
+/** Detects that a backup cannot catch up with the cluster, because its repeated passes do not get shorter. */
 class PassRate {
   readonly #world: BackupWorld;
   #leastBytes = Number.POSITIVE_INFINITY;
@@ -119,7 +125,10 @@ class PassRate {
     this.#startMs = world.clock.monotonicMs();
   }
 
-  /** Throws Trouble "backup-too-slow". */
+  /**
+   * Records a pass during which objects vanished. Throws the Trouble "backup-too-slow" after `PASSES_WITHOUT_GAIN` such passes in a row
+   * that had no fewer bytes to copy than an earlier one.
+   */
   noteFailedPass({ bytes, faultyBytes }: CopyResult): void {
     const nowMs = this.#world.clock.monotonicMs();
     const passMs = nowMs - this.#startMs;

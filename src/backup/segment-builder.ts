@@ -1,4 +1,7 @@
-/** Appends batches to partitions without a broker, for backup and restore: it writes segment objects and their commit records. */
+/**
+ * Appends batches to partitions without a broker, for backup and restore. It writes segment objects, and returns the metadata records that
+ * add them to the partitions.
+ */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { CommittedRangeRecord } from "../metadata/record-parts.ts";
@@ -17,7 +20,7 @@ export interface SegmentBuilderOptions {
   readonly crc32c: Crc32c;
   /** The name that replaces a WAL's id in the keys. Their broker epoch is 0, which no broker has. */
   readonly writer: string;
-  /** The nonce has 16 hex digits. */
+  /** The 16 hex digits that are part of each object's key, to make it unique. */
   readonly nonce: string;
 }
 
@@ -42,8 +45,8 @@ export class SegmentBuilder {
   }
 
   /**
-   * The batches of a partition follow its committed end without a hole. `leaderEpoch` is the partition's.
-   * The builder keeps the batch's bytes, and writes offset and leader epoch into them.
+   * Appends one batch. A partition's batches must continue from its end offset in the metadata without a gap. `leaderEpoch` is the
+   * partition's. The builder keeps the batch's bytes, and writes offset and leader epoch into them.
    */
   async add({ topicId, partition }: StreamId, leaderEpoch: number, batch: RepackedBatch): Promise<void> {
     const stream = { topicId, partition };
@@ -88,7 +91,7 @@ export class SegmentBuilder {
       built.map(({ section }) => section),
       crc32c,
     );
-    // This suffix makes a broker compress the object later.
+    // // The suffix that `yieldedKey` adds to the key makes a broker compress the object later.
     const objectKey = yieldedKey(`${keyPrefixAt(0, writer, this.#records.length + 1)}-${nonce}`);
     await store.put(objectKey, bytes);
     const ranges = built.map(({ range }) => range);

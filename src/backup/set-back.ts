@@ -1,9 +1,9 @@
 /**
- * Refuses a point of a cluster whose bucket was set back to an earlier state. There, garbage has regained references, and object numbers
- * are assigned again. A point would lack objects, and pruning would delete those of later points.
+ * Refuses to add a backup point if the cluster's bucket was rolled back to an earlier state. After a rollback, unreferenced objects are
+ * referenced again, and object numbers are reused. A new point would then lack objects, and pruning would delete those of later points.
  *
- * The signs of it age out of the cluster. So the first command that sees one leaves a marker in the backup. The marker names its
- * bucket, so that of a copy does not stop the original.
+ * The evidence of a rollback disappears from the cluster over time. So the first command that sees it leaves a marker object in the backup.
+ * The marker names the bucket, so a marker for a copy of the cluster does not block backups of the original.
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { codeOf, ignoreTrouble, mistake } from "../base/trouble.ts";
@@ -23,8 +23,8 @@ interface SetBackOptions {
 const UNREADABLE: ReadonlySet<string | undefined> = new Set(["backup-damaged", "backup-point-pruned", PAGE_DAMAGED]);
 
 /**
- * Rejects with Trouble "backup-set-back", or that of a store. Returns false if `previous` cannot be read, so nothing may be concluded from
- * it.
+ * Rejects with the Trouble "backup-set-back" if the cluster was rolled back to before the point `previous`, or with one of an object store.
+ * Returns true if the cluster continues that point. Returns false if the point cannot be read, so that nothing may be concluded from it.
  */
 export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions, previous: Point, world: BackupWorld): Promise<boolean> {
   const { image } = cluster.log;
@@ -36,9 +36,11 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     message,
     "begin a new backup under another prefix; the points of this one can still be restored. If a copy of the cluster has added the newest points, delete their manifests below points/ instead",
   );
-  // A copy that is only behind gets no marker, because `object.store` may name a replica by mistake.
+  // // If the cluster's metadata is merely older than the point, refuse without leaving a marker. `object.store` may name a lagging replica
+  // of the bucket by mistake.
   if (image.slot <= slot && image.hashText !== hash) throw refusal;
-  // A bucket that was set back changes only after a broker has registered in it.
+  // // A bucket that was rolled back gets new entries only after a broker has registered in it. So if the brokers are unchanged, there was
+  // no rollback.
   if (newcomers.length === 0 && image.brokers().length === incarnations.length) return true;
 
   const markerKey = setBackKey(previous.number, bucket);
@@ -53,7 +55,7 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     if (UNREADABLE.has(codeOf(error))) return false;
     throw error;
   }
-  // The backup may be full.
+  // // A failure to write the marker is ignored, because the backup's bucket may be full.
   await backup.store.put(markerKey, Buffer.from(`${message}\n`)).catch(ignoreTrouble);
   throw refusal;
 }

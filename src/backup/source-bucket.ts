@@ -1,13 +1,15 @@
 /**
  * Ties a backup to the bucket of its cluster (docs/decisions/0063-a-backup-belongs-to-one-bucket.md). A copy of that bucket has the same
- * cluster id, and its log continues the newest point just as well. Only its place tells it from the original.
+ * cluster id, and its metadata log continues the newest point just as well. Only its location distinguishes it from the original.
  */
 import { escapeControls, mistake } from "../base/trouble.ts";
 import { CLUSTER_KEY } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Point, SourceBucket } from "./point-format.ts";
 
-/** Rejects with the store's Trouble. */
+/**
+ * Identifies the cluster's bucket by its names and the time at which `weir.cluster` was written. Rejects with the object store's Trouble.
+ */
 export async function readSourceBucket(bucket: ObjectStore, names: SourceBucket["names"]): Promise<SourceBucket> {
   const lastModifiedMs = (await bucket.head(CLUSTER_KEY))?.lastModifiedMs ?? 0;
   return { names, foundedSeconds: Math.floor(lastModifiedMs / 1_000) };
@@ -18,7 +20,10 @@ export function isOfOtherBucket({ source: { bucket: former } }: Point, bucket: S
   return former !== undefined && !(sharesName(former, bucket) && sharesTime(former, bucket));
 }
 
-/** `movedAfter` is the operator's confirmation that the cluster has moved after that point. Throws Trouble "backup-other-bucket". */
+/**
+ * Throws the Trouble "backup-other-bucket" if the previous point was made from another bucket. The operator can confirm that the cluster
+ * has moved by passing that point's number as `movedAfter`.
+ */
 export function refuseOtherBucket(previous: Point, bucket: SourceBucket, movedAfter: number | undefined): void {
   if (!isOfOtherBucket(previous, bucket) || movedAfter === previous.number) return;
   const former = previous.source.bucket!;

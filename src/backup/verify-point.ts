@@ -13,7 +13,9 @@ export interface Verified {
   readonly faults: readonly string[];
 }
 
-/** Rejects with a Trouble, also if the image cannot be read. */
+/**
+ * Reads all objects of a restore point and verifies their checksums. Rejects with a Trouble, also if the point's metadata cannot be read.
+ */
 export async function verifyPoint(backup: Backup, point: Point, world: BackupWorld): Promise<Verified> {
   const image = await backup.loadImage(point);
   const { objects, bytes, faultCount, faults } = await new ObjectCopier({ from: backup.store, to: undefined }, world).copy(image);

@@ -10,27 +10,36 @@ import { viewOf } from "../../protocol/big-endian.ts";
 
 const OPENING_BRACKET = 0x5b;
 
-/** Whether the topic has the offsets of groups, or the state of share groups. */
+/** Whether the topic stores the committed offsets of consumer groups, or the state of share groups. */
 export function isGroupLog({ name }: Pick<TopicState, "name">): boolean {
   return name === GROUPS_TOPIC || name === SHARE_STATE_TOPIC;
 }
 
-/** Kafka Streams writes a changelog before it commits offsets, so it is output. It also says which input was seen, so it is progress. */
+/**
+ * Whether the topic is a changelog of Kafka Streams. A backup treats it as an application's output, because Streams writes it before it
+ * commits offsets. It also treats it as a record of progress, because the changelog shows which input was processed.
+ */
 export function isChangelog({ name }: Pick<TopicState, "name">): boolean {
   return name.endsWith("-changelog");
 }
 
-/** Kafka Streams deletes the records that it has processed. So the log start is progress too. */
+/**
+ * Whether the topic is a repartition topic from which Kafka Streams has deleted processed records. Its log start offset then records the
+ * application's progress.
+ */
 export function isPurged({ name, partitions }: TopicState): boolean {
   return name.endsWith("-repartition") && partitions.some(({ logStartOffset }) => logStartOffset > 0);
 }
 
-/** Kafka Connect refuses a topic for its offsets that is not compacted. */
+/** Whether the topic is compacted. Only such a topic can hold Kafka Connect's source offsets, because Connect refuses any other. */
 export function isCompacted({ configs }: Pick<TopicState, "configs">): boolean {
   return parseTopicValue("cleanup.policy", configs.get("cleanup.policy"))?.includes("compact") === true;
 }
 
-/** The topic of Connect's source offsets may have any name. Each of its keys is `["CONNECTOR",{SOURCE PARTITION}]`. */
+/**
+ * Returns whether all records of the batch look like Kafka Connect's source offsets, whose keys are `["CONNECTOR",{SOURCE PARTITION}]`. The
+ * keys are tested because that topic may have any name.
+ */
 export function hasConnectOffsets(bytes: Uint8Array, decompress: Decompress): boolean {
   let isEach: boolean | undefined;
   replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), {

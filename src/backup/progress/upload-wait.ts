@@ -1,8 +1,9 @@
 /**
- * Waits until the brokers have uploaded all that they had acknowledged when a slot of the metadata log was created. The proof needs no
- * clock: the key of an upload names the slot that its broker knew at the cut (`storage/upload/object-keys.ts`).
+ * Waits until the brokers have uploaded all records that they had acknowledged when a given entry (slot) of the metadata log was created.
+ * The proof needs no clock. The key of an uploaded object names the newest entry that its broker knew when it chose the records to upload
+ * (`storage/upload/object-keys.ts`).
  *
- * An idle broker uploads nothing, and neither does one that is down or cannot reach the bucket. They are reported alike.
+ * An idle broker uploads nothing, and neither does one that is down or cannot reach the bucket. Both are reported as unconfirmed.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -26,13 +27,13 @@ export function findLongestWaitMs(uploadIntervalMs: number): number {
 
 export interface WaitOptions {
   readonly cluster: AuditedCluster;
-  /** The later ranges, which the caller keeps up to date with the metadata log. */
+  /** The offset ranges that were uploaded after the point's metadata image. The caller keeps them up to date with the metadata log. */
   readonly later: LaterRanges;
   readonly uploadIntervalMs: number;
   readonly signal: AbortSignal;
 }
 
-/** A partition with its leader as of the slot. */
+/** A partition with the broker that led it when the wait for uploads began. */
 export interface OwnedPartition extends StreamId {
   readonly topic: string;
   readonly nodeId: number;
@@ -42,7 +43,7 @@ export interface OwnedPartition extends StreamId {
 export class UploadWait {
   readonly #options: WaitOptions;
   readonly #world: BackupWorld;
-  /** The image of the slot. */
+  /** The cluster metadata at the time when the wait began. */
   readonly #image: ClusterImage;
   readonly #startMs: number;
   readonly #provenWalIds = new Set<string>();
@@ -50,7 +51,7 @@ export class UploadWait {
   readonly #heardMs = new Map<string, number>();
   #seenCount: number;
 
-  /** The wait is for the metadata log's current slot. */
+  /** Begins a wait for the records that were acknowledged before the newest entry of the metadata log that has been read. */
   constructor(options: WaitOptions, world: BackupWorld) {
     this.#options = options;
     this.#world = world;
@@ -59,7 +60,10 @@ export class UploadWait {
     this.#seenCount = options.later.ranges.length;
   }
 
-  /** Resolves with the partitions that may still lack such records. Rejects with the store's Trouble, or the signal's reason. */
+  /**
+   * Waits for the uploads. Resolves with the partitions whose acknowledged records may still be missing. Rejects with the object store's
+   * Trouble, or the signal's reason.
+   */
   async run(): Promise<readonly OwnedPartition[]> {
     const { cluster, later, uploadIntervalMs, signal } = this.#options;
     const { clock, onProgress } = this.#world;
@@ -76,14 +80,15 @@ export class UploadWait {
       readMs = clock.monotonicMs();
       await cluster.log.readToEnd();
     }
-    // The topic was deleted meanwhile, or the uploads could not be followed.
+    // // A partition may also lack records if its topic was deleted meanwhile, or if its new uploads could not be tracked to its end.
     const isCutOff = (stream: StreamId): boolean =>
       later.getEnd(stream) !== cluster.log.image.getPartitionState(stream.topicId, stream.partition)?.committedEndOffset;
     return [...open, ...partitions.filter(isCutOff), ...this.#listCreated()];
   }
 
   /**
-   * Returns the partitions that were created between the point's image and the slot. They may hold output, and the point cannot have them.
+   * Returns the partitions that were created after the point's metadata image and before this wait. They may hold the output of
+   * applications, and the point cannot include them.
    */
   #listCreated(): readonly OwnedPartition[] {
     const { base } = this.#options.later;
@@ -124,7 +129,7 @@ export class UploadWait {
 
   #isUploaded({ topicId, partition, nodeId, walId }: OwnedPartition): boolean {
     const { image } = this.#options.cluster.log;
-    // A partition gets another owner only when all of it is committed.
+    // // A partition gets another leader only after all its records have been uploaded.
     if (this.#provenWalIds.has(walId) || image.getPartitionState(topicId, partition)?.ownerWalId !== walId) return true;
     const broker = image.getBroker(nodeId);
     return broker?.walId === walId && isEmptyWalNoted(image, broker);
@@ -132,14 +137,15 @@ export class UploadWait {
 }
 
 /**
- * Returns the WALs that need not upload more. A cut has all that its WAL had acknowledged. So a WAL is one of them if all progress in the
- * image came with whole cuts of its own, as with a single broker.
+ * Returns the WALs whose next upload need not be awaited. One round of uploads (a cut) contains all records that its WAL had acknowledged.
+ * So a WAL is exempt if all records of progress in the image, such as committed offsets, came from complete rounds of that same WAL. That
+ * is typical of a single broker.
  */
 function listSelfContained(image: ClusterImage): ReadonlySet<string> {
   const writers = new Set<string>();
-  /** The uploads that may have come without the rest of their cut. */
+  /** The objects with records of progress. The other objects of the same round of uploads may not be in the image yet. */
   const uploads: SegmentObject[] = [];
-  /** The number of the newest object that ends a cut, by WAL id. */
+  /** The number of the newest object that completes a round of uploads, by WAL id. */
   const cutEnds = new Map<string, number>();
   for (const topic of image.topics()) {
     if (isPurged(topic)) return new Set();

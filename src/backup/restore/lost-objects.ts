@@ -1,8 +1,8 @@
 /**
- * Removes missing and damaged objects from the image of a forced restore, so that each partition opens and can be read to its end.
+ * Removes missing and damaged objects from the metadata image of a forced restore, so that each partition opens and can be read to its end.
  *
- * Empty batches take the place of lost records, and consumers pass them. A partition whose checkpoint is lost gets none, so its owner
- * rebuilds the producer state from the batches. An empty checkpoint would make aborted records visible.
+ * Empty batches take the place of lost records, and consumers skip them. A partition whose checkpoint (its saved producer state) is lost
+ * gets none, so its leader rebuilds that state from the batches. An empty checkpoint would make aborted records visible.
  */
 import { ObjectEdits } from "../../metadata/edits/object-edits.ts";
 import { TopicMap } from "../../metadata/edits/topic-map.ts";
@@ -33,7 +33,10 @@ interface FilledRange extends LostRange {
   readonly fillers: RangeEntry[];
 }
 
-/** `store` is that of the new cluster, with all other objects. The slot stays, so a repeated restore writes its snapshot at the same one. */
+/**
+ * Returns the image without the lost objects. `store` is that of the new cluster, and already has all other objects. The image keeps its
+ * position in the metadata log, so a repeated restore writes its snapshot at the same position.
+ */
 export async function dropLostObjects(
   image: ClusterImage,
   faults: readonly Fault[],
@@ -67,7 +70,10 @@ export async function dropLostObjects(
   return new ClusterImage({ ...parts, ...topics.done(), ...objects.done(), slot: image.slot, hash: hash.value });
 }
 
-/** A page cannot be changed. So the members of each page that leads to a lost object return to the image. */
+/**
+ * Replaces a page (an index object) that leads to a lost object with the entries that it lists, recursively. A page is immutable, so the
+ * lost entry can only be replaced in the metadata image.
+ */
 async function pageIn(page: SegmentObject, faults: readonly Fault[], repair: Repair): Promise<void> {
   const { draft, store, world, lostKeys } = repair;
   if (page.page === undefined || lostKeys.has(page.key)) return;
@@ -82,24 +88,28 @@ async function pageIn(page: SegmentObject, faults: readonly Fault[], repair: Rep
   }
 }
 
-/** Lists the partitions in a fixed order, which a draft does not have. */
+/** Lists the partitions sorted by topic id, because an `ImageDraft` has no fixed order of topics. */
 function listPartitions(draft: ImageDraft) {
   return [...draft.topicsAndHidden()]
     .sort((left, right) => (left.topicId < right.topicId ? -1 : 1))
     .flatMap(({ topicId, partitions }) => partitions.map((state, partition) => ({ topicId, partition, state })));
 }
 
-/** Returns one list for each partition. */
+/** Returns the offset ranges whose objects are lost, as one list for each affected partition. */
 function listLostRanges({ draft, lostKeys }: Repair): readonly (readonly LostRange[])[] {
   return listPartitions(draft)
     .map(({ state, ...id }) => [...state.ranges].filter(({ object }) => lostKeys.has(object.key)).map((range) => ({ ...id, range })))
     .filter((ranges) => ranges.length > 0);
 }
 
-/** An object has one range of a partition, so each round takes one lost range of each. The new objects have no references yet. */
+/**
+ * Writes objects with empty batches to replace the lost ranges. An object can hold only one range of each partition, so each round takes
+ * one lost range of each. The metadata does not refer to the new objects yet.
+ */
 async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Repair): Promise<readonly FilledRange[]> {
   const { draft, store, world, lostKeys } = repair;
-  // A repeated command that finds other objects lost must not overwrite these.
+  // // The keys include a hash of the lost objects' keys. So a repeated restore that finds different objects lost does not overwrite the
+  // objects written here.
   const nonce = Bun.hash
     .xxHash64([...lostKeys].sort().join())
     .toString(16)
@@ -113,7 +123,8 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
       open.set(`${each.topicId} ${each.partition}`, { ...each, fillers: [] });
       for (let baseOffset = first; baseOffset < endOffset; baseOffset += MAX_EMPTY_OFFSETS) {
         const offsets = Math.min(MAX_EMPTY_OFFSETS, endOffset - baseOffset);
-        // The true leader epoch is lost. A lower one than that of the batch before begins no epoch.
+        // // The true leader epoch is lost, so 0 is used. An epoch below that of the previous batch does not count as the start of a new
+        // epoch.
         const bytes = makeEmptyBatch({ baseOffset, offsets, leaderEpoch: 0 }, world.crc32c);
         await builder.add(each, 0, { bytes, baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs });
       }
@@ -131,7 +142,7 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
   return filled;
 }
 
-/** Log compaction cannot be undone to a time whose records are lost. */
+/** Drops the saved states for undoing log compaction that need a lost object, and all older ones. */
 function releaseLostSteps({ draft, lostKeys }: Repair): void {
   for (const { topicId, partition, state } of listPartitions(draft)) {
     const step = state.uncleaned?.findLast(({ ranges }) => ranges.some(({ object }) => lostKeys.has(object.key)));

@@ -33,7 +33,7 @@ import { draftRestoredImage, type NewCluster } from "./restored-image.ts";
 
 export interface RestoreOptions {
   readonly backup: Backup;
-  /** If this is undefined, the newest point is restored, or that of an unfinished restore. */
+  /** The time from `--at`. If it is undefined, the newest point is restored, or that of an unfinished restore. */
   readonly atMs: number | undefined;
   /** The new `object.store`. */
   readonly target: ObjectStore;
@@ -67,7 +67,10 @@ interface Claim extends NewCluster {
   readonly pointMs: number;
 }
 
-/** A broker waits one interval before its first retention check. So these settings give an operator a day to raise the retention. */
+/**
+ * The broker settings that keep a restored cluster from deleting old records at once. A broker waits one interval before its first
+ * retention check, so an operator gets a day to raise the retention.
+ */
 export const KEEP_RECORDS_SETTINGS = ["log.retention.check.interval.ms=86400000", "offsets.retention.check.interval.ms=86400000"] as const;
 
 const FAULTS_NAMED = 20;
@@ -91,7 +94,8 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   await refuseLateClaim(target);
   const store = new ScopedStore(target, claim.clusterId);
 
-  // An earlier command may have been forced, and then a page does not stand for its members.
+  // // Check the size of every object. An earlier forced restore may have written a page (an index object) without all the objects that it
+  // lists.
   const copying = { from: backup.store, to: store, acceptsFaults: isForced, trusts: "sizes" } as const;
   const { faults, faultCount } = await new ObjectCopier(copying, world).copy(image);
   if (faultCount > 0) await backup.refusePruned(point);
@@ -155,7 +159,10 @@ async function choosePoint(earlier: Claim | undefined, { backup, atMs, target }:
   return point;
 }
 
-/** Consumers may have read the original's later records, so their offsets are never assigned again (`partition/offset-gap.ts`). */
+/**
+ * Appends a gap of empty batches to each partition. Consumers may have read records that the original cluster got after the backup point,
+ * so those offsets must never be assigned again (`partition/offset-gap.ts`).
+ */
 async function commitGaps(
   image: ClusterImage,
   draft: ImageDraft,
@@ -164,7 +171,7 @@ async function commitGaps(
 ): Promise<void> {
   const nonce = Buffer.from(claim.clusterId, "base64url").toString("hex", 0, 8);
   const builder = new SegmentBuilder({ store, crc32c, writer: "restore", nonce });
-  // A draft's order of topics is not fixed.
+  // // Sort the topics, so that a repeated restore writes the same bytes. An `ImageDraft` has no fixed order.
   for (const { topicId, partitions } of [...draft.topics()].sort((left, right) => (left.topicId < right.topicId ? -1 : 1))) {
     for (const [partition, { leaderEpoch, committedEndOffset }] of partitions.entries()) {
       const endOffset = committedEndOffset + countSkippedOffsets(image, topicId, partition);

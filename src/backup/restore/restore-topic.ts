@@ -1,7 +1,8 @@
 /**
  * Sends one topic of a backup point to a running cluster: `weir restore --topic`. `api/own/restore-request.ts` is the brokers' part.
  *
- * A pass continues where the logs end. If a broker has lost batches that were not durable, another pass follows.
+ * Each pass over the topic continues at the end offsets of the new partitions. If a broker has lost batches that were not durable yet,
+ * another pass follows.
  */
 import { groupBySize } from "../../base/collections/lists.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
@@ -15,7 +16,7 @@ import { viewOf } from "../../protocol/big-endian.ts";
 import type { RestorePiece } from "../../protocol/topics/restore-call.ts";
 import { listRanges, readCheckpoint, readFirstBatches, readTopic, type TopicSource } from "./topic-reader.ts";
 
-/** Sends the pieces to their leaders, and resolves with the end of each one's log. Rejects with a Trouble. */
+/** Sends batches or checkpoints to their partitions' leaders, and resolves with each partition's end offset. Rejects with a Trouble. */
 export type SendPieces = (verb: "append" | "checkpoint", pieces: readonly RestorePiece[]) => Promise<readonly number[]>;
 
 export type VisitBatch = (bytes: Uint8Array) => void;
@@ -38,7 +39,8 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
   const planned: PlannedPartition[] = [];
   for (const [partition, { logStartOffset, committedEndOffset, checkpoint }] of source.topic.partitions.entries()) {
     source.world.onProgress(() => `listing the objects of partition ${partition}`);
-    // The state of transactions may depend on batches below the log start. A fork's checkpoint may be cut below its stored end.
+    // // Include the batches from the checkpoint on, because the state of transactions may depend on batches below the log start offset.
+    // For a fork, include all batches, because its checkpoint may be truncated below its stored end.
     const ranges = await listRanges(
       source,
       partition,
@@ -53,8 +55,8 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
 }
 
 /**
- * Whether a partition begins with a batch older than `timeMs`. The new topic's ranges have other boundaries, so the times of the backup's
- * ranges cannot rule that out.
+ * Returns whether a partition begins with a batch older than `timeMs`. The first batches are read for that. The newest timestamps of the
+ * backup's offset ranges cannot rule it out, because the restored topic's ranges will have other boundaries.
  */
 export async function hasOlderBatch(source: TopicSource, partitions: readonly PlannedPartition[], timeMs: number): Promise<boolean> {
   const isOlder = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= 0 && maxTimestampMs < timeMs;
@@ -145,7 +147,7 @@ async function tryCopy(
     world.onProgress(() => `${renderBytes(Math.min(doneBytes, totalBytes))} of ${renderBytes(totalBytes)} restored`);
   }
 
-  // Log compaction may have removed the last batches.
+  // // Also send each partition's end offset without any batch, because log compaction may have removed its last batches.
   const rests = partitions.map(({ partition, endOffset }) => ({
     partition,
     fromOffset: Math.min(ends[partition]!, endOffset),
@@ -161,7 +163,7 @@ async function tryCopy(
   return (await isTaken("append", rests)) && isTaken("checkpoint", checkpoints);
 }
 
-/** Opens a log without a stream, which only tracks transactions and leader epochs. */
+/** Opens a `PartitionLog` without storage, which only tracks the partition's transactions and leader epochs. */
 async function openState(source: TopicSource, { partition, logStartOffset, endOffset }: PlannedPartition) {
   const { topic, world } = source;
   const { leaderEpoch, ranges } = topic.partitions[partition]!;

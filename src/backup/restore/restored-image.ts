@@ -1,7 +1,9 @@
 /**
- * Turns the metadata of a backup point into that of a new cluster, without the original's brokers, cluster links and Iceberg tables. Pure.
+ * Turns the metadata of a backup point into that of a new cluster, without the original's brokers, cluster links and Iceberg tables. It
+ * does no I/O.
  *
- * All partitions belong to one registration that has signed off with an empty WAL, so the first broker that starts takes them.
+ * All partitions are assigned to one placeholder broker that has stopped with an empty WAL, so the first broker that starts takes them
+ * over.
  */
 import { readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { failOverAndDeleteLinks, noteLostWal } from "../../controller/links/link-rules.ts";
@@ -23,7 +25,10 @@ export interface NewCluster {
   readonly timeMs: number;
 }
 
-/** The original goes on after the point. Clients that have seen its later leader epochs and producer ids must not meet them again here. */
+/**
+ * A restored cluster skips this many leader epochs and producer ids. The original cluster kept running after the backup point, and clients
+ * that have seen its later epochs and ids must not meet them again.
+ */
 const SKIPPED_LEADER_EPOCHS = 10_000;
 const SKIPPED_PRODUCER_IDS = 1_000_000_000;
 
@@ -40,10 +45,11 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   SCHEMA_REGISTRY: false,
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
-  // Without these two, the sweep of orphans would delete the members of pages.
+  // // Keep these two. Without them, the cleanup of orphaned objects would delete the objects that are listed only in pages (index
+  // objects).
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,
-  // Deleting the links leaves what a failover still needs.
+  // // Keep the entries of cluster links. The restore deletes the links itself, which leaves only what their failover still needs.
   LINK: false,
   LINKED_TOPIC: false,
   LINKED_GROUP: false,
@@ -64,7 +70,10 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   TABLE_HOLD: true,
 };
 
-/** The caller commits the gaps to the draft. Each partition has a new leader epoch for that. */
+/**
+ * Returns the metadata of the new cluster. The caller must still append the offset gap to each partition, for which each has a new leader
+ * epoch.
+ */
 export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, timeMs }: NewCluster): ImageDraft {
   const draft = new ImageDraft(image.withClusterId(clusterId));
   const editor: RecordEditor = { draft, add: (record) => draft.apply(record) };
@@ -93,7 +102,10 @@ function dropEntries(editor: RecordEditor): void {
   }
 }
 
-/** The format stays, so the release that wrote the point can open the cluster. Old formats cannot forget brokers or WALs. */
+/**
+ * Replaces the original's brokers with one placeholder that leads all partitions. The cluster format is not raised, so the release that
+ * wrote the point can open the cluster. In old formats, the former brokers and WALs cannot be removed.
+ */
 function replaceBrokers(editor: RecordEditor, nodeId: number, clusterId: string): void {
   const { draft } = editor;
   const walId = RESTORE_WAL_ID + clusterId;

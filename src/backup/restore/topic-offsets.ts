@@ -44,13 +44,13 @@ export async function readGroupOffsets(
     for (const { partition, batches } of blocks)
       for (const bytes of batches) replayBatches(bytes, groupLog.partitions[partition]!.logStartOffset, unpack, visitors[partition]!);
   }
-  // An offset with another id is that of a deleted topic with the same name.
+  // // An offset with another topic id belongs to a deleted topic of the same name.
   return [...offsets.values()].filter(
     ({ group, topicId }) => [topic.topicId, ZERO_UUID].includes(topicId) && (groups?.includes(group) ?? true),
   );
 }
 
-/** Collects the topic's offsets from one partition of the log. */
+/** Returns a visitor that collects the topic's committed offsets from one partition of `__consumer_offsets`. */
 export function makeOffsetVisitor(topicName: string, offsets: Offsets): RecordVisitor {
   const state: OffsetState = {
     offsets: {
@@ -66,7 +66,7 @@ export function makeOffsetVisitor(topicName: string, offsets: Offsets): RecordVi
     onMarker: (producerId, isCommit) => applyMarker(state, producerId, isCommit),
     onGroup() {},
     onOther() {},
-    // The coordinator has skipped such records too.
+    // // Skip unreadable records, as the group coordinator does.
     onUnreadable() {},
   };
 }

@@ -44,7 +44,10 @@ const READS_AHEAD = 4;
 const READ_BYTES = 4 * 1024 * 1024;
 const READ_ATTEMPTS = 3;
 
-/** Lists a partition's ranges, with each page replaced by its members. The first range begins at `fromOffset` at the earliest. */
+/**
+ * Lists a partition's offset ranges, with each page (an index object) replaced by the ranges that it lists. The first range begins at
+ * `fromOffset` at the earliest.
+ */
 export async function listRanges(source: TopicSource, partition: number, fromOffset: number): Promise<readonly RangeEntry[]> {
   const { backup, topic, world } = source;
   const found: RangeEntry[] = [];
@@ -61,7 +64,10 @@ export async function listRanges(source: TopicSource, partition: number, fromOff
   return found;
 }
 
-/** Reads a partition's checkpoint, or returns undefined if it has none. The checkpoint of a fork's source is cut at the fork point. */
+/**
+ * Reads a partition's checkpoint, or returns undefined if it has none. If a forked topic still uses the checkpoint of its source, that is
+ * truncated at the offset where the fork was made.
+ */
 export async function readCheckpoint(source: TopicSource, partition: number): Promise<PartitionCheckpoint | undefined> {
   const { backup, topic, world } = source;
   const object = topic.partitions[partition]!.checkpoint?.object;
@@ -76,7 +82,8 @@ export async function readCheckpoint(source: TopicSource, partition: number): Pr
 }
 
 /**
- * `ranges` is indexed by partition. Each partition's batches come in their order. Rejects with Trouble "backup-damaged", or the store's.
+ * Yields the batches of the given offset ranges, in order within each partition. `ranges` is indexed by partition. Rejects with the Trouble
+ * "backup-damaged", or with one of the object store.
  */
 export function readTopic(source: TopicSource, ranges: readonly (readonly RangeEntry[])[]): AsyncGenerator<readonly ReadBatches[]> {
   async function* listReads(): AsyncGenerator<readonly WantedBlock[]> {
@@ -91,7 +98,10 @@ export async function readFirstBatches(source: TopicSource, partition: number, r
   return (first && (await readBlocks(source, [first]))[0]?.batches) ?? [];
 }
 
-/** Partitions share objects, whose indexes should be read once. A merged object has a higher number than those after it in the log. */
+/**
+ * Orders the ranges of all partitions by object number and groups them by object, so that the index of a shared object is read once. Each
+ * partition's ranges stay in offset order, although a merged object has a higher number than the objects after it in the partition.
+ */
 function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (readonly Wanted[])[] {
   const all = ranges.flatMap((ofPartition, partition) => {
     let turn = Number.POSITIVE_INFINITY;
@@ -162,7 +172,7 @@ function openIndex(source: TopicSource, { key, sizeBytes }: SegmentObject): Prom
   return read(source, key, () => readIndex({ store: source.backup.store, crc32c: source.world.crc32c, ranges }, key, SHORT_TAIL_BYTES));
 }
 
-/** Bytes that were damaged in transit are read again. */
+/** Runs `tryRead`, and retries it if the bytes are damaged, which may have happened in transit. */
 async function read<Value>(source: TopicSource, key: string, tryRead: () => Promise<Value | undefined>): Promise<Value> {
   for (let attempt = 1; ; attempt++) {
     try {

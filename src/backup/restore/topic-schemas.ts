@@ -51,7 +51,10 @@ export class TopicSchemas {
   readonly #tenant: string | undefined;
   readonly #names: TenantSubjects;
   readonly #unpack: Decompress;
-  /** `byId` counts only the ids that the registry has, which bounds it. */
+  /**
+   * The number of non-null keys and values in the topic, in total and by schema id. `byId` counts only ids that the registry has, which
+   * bounds its size.
+   */
   readonly #counts = { key: { all: 0, byId: new Map<SchemaId, number>() }, value: { all: 0, byId: new Map<SchemaId, number>() } };
 
   constructor(state: RegistryState, image: ClusterImage, topic: string, unpack: Decompress) {
@@ -65,13 +68,14 @@ export class TopicSchemas {
 
   noteBatch(bytes: Uint8Array): void {
     if (isControl(bytes)) return;
-    // A link may have copied a batch that cannot be read. It is restored as it is.
+    // // Ignore a batch that cannot be decoded, which a cluster link may have copied. It is restored as it is.
     const options = { fromOffset: 0, decompress: this.#unpack, replay: this.#noteRecord.bind(this), setAside: () => {} };
     replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);
   }
 
   /**
-   * Returns the schemas that the noted batches name, and the latest versions of the topic's own subjects, which producers and checks use.
+   * Returns the schemas whose ids appear in the batches passed to `noteBatch`. It adds the latest versions of the topic's own subjects,
+   * which producers and schema validation use.
    */
   listNeeded(): readonly NeededSchema[] {
     return RECORD_PARTS.flatMap((part) => {
@@ -81,7 +85,8 @@ export class TopicSchemas {
         const version = this.#choose(id, own);
         return version === undefined ? [] : [{ version, count }];
       });
-      // Other bytes can look like an id. For example, the 64-bit key 16,777,216 begins like id 1.
+      // // Ids of other subjects count only if most records have a known id, because other bytes can look like one. For example, the 64-bit
+      // key 16,777,216 begins like id 1.
       const isUsual = 2 * named.reduce((sum, { count }) => sum + count, 0) > all;
       const versions = new Set(named.map(({ version }) => version).filter(({ subject }) => isUsual || subject === own));
       const latest = this.state.getVersions(own).findLast(({ isDeleted }) => !isDeleted);
@@ -90,12 +95,15 @@ export class TopicSchemas {
     });
   }
 
-  /** Whether the topic is in a tenant whose members could not read the subject. They can write any id into a record. */
+  /**
+   * Returns whether the topic belongs to a tenant, and the subject does not belong to that tenant. That can happen because the tenant's
+   * users can write any schema id into a record.
+   */
   isOutside(subject: string): boolean {
     return this.#tenant !== undefined && this.#names.findTenant(subject) !== this.#tenant;
   }
 
-  /** Returns the context that a subject keeps outside of tenants. */
+  /** Returns the subject's Schema Registry context, or the default context if the subject is in a tenant's own context. */
   getPlainContext(subject: string): string {
     return this.#names.isInTenantContext(subject) ? DEFAULT_CONTEXT : getContext(subject);
   }

@@ -28,13 +28,13 @@ import { WalUploads } from "./wal-uploads.ts";
 export interface SearchOptions {
   readonly cluster: AuditedCluster;
   /**
-   * The later ranges, which follow the metadata log. The transactions of the ranges that it has by now belong to the point, like those of
-   * its base.
+   * The offset ranges that were uploaded after the point's metadata image (`later.base`). The list grows as the metadata log is read.
+   * Transactions committed in the image, or in the ranges that are listed at the start of the search, belong to the point.
    */
   readonly later: LaterRanges;
-  /** When the base image of `later` was read. */
+  /** The time at which the point's metadata image, `later.base`, was read. */
   readonly baseMs: number;
-  /** When the log's present image was read. */
+  /** The time at which the metadata log was last read before the search. */
   readonly pointMs: number;
   readonly uploadIntervalMs: number;
   readonly signal: AbortSignal;
@@ -43,13 +43,13 @@ export interface SearchOptions {
 /** How far back the transaction coordinators' logs are read. */
 const HISTORY_MS = 86_400_000;
 /**
- * The margin for an object's modification time. An object may be committed some time after it was stored, and the store has a clock of its
- * own.
+ * The margin for comparing an object's modification time with record timestamps. An object may enter the metadata some time after it was
+ * stored, and the object store has a clock of its own.
  */
 const STORED_SLACK_MS = 300_000;
 /**
- * The longest wait before removed markers are searched. Most missing markers arrive with the next upload, so the search follows it. But
- * removed objects may stay only a minute.
+ * The longest wait before the search for commit markers that compaction or retention has removed. Most missing markers arrive with the next
+ * upload, so the search waits for that. But the objects with removed markers may be deleted after only a minute.
  */
 const LATEST_SEARCH_MS = 15_000;
 
@@ -61,7 +61,10 @@ export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) |
   return marker?.isCommit === true ? { ...batch, ...marker } : undefined;
 }
 
-/** Returns undefined if the cluster has never had a transaction. Rejects like `readBatches`, or with the signal's reason. */
+/**
+ * Finds the committed transactions that belong to a backup point, and waits until their markers are uploaded. Returns undefined if the
+ * cluster has never had a transaction. Rejects like `readBatches`, or with the signal's reason.
+ */
 export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<CommitTracker | undefined> {
   const { cluster, later, baseMs, pointMs, uploadIntervalMs, signal } = options;
   const image = later.base;
@@ -90,7 +93,8 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   await scanAdded(true);
   if (tracker.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
   const removed = new RemovedMarkers({ cluster, image, tracker, sinceMs, scanNewest: scanNewest.bind(undefined, scanner, sinceMs) }, world);
-  // The point cannot get the marker of a partition that was deleted or created meanwhile, or whose uploads could not be followed.
+  // // Tells whether a commit marker can still arrive for a partition. It cannot if the partition was deleted or created meanwhile, or if
+  // its new uploads could not be tracked to its end.
   const isFollowed = ({ topic, partition }: TopicPartition): boolean => {
     const topicId = image.getTopic(topic)?.topicId;
     if (topicId === undefined || image.getPartitionState(topicId, partition) === undefined) return false;
@@ -112,7 +116,7 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   return tracker;
 }
 
-/** Returns the ranges of the image that may have recent markers, and the logs of the coordinators. */
+/** Returns the offset ranges that may have recent commit markers, and those of the transaction coordinators' logs, grouped by object. */
 async function listRecent(image: ClusterImage, sinceMs: number, { cluster, pointMs }: SearchOptions) {
   const [ofCoordinators, others]: [PartitionRange[], PartitionRange[]] = [[], []];
   for (const topic of image.topics()) {
@@ -126,7 +130,8 @@ async function listRecent(image: ClusterImage, sinceMs: number, { cluster, point
       });
     }
   }
-  // Producers choose the times of their records. With times in the future, a whole topic would be read.
+  // // Also limit the search by the time at which each object was stored. Producers choose the timestamps of their records, and with
+  // timestamps in the future a whole topic would be read.
   let oldestNumber = Number.POSITIVE_INFINITY;
   for (const [{ key, number }] of groupByObject(others).toReversed()) {
     const stored = await cluster.store.head(key);
@@ -139,7 +144,10 @@ async function listRecent(image: ClusterImage, sinceMs: number, { cluster, point
 
 type Scanner = SearchOptions & { readonly tracker: CommitTracker; readonly world: BackupWorld };
 
-/** Reads what rewrites have removed from the coordinators' logs. The objects stay for a minute or longer. */
+/**
+ * Reads the records that were removed when the transaction coordinators rewrote their logs. Their objects stay in the bucket for a minute
+ * or longer.
+ */
 async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanner): Promise<void> {
   const { topicId, name: topic, partitions } = [...image.topics()].find(({ name }) => name === TRANSACTIONS_TOPIC)!;
   const ranges = Array.from(partitions.entries(), ([partition, { logStartOffset: endOffset }]) => {
@@ -195,7 +203,8 @@ function makeNewestFinder(image: ClusterImage, { log }: AuditedCluster): (place:
   const find = ({ topic: name, partition }: TopicPartition): number | undefined => {
     const topic = image.getTopic(name);
     const state = topic && image.getPartitionState(topic.topicId, partition);
-    // The partition was deleted, or has been created since. Then the point cannot have its records.
+    // // The point's metadata lacks the partition. If it was deleted, no marker is expected. If it was created since, a marker is expected
+    // although the point cannot have it.
     if (topic === undefined || state === undefined) return partition < (log.image.getTopic(name)?.partitionCount ?? 0) ? 0 : undefined;
     if (!hasOwnTransactions(image, topic)) return undefined;
     let newestMs = state.ranges.count === 0 && state.committedEndOffset > 0 ? Number.POSITIVE_INFINITY : 0;

@@ -1,21 +1,25 @@
 /**
- * Decides which committed Kafka transactions belong to a backup point, and whether all their commit markers were seen. Pure.
+ * Decides which committed Kafka transactions belong to a backup point, and whether all their commit markers were seen. It does no I/O.
  *
- * A transaction is named by its producer id and its commit time, which the coordinator's record and all its markers have. Each producer has a
- * limit: its transactions up to that time belong to the point, and later ones do not. The limit is never below a commit that the point's
- * image shows anywhere. So clocks choose which other transactions belong to the point, but they cannot divide one.
+ * A transaction is identified by its producer id and its commit time, which the coordinator's record and all its markers have. Each
+ * producer has a time limit. Its transactions up to that time belong to the point, and later ones do not. The limit is never below a commit
+ * that the point's metadata image includes in any partition. So clocks choose which other transactions belong to the point, but they cannot
+ * split one.
  *
- * A rewrite of the coordinator's log may have removed the list of a commit's partitions. Such a commit is whole when each WAL has uploaded
- * something newer.
+ * A rewrite of the coordinator's log may have removed the list of a transaction's partitions. Such a transaction counts as complete once
+ * every broker has uploaded a newer record.
  */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { partitionKey, type TransactionFields } from "../../transaction/transaction-entry.ts";
 import type { PartialTransactions } from "../point-format.ts";
 
 export interface CommitTrackerOptions {
-  /** While the limits are open, commits up to this time raise them. A pipeline's later step is then not saved without its earlier one. */
+  /**
+   * Until `closeLimits` is called, transactions that were committed up to this time are added to the point too. A pipeline's later step is
+   * then not saved without its earlier one.
+   */
   readonly pointMs: number;
-  /** All markers from this time on are reported. */
+  /** The caller passes all commit markers from this time on to `noteMarker`. */
   readonly sinceMs: number;
   /** Returns the newest timestamp in the partition by the point's image, or undefined if no marker is expected there. */
   readonly findNewestMs: (place: TopicPartition) => number | undefined;
@@ -26,17 +30,22 @@ export interface CommitTrackerOptions {
 interface Producer {
   limitMs: number;
   transactionalId: string | null;
-  /** The newest time in its coordinator's log. */
+  /** The newest timestamp of the producer's records in the transaction coordinator's log. */
   loggedMs: number;
   /** The partitions of each transaction, by commit time. */
   readonly commits: Map<number, readonly TopicPartition[]>;
   /** When each transaction began, by commit time. This has only recent commits. */
   readonly startsMs: Map<number, number>;
-  /** The start times of the transactions that the log shows as ongoing. It has their first PrepareCommit record too. */
+  /**
+   * The start times of the transactions for which the coordinator's log has an Ongoing record. For those, the log also has the first
+   * PrepareCommit record, which lists all their partitions.
+   */
   readonly ongoing: Set<number>;
   /** The offsets of the producer's commit markers, by `partitionKey` and commit time. */
   readonly markers: Map<string, Map<number, number>>;
-  /** The time of the producer's last marker below the checkpoint of the point's image, by `partitionKey`. */
+  /**
+   * The time of the producer's last transaction marker that each partition's checkpoint (saved producer state) records, by `partitionKey`.
+   */
   readonly lastMarkersMs: Map<string, number>;
 }
 
@@ -59,7 +68,7 @@ export class CommitTracker {
     this.#options = options;
   }
 
-  /** Whether anything was committed shortly before the point, as far as its image shows. */
+  /** Whether any transaction that belongs to the point was committed shortly before it. */
   get hasRecentCommits(): boolean {
     return this.#producers.values().some(({ limitMs }) => limitMs >= this.#options.sinceMs);
   }
@@ -70,7 +79,10 @@ export class CommitTracker {
     return this.#producers.values().some((producer) => listUnknown(producer, uploadedMs).some((timeMs) => timeMs <= producer.loggedMs));
   }
 
-  /** Stops raising the producers' limits. Otherwise a coordinator whose clock is behind would raise them for as long as it is behind. */
+  /**
+   * Stops adding transactions that appear only in later uploads to the point. Otherwise a coordinator whose clock is behind would keep
+   * adding them for as long as it is behind.
+   */
   closeLimits(): void {
     this.#areLimitsOpen = false;
   }
@@ -95,7 +107,8 @@ export class CommitTracker {
       return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
     };
     const expected = [...partitions.values()].filter(isExpected);
-    // A rewrite of the log repeats the record, without the partitions that have their marker in a WAL by then.
+    // // Keep the longest list of partitions. A rewrite of the coordinator's log repeats this record without the partitions that have their
+    // marker by then.
     if (expected.length > (producer.commits.get(timeMs)?.length ?? 0)) producer.commits.set(timeMs, expected);
   }
 
@@ -106,12 +119,15 @@ export class CommitTracker {
     producer.markers.getOrInsertComputed(partitionKey(place), () => new Map()).getOrInsert(timeMs, offset);
   }
 
-  /** The point's image has that commit or abort marker, or had it. So it has the producer's earlier markers there too. */
+  /**
+   * Records that the point's metadata image includes, or once included, the producer's commit or abort marker of that time. The producer's
+   * earlier markers in that partition were then uploaded too.
+   */
   noteLastMarker(place: TopicPartition, producerId: number, timeMs: number): void {
     this.#get(producerId).lastMarkersMs.set(partitionKey(place), timeMs);
   }
 
-  /** Earlier commits have no marker in a later topic of that name. */
+  /** Records that a topic was deleted. Transactions from before that time need no marker in a later topic of the same name. */
   noteDeletion(topic: string, timeMs: number): void {
     this.#deletionsMs.set(topic, Math.max(timeMs, this.#deletionsMs.get(topic) ?? timeMs));
   }
@@ -158,7 +174,8 @@ export class CommitTracker {
   #listDoubts(producer: Producer): Doubt[] {
     const { limitMs, loggedMs, commits, markers, lastMarkersMs } = producer;
     const doubts: Doubt[] = markers.size === 0 ? [] : listUnknown(producer, this.#options.getUploadedMs()).map((timeMs) => ({ timeMs }));
-    // A producer's markers are in order. So a later one stands for those that were deleted or paged out, as by a rewrite of the offsets.
+    // // A producer's markers are written in order. So a later marker in a partition proves that the earlier ones were uploaded, even if
+    // they can no longer be found, as after a rewrite of `__consumer_offsets`.
     const isInPoint = (timeMs: number): boolean => timeMs <= limitMs && commits.has(timeMs);
     const lastMs = new Map(Array.from(markers, ([key, offsets]) => [key, offsets.keys().filter(isInPoint).reduce(max, -1)]));
     const findProvenMs = (place: TopicPartition, key = partitionKey(place)): number =>
@@ -166,7 +183,7 @@ export class CommitTracker {
     for (const [timeMs, places] of commits) {
       if (timeMs <= limitMs) for (const place of places) if (findProvenMs(place) < timeMs) doubts.push({ timeMs, place });
     }
-    // Its coordinator has not uploaded the commit, so the partitions are unknown.
+    // // The coordinator has not uploaded its record of the producer's last commit, so that transaction's partitions are unknown.
     if (loggedMs < limitMs) doubts.push({ timeMs: limitMs });
     return doubts;
   }

@@ -8,13 +8,19 @@ import { type StreamId, streamKey } from "../../storage/types.ts";
 import { isMergedKey, isPageKey } from "../../storage/upload/object-keys.ts";
 import type { PartitionRange } from "./range-batches.ts";
 
-/** A link's copy has the transactions of another cluster. A restore fails it over, which aborts the open ones. */
+/**
+ * Returns false for a topic that a cluster link copies, because its transactions are those of another cluster. A restore fails the link
+ * over, which aborts the open ones.
+ */
 export function hasOwnTransactions(image: ClusterImage, { topicId }: Pick<TopicState, "topicId">): boolean {
   return findCopy(image, topicId) === undefined;
 }
 
 export class LaterRanges {
-  /** The ranges, in the order of their commits. Those of a partition continue from its end offset in the image without a hole. */
+  /**
+   * The new offset ranges, in the order in which they entered the metadata. Those of a partition continue without a gap from its end offset
+   * in `base`.
+   */
   readonly ranges: PartitionRange[] = [];
   readonly base: ClusterImage;
   readonly #ends = new Map<string, number>();
@@ -25,7 +31,7 @@ export class LaterRanges {
     this.#previous = base;
   }
 
-  /** This method serves as an `ImageListener`. */
+  /** Adds the ranges that are new in `image`. Call it after each change of the cluster metadata. */
   follow(image: ClusterImage, changedTopicIds: ReadonlySet<string>): void {
     const topicIds = changedTopicIds.has("*") ? Array.from(image.topics(), ({ topicId }) => topicId) : changedTopicIds;
     for (const topicId of topicIds) {
@@ -36,7 +42,7 @@ export class LaterRanges {
     this.#previous = image;
   }
 
-  /** Returns the offset up to which the partition was followed. */
+  /** Returns the end offset of the ranges that were collected for the partition, or its end offset in `base` if there are none. */
   getEnd(stream: StreamId): number {
     return this.#ends.get(streamKey(stream)) ?? this.base.getPartitionState(stream.topicId, stream.partition)!.committedEndOffset;
   }
@@ -48,7 +54,7 @@ export class LaterRanges {
     for (let end = this.getEnd(stream); end < state.committedEndOffset; end = this.getEnd(stream)) {
       const found = state.ranges.find(end);
       const range = found?.baseOffset === end ? found : this.#findDeleted(image, stream, state, found);
-      // After a merge, log compaction or a lost WAL, the partition is not followed further.
+      // // Stop collecting a partition's ranges if its new records were merged or compacted, or if a lost WAL has left a gap.
       if (end < (state.compactedEndOffset ?? 0)) return;
       if (range === undefined || range.endOffset - end >= MAX_EMPTY_OFFSETS || !isUpload(range.object.key)) return;
       this.ranges.push({ topicId, topic, partition, range, sinceMs: Number.NEGATIVE_INFINITY });
@@ -57,8 +63,9 @@ export class LaterRanges {
   }
 
   /**
-   * Kafka Streams deletes the records of a repartition topic that it has processed, sometimes before their upload. No image has their range
-   * then, but their object is stored for a while. It is known if the slot has only one upload of that WAL.
+   * Finds a range that was deleted before it could appear in the metadata. Kafka Streams deletes the processed records of a repartition
+   * topic, sometimes before their upload. Their object is still stored for a while. It can be identified only if the newest metadata log
+   * entry has exactly one upload of the partition's leader.
    */
   #findDeleted(image: ClusterImage, stream: StreamId, state: PartitionState, next: RangeEntry | undefined): RangeEntry | undefined {
     const previous = this.#previous;

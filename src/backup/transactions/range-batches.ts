@@ -14,7 +14,7 @@ import type { BackupWorld } from "../backup-world.ts";
 
 export interface WantedRange extends StreamId, TopicPartition {
   readonly range: Pick<RangeEntry, "baseOffset" | "endOffset">;
-  /** Blocks whose batches are all older are left out. */
+  /** Blocks whose batches are all older than this time are not read. */
   readonly sinceMs: number;
 }
 
@@ -22,11 +22,11 @@ export interface PartitionRange extends WantedRange {
   readonly range: RangeEntry;
 }
 
-/** This code means that brokers have deleted an object since the image was read. */
+/** The error code for an object that brokers have deleted since the backup read the cluster metadata. */
 export const OBJECT_GONE = "backup-object-gone";
 const READ_ATTEMPTS = 3;
 
-/** The groups are in the order in which the objects were committed. */
+/** Groups the offset ranges by their segment object, in the order in which the objects entered the metadata. */
 export function groupByObject(ranges: readonly PartitionRange[]): readonly (readonly [SegmentObject, readonly PartitionRange[]])[] {
   const groups = [...Map.groupBy(ranges, ({ range }) => range.object.number)].sort(([left], [right]) => left - right);
   return groups.map(([, group]) => [group[0]!.range.object, group]);

@@ -1,6 +1,7 @@
 /**
- * Finds proof that a commit marker was uploaded, although the ordinary ranges of a point's image no longer have it. Log compaction,
- * retention, DeleteRecords and the rewrite of a coordinator's log remove markers. Paging and an undelete hide them from the usual search.
+ * Finds proof that a commit marker was uploaded, although the usual search of a point's offset ranges has not found it. Log compaction,
+ * retention, DeleteRecords and the rewrite of a coordinator's log remove markers. The search also misses the markers of an undeleted topic,
+ * and those in objects that are listed only in pages (index objects).
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -41,10 +42,14 @@ interface Place extends TopicPartition {
 const MAX_REMOVED_OBJECTS = 10_000;
 const PARALLEL_READS = 16;
 
-/** Returns the segment objects that were committed last, also those that nothing refers to. Such an object stays for a minute or longer. */
+/**
+ * Returns the newest segment objects in the metadata, including those that nothing refers to any more. Such an object stays in the bucket
+ * for a minute or longer.
+ */
 export function listNewestObjects(image: ClusterImage): readonly SegmentObject[] {
   const objects = Array.from(image.objects(), ({ object }) => object);
-  // The image has a page that was paged in as an ordinary object.
+  // // Pages (index objects) are recognized by their key, because the metadata lists a page as an ordinary object once its entries have
+  // moved back into the metadata.
   return objects.filter(({ number, key }) => !isPageKey(key) && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
 }
 
@@ -74,7 +79,8 @@ export class RemovedMarkers {
     });
     await forEachAtOnce(places, PARALLEL_READS, (place) => this.#readCheckpoint(place));
 
-    // The checkpoint proves nothing if the producer has a transaction open in it.
+    // // Search the objects for the markers that are still missing. A partition's checkpoint proves nothing for a producer that has an open
+    // transaction in it.
     const listOpen = (): readonly Place[] => {
       const recent = tracker.listLacking(sinceMs);
       return places.filter((place) => recent.has(partitionKey(place)));
@@ -92,31 +98,34 @@ export class RemovedMarkers {
     await scanNewest([...objects.values()], listRanges, () => listOpen().length > 0);
   }
 
-  /** A new topic may have the name of the deleted one that got the marker. */
+  /** Tells the tracker which topics were deleted and when. A marker may have gone to a deleted topic whose name a new topic now has. */
   #noteDeletions(): void {
     const { image, tracker } = this.#options;
     for (const { name, hidden } of image.topicsAndHidden())
       if (hidden?.cause === HiddenCause.DELETION) tracker.noteDeletion(name, hidden.hiddenAtMs);
   }
 
-  /** Batches are removed only below the checkpoint. It has the time of the last marker of each producer without an open transaction. */
+  /**
+   * Reads the partition's checkpoint (its saved producer state), which has the time of the last marker of each producer without an open
+   * transaction. Batches are removed only below the checkpoint, so it covers all removed markers.
+   */
   async #readCheckpoint(place: Place): Promise<void> {
     const { cluster, tracker } = this.#options;
     const { crc32c } = this.#world;
     const { topicState, state, partition } = place;
     const object = state.checkpoint?.object;
-    // The checkpoint of a fork's source may have markers that the fork lacks.
+    // // Ignore a checkpoint that a forked topic shares with its source, because it may have markers that the fork lacks.
     if (object === undefined || findSourceId(topicState, object) !== undefined) return;
     const index = await readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes);
     const stored = index?.findStream({ topicId: topicState.topicId, partition })?.checkpoint;
     const bytes = stored && (await cluster.store.get(object.key, { start: stored.position, end: stored.position + stored.sizeBytes }));
-    // Without the proof, the transaction is listed as partial.
+    // // A missing or damaged checkpoint proves nothing, so the transaction is then reported as partial.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
     for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
   }
 
-  /** Returns the recent members of the pages among `ranges`. */
+  /** Returns the recent segment objects that the pages (index objects) among `ranges` list. */
   async #listPaged(ranges: readonly RangeEntry[]): Promise<readonly SegmentObject[]> {
     const { cluster, image, sinceMs } = this.#options;
     const found: SegmentObject[] = [];
@@ -124,7 +133,8 @@ export class RemovedMarkers {
       if (object.page === undefined || maxTimestampMs < sinceMs) continue;
       const members = (await cluster.readPage(object)) ?? [];
       const recent = members.filter((member) => member.object.number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
-      // With times in the future, all pages would be read.
+      // // Stop at the first page without a recently added object. Otherwise record timestamps in the future would cause all pages to be
+      // read.
       if (recent.length === 0) break;
       found.push(...recent.map((member) => member.object).filter(({ page }) => page === undefined), ...(await this.#listPaged(recent)));
     }

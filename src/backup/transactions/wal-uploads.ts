@@ -18,7 +18,9 @@ export class WalUploads {
     }
   }
 
-  /** The time of the WAL that is furthest behind. An idle WAL cannot be told from one that is unable to upload. */
+  /**
+   * The newest uploaded record timestamp of the WAL that is furthest behind. An idle WAL cannot be told from one that is unable to upload.
+   */
   get leastMs(): number {
     return Math.min(...this.#newestMs.values());
   }
