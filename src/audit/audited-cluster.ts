@@ -28,11 +28,14 @@ export interface AuditedCluster {
   /** The store, scoped to the cluster's folder. */
   readonly store: ObjectStore;
   readonly log: MetadataLog;
-  /** Reads a page like `PageReader.read`, but without a cache. */
+  /** Reads a page, an object that lists old segment objects. It works like `PageReader.read`, but without a cache. */
   readPage(page: SegmentObject): Promise<readonly PageMember[] | undefined>;
 }
 
-/** Rejects with a Trouble, also when the metadata cannot be followed: then nothing can be said of the objects. */
+/**
+ * Opens the cluster in `bucket` for reading. Rejects with a Trouble, also if the metadata log cannot be read to its end, because nothing
+ * can then be said about the objects.
+ */
 export async function openAuditedCluster(bucket: ObjectStore, world: AuditWorld): Promise<AuditedCluster> {
   const found = await findClusterId({ ...world, store: bucket });
   if (!found.exists) {

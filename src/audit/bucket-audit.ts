@@ -1,13 +1,14 @@
 /**
- * Compares the segment objects of a bucket with the metadata, also while brokers write. The metadata log is read, the objects are listed, and the log is read again.
- * Only what is wrong by both images is reported, because objects come and go in between:
+ * Compares the segment objects of a bucket with the metadata, also while brokers write. The metadata log is read, the objects are listed,
+ * and the log is read again. Objects come and go in between, so only what is wrong by both reads is reported:
  *
- *   missing    referenced in both images, and not in the bucket
- *   orphaned   in neither image, and its writer's epoch has ended in both, or its writer does not commit it within UPLOAD_WAIT_MS
- *   corrupt    its size differs from the one that was committed. Checksums are the part of `scrub.ts`.
+ * - missing: Both reads refer to the object, and it is not in the bucket.
+ * - orphaned: Neither read knows the object. Its writer had stopped before both reads, or does not add it to the metadata within
+ *   `UPLOAD_WAIT_MS`.
+ * - corrupt: Its size differs from the one in the metadata. `scrub.ts` verifies checksums.
  *
- * References never come back once they are gone, so an object that has some in both images had them all the time. Pages and their members are the part of
- * `member-audit.ts`.
+ * An unreferenced object is never referenced again, so an object that is referenced in both reads was so all the time. `member-audit.ts`
+ * checks the pages (index objects) and the objects that they list.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ObjectState } from "../metadata/entities.ts";
@@ -34,12 +35,12 @@ export interface AuditOptions extends MemberAuditOptions {
   readonly clock: Clock;
 }
 
-/** How long the audit waits for an uploaded object to be committed. Writers commit an object right after its upload. */
+/** How long the audit waits for an uploaded object to appear in the metadata log. Brokers add it right after its upload. */
 const UPLOAD_WAIT_MS = 15_000;
 const UPLOAD_POLL_MS = 500;
 const PARALLEL_REQUESTS = 16;
 
-/** Rejects with a Trouble. */
+/** Reports the missing, orphaned and wrongly sized segment objects, and returns the totals by use. Rejects with a Trouble. */
 export async function auditBucket({ cluster, clock, report, onProgress }: AuditOptions): Promise<AuditSummary> {
   const { store, log } = cluster;
   const members = new MemberAudit({ cluster, report, onProgress });
@@ -84,7 +85,7 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
   return summary;
 }
 
-/** Reports only segment objects that the image still refers to. Returns their keys. */
+/** Reports the objects that are missing or have the wrong size, if the newest metadata still refers to them. Returns their keys. */
 async function reportDamage(
   absent: readonly ObjectState[],
   changed: readonly ObjectInfo[],
@@ -107,7 +108,10 @@ async function reportDamage(
   return keys;
 }
 
-/** Waits for the objects to be committed. Returns those that are not, which are orphans, members of pages, or deleted by now. */
+/**
+ * Waits for uploaded objects to appear in the metadata log. Returns those that do not. They are orphans, are listed only in pages (index
+ * objects), or are deleted by now.
+ */
 async function awaitCommits(
   uncommitted: readonly ObjectInfo[],
   before: ClusterImage,
@@ -126,7 +130,7 @@ async function awaitCommits(
     await log.readToEnd();
     waiting = waiting.filter((object) => !isCommitted(object) && isBeingWritten(object));
   }
-  // The epoch of a writer may have ended meanwhile.
+  // // An object whose writer has stopped during the audit is not reported as an orphan.
   const hasJustEnded = ({ key }: ObjectInfo): boolean => {
     const epoch = writerEpochOf(key);
     return epoch !== undefined && !hasEnded(epoch, before) && hasEnded(epoch, log.image);

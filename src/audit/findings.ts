@@ -14,7 +14,7 @@ export interface Finding {
 
 export type ReportFinding = (finding: Finding) => void;
 
-/** The advice for an object in another bucket than the cluster's, which the audited metadata log does not know. */
+/** The advice for an object that the audited metadata log does not know, and that lies in another bucket than the cluster's. */
 export const SHARED_BUCKET_ADVICE =
   "do not delete it while another copy of this cluster, such as the original of a backup, uses that bucket";
 

@@ -1,4 +1,7 @@
-/** Counts the stored bytes that topics use. Reads the index of each referenced object of the image. Members of pages have no dead parts. */
+/**
+ * Counts the stored bytes that topics still use, by reading the index of each segment object that the metadata refers to. Old objects that
+ * are listed in pages (index objects) have no unused parts, and are not read.
+ */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { forEachUse } from "../metadata/object-uses.ts";
@@ -25,7 +28,7 @@ export interface LiveBytesOptions {
 
 const PARALLEL_REQUESTS = 32;
 
-/** Rejects with a Trouble of the store. */
+/** Returns the used (live) and unused (dead) bytes of all referenced segment objects. Rejects with a Trouble of the object store. */
 export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgress }: LiveBytesOptions): Promise<LiveBytes> {
   const uses = new Map<SegmentObject, UsedPart[]>();
   for (const topic of log.image.topicsAndHidden()) {
@@ -44,7 +47,7 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
       total.liveBytes += sizeBytes + page.storedBytes;
       return;
     }
-    // An object without a readable index counts as alive. The listing and the scrub report it.
+    // // An object without a readable index counts as fully used. The audit's listing and its checksum verification report it.
     const index = await readIndexIfWhole(store, crc32c, key, sizeBytes);
     const liveBytes = index === undefined ? sizeBytes : measureObject(index, parts).liveBytes;
     total.liveBytes += liveBytes;

@@ -1,6 +1,7 @@
 /**
- * Audits the metadata pages (objects that list old segment objects) and the objects that they list, their members. One walk comes before
- * the listing, and another one after it if there are doubts. As in `bucket-audit.ts`, only what is wrong by both is reported.
+ * Audits the metadata pages (objects that list old segment objects) and the objects that they list, their members. All pages are read
+ * before the bucket is listed, and again afterwards if something seems wrong. As in `bucket-audit.ts`, only what is wrong both times is
+ * reported.
  */
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
@@ -16,7 +17,7 @@ export interface MemberAuditOptions {
 }
 
 export interface MemberVerdict {
-  /** The uses of the objects that seemed to be orphans, by key. */
+  /** The objects that seemed to be orphans but were found in pages, by key, with what each is used for. */
   readonly uses: ReadonlyMap<string, WalkedUse>;
   /** Whether a page is lost. An unreferenced object may then be one of its members. */
   readonly hasLostPages: boolean;
@@ -42,7 +43,10 @@ export class MemberAudit {
     this.#hasLostPages = lost.length > 0;
   }
 
-  /** Returns undefined if the walk has not found the object. */
+  /**
+   * Records that the bucket's listing has this object, and returns what it is used for. Returns undefined if the walk over the pages has
+   * not found it.
+   */
   markListed(object: ObjectInfo): WalkedUse | undefined {
     return this.#hasWalked ? this.#walked.markListed(object) : undefined;
   }

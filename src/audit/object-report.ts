@@ -21,7 +21,7 @@ export interface ObjectPart {
   readonly topic: string;
   readonly partition: number;
   readonly part: "block" | "checkpoint";
-  /** Only a block has offsets. */
+  /** The block's first offset. It is null for a checkpoint. */
   readonly baseOffset: number | null;
   /** The offset after the last one. */
   readonly endOffset: number;
@@ -34,7 +34,7 @@ export interface ObjectPart {
   readonly isWhole: boolean;
 }
 
-/** An object that a page lists. The offsets are null in a page of replaced objects. */
+/** An object that a page (an index object) lists. The offsets are null if the page lists objects that a merge has replaced. */
 export interface ListedMember {
   readonly key: string;
   readonly baseOffset: number | null;
@@ -50,7 +50,7 @@ export type ObjectUse =
   | "not committed"
   | "unknown, because a page cannot be read";
 
-/** What the image or a page says of an object. */
+/** What the cluster metadata, or a page that lists the object, says about an object's use. */
 interface Status {
   readonly object: SegmentObject | undefined;
   readonly use: ObjectUse;
@@ -74,11 +74,11 @@ export interface ObjectReport {
   /** The key of the page that lists it. */
   readonly page?: string;
   readonly parts: readonly ObjectPart[];
-  /** Only a page has members. */
+  /** The objects that this object lists, if it is a page (an index object). */
   readonly members?: readonly ListedMember[];
   /**
-   * Only a page has this, because it does not name its partitions itself. An entry reads "orders-3 offsets 100 to 199", and each fork has
-   * one too.
+   * The partitions that use this object, if it is a page (an index object), which does not name them itself. An entry reads "orders-3
+   * offsets 100 to 199". Each fork that shares the page has an entry too.
    */
   readonly usedBy?: readonly string[];
   readonly damage: readonly string[];
@@ -99,13 +99,13 @@ export function parseObjectKey(text: string, clusterId: string): string {
   return DATA_PREFIX + name;
 }
 
-/** `folder` is the part of a path just before the key. */
+/** Throws a Trouble if `folder`, the part of a path just before the object's key, is the id of another cluster. */
 export function refuseOtherCluster(folder: string, clusterId: string): void {
   if (/^[\w-]{22}$/.test(folder) && folder !== clusterId)
     throw usage(`the object belongs to cluster ${folder}, and object.store holds cluster ${clusterId}`, "correct object.store");
 }
 
-/** Rejects with a Trouble, "object-missing" when it is not there. */
+/** Reads and describes one segment object or page. Rejects with a Trouble, which is "object-missing" if the object does not exist. */
 export async function reportObject(
   key: string,
   cluster: AuditedCluster,
@@ -131,7 +131,10 @@ export async function reportObject(
   return { ...written, kind: isMergedKey(key) ? "merge" : "upload", ...writer, ...status, parts, damage };
 }
 
-/** With an index, only the logs that can have the object are walked. */
+/**
+ * Finds out what refers to the object, in the metadata or in pages. If the object's `index` is given, only the pages of the partitions in
+ * that index are read.
+ */
 async function findStatus(
   key: string,
   index: SegmentIndex | undefined,

@@ -2,8 +2,9 @@
  * Visits every stored offset range of every partition, also those listed in metadata pages in the bucket. Then it visits the objects listed
  * in unreferenced pages. Only the pages that are being walked are held in memory.
  *
- * Brokers page in and delete meanwhile. If a page is gone for that reason, its log is walked again by a newer image. So an object may be
- * visited twice. One that stays in use during the whole walk is never left out, unless its page is lost.
+ * Meanwhile brokers may move a page's entries back into the metadata, and delete the page. Its partition is then walked again with newer
+ * metadata, so an object may be visited twice. An object that stays in use during the whole walk is never left out, unless its page is
+ * lost.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -15,28 +16,28 @@ import type { SegmentObject } from "../metadata/range-run.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 
 export interface WalkedLog {
-  /** The topic, which may be a hidden fork. */
+  /** The topic, which may be a hidden one that retains deleted records for an undo. */
   readonly topic: TopicState;
   readonly partition: number;
 }
 
 export interface PlacedRange {
-  /** The range as its log has it. A fork's range may be cut. */
+  /** The offset range as its partition uses it. A forked topic may use only its first part. */
   readonly range: PageMember;
-  /** This is undefined if nothing refers to the range. */
+  /** The partition that uses the range, or undefined if none does. */
   readonly log: WalkedLog | undefined;
   /** The pages that lead to the range, beginning with the one in the image. This is empty if the range is in the image itself. */
   readonly pages: readonly SegmentObject[];
 }
 
-/** A page that several forks share is lost once for each of them. */
+/** A page (an index object) that cannot be read. If several forked topics share it, it is reported once for each of them. */
 export interface LostPage extends PlacedRange {
   /** The damage, or undefined if the page is missing. */
   readonly damage: string | undefined;
 }
 
 export interface WalkOptions {
-  /** Pages are visited too, before their members. */
+  /** Called for each offset range. It is called for a page (an index object) too, before the ranges that the page lists. */
   readonly visit: (placed: PlacedRange) => void;
   readonly isWanted?: (log: WalkedLog) => boolean;
   readonly onProgress?: ((text: string) => void) | undefined;
@@ -50,7 +51,10 @@ export function hasPages(image: ClusterImage): boolean {
   return Iterator.from(image.objects()).some(({ object }) => object.page !== undefined);
 }
 
-/** Returns the pages that cannot be read. It has then seen every log and page of the image. Rejects with a Trouble. */
+/**
+ * Visits every offset range of the cluster, and returns the pages that cannot be read. When it resolves, it has seen every partition and
+ * page of the newest metadata that was read. Rejects with a Trouble.
+ */
 export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promise<readonly LostPage[]> {
   return new PageWalk(cluster, options).run();
 }
@@ -68,7 +72,10 @@ export async function findPlaces(
   return { places: Map.groupBy(newest.values(), ({ range }) => range.object.key), lost };
 }
 
-/** Returns the places that their logs still have, by the cluster's newest image. A lost page counts as leading there. */
+/**
+ * Returns those of `places` that their partitions still use, according to the newest cluster metadata. A range behind an unreadable page
+ * counts as used.
+ */
 export async function selectInUse(cluster: AuditedCluster, places: readonly PlacedRange[]): Promise<readonly PlacedRange[]> {
   await cluster.log.readToEnd();
   const verdicts = await Promise.all(places.map((placed) => isInUse(cluster, placed)));
@@ -85,7 +92,7 @@ async function isInUse(cluster: AuditedCluster, { range: { object, baseOffset },
   return range?.object.key === object.key;
 }
 
-/** Returns the damage as a text, and undefined for a missing page. */
+/** Returns the entries of a page. For a damaged page it returns a description of the damage, and for a missing page undefined. */
 async function tryReadPage(cluster: AuditedCluster, page: SegmentObject): Promise<readonly PageMember[] | string | undefined> {
   try {
     return await cluster.readPage(page);
@@ -108,7 +115,10 @@ class PageWalk {
     this.#options = options;
   }
 
-  /** A round takes what is new since the last one: forks, and pages that have lost their references. */
+  /**
+   * Walks in rounds until no new page is found. Each round covers what is new since the last one: forked topics, and pages that have become
+   * unreferenced.
+   */
   async run(): Promise<readonly LostPage[]> {
     const { log } = this.#cluster;
     for (let round = 0; round < MAX_ROUNDS; round++) {
@@ -156,7 +166,10 @@ class PageWalk {
     return unread.filter(({ range, pages }) => log.image.getObject((pages[0] ?? range.object).key)?.object.page !== undefined);
   }
 
-  /** Only the lowest pages are read in parallel, which bounds the requests. */
+  /**
+   * Visits `ranges` and everything that their pages list, and returns the pages that cannot be read. Only pages that list no other pages
+   * are read in parallel, which bounds the number of requests.
+   */
   async #descend(ranges: readonly PageMember[], log: WalkedLog | undefined, pages: readonly SegmentObject[]): Promise<readonly LostPage[]> {
     const unread: LostPage[] = [];
     const open = async (range: PageMember): Promise<void> => {
@@ -168,7 +181,8 @@ class PageWalk {
         return;
       }
       const own = log === undefined ? members : cutMembers(members, range.endOffset);
-      // What lies beyond a fork's end stays in the bucket as long as the page does.
+      // // A forked topic may use only a page's first entries. The others are visited as unused, because they stay in the bucket as long as
+      // the page does.
       const rest = members.slice(own.length);
       const path = [...pages, range.object];
       unread.push(...(await this.#descend(own, log, path)), ...(await this.#descend(rest, undefined, path)));

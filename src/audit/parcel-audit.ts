@@ -1,7 +1,7 @@
 /**
  * Audits the objects below `parcels/`, which are temporary objects that relay records between zones. Nothing durable refers to one, so none
- * can be missing or corrupt. Those of a running broker are temporary. Those of an ended epoch are orphans. They lie in the cluster's
- * bucket, and in the buckets of zones that the metadata log notes.
+ * can be missing or corrupt. Those of a running broker are temporary. Those of a broker that has stopped or restarted are orphans. They lie
+ * in the cluster's bucket, and in the zone buckets that the metadata log names.
  */
 import { keepTrouble, nonRetryable } from "../base/trouble.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -32,7 +32,7 @@ export interface ParcelReport {
 
 /** The counts cover only the temporary objects. */
 export interface ParcelSummary extends ObjectCount {
-  /** Why buckets of zones could not be listed. */
+  /** The error message for each zone bucket that could not be listed. */
   readonly unlisted: string[];
 }
 
@@ -63,7 +63,7 @@ export async function auditParcels(
       summary.unlisted.push(keepTrouble(error).message);
     }
   }
-  // A writer may have registered during the listing.
+  // // Read the metadata log again, because a broker that wrote a listed object may have registered during the listing.
   if (listed.length > 0) await log.readToEnd();
   for (const { objects, where, isSwept } of listed) {
     for (const { key, sizeBytes } of objects) {
@@ -78,7 +78,10 @@ export async function auditParcels(
   return summary.objects + summary.unlisted.length === 0 ? undefined : summary;
 }
 
-/** Returns undefined if the object is not an orphan. A writer that has ended during the listing may have deleted its parcels since. */
+/**
+ * Explains why a relay object (parcel) is an orphan, or returns undefined if it is not one. It is not one if its writer stopped only during
+ * the listing, because the writer may have deleted it since.
+ */
 function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, isSwept: (epoch: number) => boolean): string | undefined {
   const epoch = parseParcelKey(key)?.brokerEpoch;
   if (epoch === undefined || epoch > after.slot) return "no broker of this cluster wrote it; it can be deleted";
@@ -98,7 +101,7 @@ export function tryParseParcelPath(text: string, clusterId: string): string | un
   return key;
 }
 
-/** `key` is a parcel's. Rejects with a Trouble, "object-missing" when it is not there. */
+/** Describes the relay object (parcel) with that key. Rejects with a Trouble, which is "object-missing" if the object does not exist. */
 export async function reportParcel(key: string, cluster: AuditedCluster, openSideStore: OpenSideStore): Promise<ParcelReport> {
   const { image } = cluster.log;
   const { brokerEpoch } = parseParcelKey(key)!;

@@ -17,8 +17,8 @@ export interface Reference {
   /** The topic id under which the object stores the data. A fork shares the objects of the topic that it was made from. */
   readonly storedTopicId: string;
   /**
-   * "producer-state" is the newest checkpoint of the partition, without which it cannot be opened. Only a restore reads
-   * "uncleaned-records".
+   * What the object holds. "producer-state" is the partition's newest checkpoint, without which it cannot be opened. "uncleaned-records"
+   * are records as they were before log compaction, which only a restore reads.
    */
   readonly what: "records" | "uncleaned-records" | "producer-state";
   /** The first offset of the records. A producer state has all records up to `endOffset`. */
@@ -79,7 +79,7 @@ export function countUncleanedReferences(image: ClusterImage): ReadonlyMap<numbe
   return counts;
 }
 
-/** Returns the part of `references` that damage makes unreadable. */
+/** Returns the parts of `references` that lie in the damaged blocks or checkpoints of a segment object. */
 export function selectDamaged(references: readonly Reference[], segment: CheckedSegment): readonly Reference[] {
   const { index, damagedBlocks, damagedCheckpoints } = segment;
   if (index === undefined) return references;

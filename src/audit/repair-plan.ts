@@ -2,9 +2,9 @@
  * Plans how to rebuild lost metadata pages (objects that list old segment objects), from the indexes of the segment objects that nothing
  * refers to. `recovery/page-repair.ts` carries it out.
  *
- * The number of an object tells a fork under which topic it holds its blocks, and the numbers are lost with the page. So each object gets
- * an unused number from the span that implies the same topic. That is why all pages are repaired together: no number may hide in a lost
- * one.
+ * Each object has a number in the metadata, which is lost with the page. A forked topic uses that number to tell whether the object stores
+ * its records under its own topic id or under its source's. So each object gets an unused number that implies the same topic. That is why
+ * all pages are repaired together: a number that seems unused must not be in another lost page.
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { nonRetryable } from "../base/trouble.ts";
@@ -20,10 +20,12 @@ import { WalkedObjects } from "./walked-objects.ts";
 
 export interface PlannedRepair {
   readonly objectKey: string;
-  /** This is undefined if nothing refers to the page. */
+  /** The partition that uses the lost page, or undefined if nothing refers to the page. */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
-  /** The readable pages that lead to it, from the image on. They are paged in first. */
+  /**
+   * The readable pages that lead to the lost page, the topmost first. Their entries must be moved back into the metadata before the repair.
+   */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
   readonly members: readonly PageMember[];
   readonly listedCount: number;
@@ -32,7 +34,7 @@ export interface PlannedRepair {
   readonly lost: readonly Reference[];
 }
 
-/** Rejects with a Trouble. */
+/** Returns a repair for each page that is missing or damaged. Rejects with a Trouble. */
 export async function planRepairs(
   cluster: AuditedCluster,
   crc32c: Crc32c,
@@ -78,7 +80,10 @@ export async function planRepairs(
   return repairs;
 }
 
-/** Takes the ranges that lie in the page out of `unnamed`, which is in the order of offsets. */
+/**
+ * Removes from `unnamed` the ranges that the lost page must have listed, and returns them. `unnamed` has the ranges of unreferenced
+ * objects, in offset order.
+ */
 function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): readonly UnnamedRange[] {
   const { topic, partition } = log!;
   const found = [...unnamed].filter(({ storedAs, baseOffset }) => {
@@ -95,14 +100,20 @@ function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): read
   return found;
 }
 
-/** Returns the offset up to which the topic has the records that are stored under that stream. */
+/**
+ * Returns the offset up to which the topic includes the records that are stored under the partition `storedAs`. That is the topic's own
+ * partition, or one of a topic that it was forked from.
+ */
 function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): number {
   if (storedAs.topicId === topicId) return Number.POSITIVE_INFINITY;
   const at = fork?.sources.findIndex((source) => source.topicId === storedAs.topicId) ?? -1;
   return at < 0 ? 0 : Math.min(...fork!.sources.slice(at).map(({ endOffsets }) => endOffsets[storedAs.partition] ?? 0));
 }
 
-/** A range begins where the one before it ends, as it does after log compaction. A page keeps the offsets of its own list. */
+/**
+ * Turns the found ranges into the entries of the rebuilt page. Each range begins where the one before it ends, as it does after log
+ * compaction. An entry that is itself a page keeps its own offsets.
+ */
 function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], numbers: FreeNumbers): readonly PageMember[] {
   return found.map(({ storedAs, object, ...range }, at) => {
     let [from, to] = [0, users[0]!.range.object.number];
@@ -114,7 +125,8 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
     }
     const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
     const { nodeId, walId } = users[0]!.range.object;
-    // Records without a timestamp age from their upload, whose time is lost with the page.
+    // // Retention ages records without a timestamp from their upload time, which is lost with the page. So use the page's newest
+    // timestamp.
     const maxTimestampMs = range.maxTimestampMs < 0 ? users[0]!.range.maxTimestampMs : range.maxTimestampMs;
     return { ...range, baseOffset, maxTimestampMs, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
   });
@@ -132,7 +144,10 @@ function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Ref
   );
 }
 
-/** The object numbers below a limit that no object has. The metadata log never assigns them again. */
+/**
+ * Tracks the object numbers below a limit that no object has. They are free for rebuilt pages, because the metadata log never assigns them
+ * again.
+ */
 class FreeNumbers {
   readonly #limit: number;
   readonly #taken: Uint8Array;

@@ -3,7 +3,8 @@
  * days, so the position is saved continually, and the next run continues there. Objects that are created before that position are left to
  * the next round.
  *
- * Members of pages are known from one walk at the beginning. The audit before it has verified the pages themselves.
+ * The objects that are listed only in pages (index objects) are found by reading all pages once at the beginning. The audit, which runs
+ * first, has verified the pages themselves.
  */
 
 import { RateLimiter } from "../base/rates/rate-limiter.ts";
@@ -41,15 +42,18 @@ export interface ScrubOptions {
 
 const SAVE_EVERY_MS = 1_000;
 
-/** An object that was not whole when it was read. */
+/** An object that was missing or damaged when it was read. */
 interface Suspect {
   readonly key: string;
   readonly sizeBytes: number;
-  /** This is undefined if the object is missing. */
+  /** The result of verifying the object's checksums, or undefined if the object is missing. */
   readonly segment: CheckedSegment | undefined;
 }
 
-/** Returns what the whole round has verified. Rejects with a Trouble of the store. The position is kept then. */
+/**
+ * Verifies the checksums of all referenced objects. Returns the totals of the whole round, including earlier runs. Rejects with a Trouble
+ * of the object store, and the saved position is then kept.
+ */
 export async function scrubBucket(options: ScrubOptions): Promise<Readonly<ObjectCount>> {
   const { cluster, world, bytesPerSecond, state, save, known, onProgress } = options;
   const { store, log } = cluster;
@@ -58,7 +62,10 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   const verified = { objects: 0, bytes: 0, ...state?.verified };
   const walked = new WalkedObjects();
   if (hasPages(log.image)) await walkPages(cluster, { visit: (placed) => walked.add(placed) });
-  /** The suspects that are not in the image. Finding them takes a walk over the pages, which they share. */
+  /**
+   * The missing or damaged objects that the metadata does not list directly. They are collected, so that one walk over the pages finds them
+   * all.
+   */
   const members: Suspect[] = [];
   const verify = async (key: string): Promise<number> => {
     const { sizeBytes, suspect } = await verifyObject(key, options);
@@ -109,7 +116,10 @@ async function verifyObject(
   }
 }
 
-/** Returns false if the object was merged or has expired meanwhile. */
+/**
+ * Reports a missing or damaged object that the metadata lists directly. Returns false instead if the object was merged or has expired
+ * meanwhile.
+ */
 function reportInImage(suspect: Suspect, { cluster: { log }, report }: ScrubOptions): boolean {
   const { key } = suspect;
   if (!log.image.isReferenced(key)) return false;
@@ -117,7 +127,7 @@ function reportInImage(suspect: Suspect, { cluster: { log }, report }: ScrubOpti
   return true;
 }
 
-/** Returns the keys of those that are no longer in use. */
+/** Reports the missing or damaged objects that pages still list as used. Returns the keys of the others, which are no longer in use. */
 async function reportInPages(suspects: readonly Suspect[], { cluster, report }: ScrubOptions): Promise<ReadonlySet<string>> {
   const keys = new Set(suspects.map(({ key }) => key));
   if (keys.size === 0) return keys;

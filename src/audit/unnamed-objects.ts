@@ -1,4 +1,7 @@
-/** Finds the segment objects that a lost metadata page may have listed: settled ones that no image or readable page refers to. */
+/**
+ * Finds the segment objects that a lost metadata page may have listed. Those are the objects that neither the metadata nor a readable page
+ * refers to, and that the cleanup of abandoned uploads would not delete.
+ */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { DamagedBytes } from "../metadata/byte-codec.ts";
@@ -14,9 +17,11 @@ import { isPageKey } from "../storage/upload/object-keys.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 import { WalkedObjects } from "./walked-objects.ts";
 
-/** A range whose object has no number and no known writer. */
+/** An offset range in an object that nothing refers to. The object's number and writer are unknown. */
 export interface UnnamedRange extends RangeEntry {
-  /** For a page, the stream of its first records. */
+  /**
+   * The topic id and partition under which the object stores the records. For a page, it is that of the first object that the page lists.
+   */
   readonly storedAs: StreamId;
 }
 
@@ -33,7 +38,10 @@ export interface UnnamedSearch {
 const PARALLEL_REQUESTS = 32;
 const UNKNOWN = { number: 0, nodeId: 0, walId: "" };
 
-/** A lost page may have listed pages. Those are returned, and their members are not. Rejects with a Trouble of the store. */
+/**
+ * Returns the offset ranges of the objects that nothing refers to, in offset order. A lost page may have listed other pages. Those are
+ * returned, and the objects that they list are not. Rejects with a Trouble of the object store.
+ */
 export async function findUnnamedRanges(search: UnnamedSearch): Promise<readonly UnnamedRange[]> {
   const listed = new WalkedObjects();
   await forEachUnnamed(search, async ({ key }) => {
@@ -65,7 +73,10 @@ async function forEachUnnamed({ cluster, named, onProgress }: UnnamedSearch, vis
   }
 }
 
-/** Also returns undefined for a page whose members are referenced elsewhere. Such a page was paged in, and has come back from a backup. */
+/**
+ * Returns the entries of an unreferenced page, or undefined if it is missing or damaged. It also returns undefined if the listed objects
+ * are referenced elsewhere. Such a page is obsolete, and has come back from a backup.
+ */
 async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedSearch): Promise<readonly PageMember[] | undefined> {
   const bytes = await cluster.store.get(key);
   try {
@@ -78,7 +89,10 @@ async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedS
   }
 }
 
-/** Returns undefined if the object is unreadable, or does not have exactly one range, as a member of a page does. */
+/**
+ * Returns the offset range that an unreferenced object holds. Returns undefined if the object is unreadable or has records of several
+ * partitions, because a page lists only objects with one partition.
+ */
 async function describeObject(
   { key, sizeBytes }: Pick<ObjectInfo, "key" | "sizeBytes">,
   search: UnnamedSearch,

@@ -1,12 +1,13 @@
 /**
  * Compares the WAL objects below `wal/` with the metadata, in the cluster's bucket and in every other bucket that has stored a WAL replica.
  *
- *   missing    the header of a listed side, without which its WAL cannot be taken over
- *   orphaned   an object of a WAL that the log does not know. A fence is never one, because it must outlast its WAL.
+ * - missing: The header of a WAL replica that is in use. Without it, the WAL cannot be recovered in a failover.
+ * - orphaned: An object of a WAL that the metadata log does not know. A fence object is never an orphan, because it must outlast its WAL.
  *
- * A backup of a cluster names the same other buckets as the original. So an orphan there may be the only copy of the original's records.
+ * A copy of a cluster names the same other buckets as the original. So an orphan there may be the only copy of the original's records.
  *
- * A side's objects are created after the slot that registers its WAL, so the image after the listing knows every WAL that is in use.
+ * A WAL is registered in the metadata log before its replica's objects are created. So the metadata that is read after the listing knows
+ * every WAL that is in use.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -23,18 +24,18 @@ import { countObject, type ObjectCount, type ReportFinding, SHARED_BUCKET_ADVICE
 
 export interface WalSummary {
   readonly inUse: ObjectCount;
-  /** The objects of retired WALs, and of sides that a mirror has left. */
+  /** The objects that brokers will delete: those of retired WALs, and of replicas that a WAL no longer uses. */
   readonly awaitingSweep: ObjectCount;
   fences: number;
   /** The files below `rescued/`. This is absent if there are none. */
   rescued?: ObjectCount;
-  /** Why other buckets could not be listed. */
+  /** The error message for each other bucket that could not be listed. */
   readonly unlisted: string[];
 }
 
 export interface WalAuditOptions {
   readonly cluster: AuditedCluster;
-  /** `store` is as in `SidePlace`. */
+  /** Opens a bucket that has stored a WAL replica. `store` is the bucket's location as the metadata log has it. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   readonly report: ReportFinding;
 }
@@ -89,7 +90,7 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
     const { key, sizeBytes } = object;
     const use = describeWalUse(object, log.image);
     if (use !== "orphaned") countObject(use === "in use" ? summary.inUse : summary.awaitingSweep, sizeBytes);
-    // A sweep may have deleted it and removed its WAL since the listing.
+    // // Check that the object still exists. Since the listing, a broker may have deleted it and removed its WAL from the metadata.
     else if ((await store.head(key)) !== undefined) report({ finding: "orphaned", key, sizeBytes, detail: orphan, unreadable: [] });
   }
   for (const key of before.intersection(listHeaderKeys(log.image, place))) {
@@ -98,7 +99,10 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
   }
 }
 
-/** A header is durable before the log sees its WAL opened, or lists its side after that. */
+/**
+ * Returns the keys of the WAL replica headers that must exist in the bucket `place`. A header is durable before the metadata log records
+ * its WAL as opened, or lists a later replica.
+ */
 function listHeaderKeys(image: ClusterImage, place: string): Set<string> {
   const needed = [...image.remoteWals()].filter((remoteWal) => isInUse(remoteWal) && image.getWal(remoteWal.walId)?.walEpoch !== 0);
   const here = needed.filter(({ side }) => trySideStore(side.place) === place);

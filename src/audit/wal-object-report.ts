@@ -19,7 +19,7 @@ export interface WalObjectReport {
   readonly walId: string;
   readonly sideNumber: number;
   readonly use: WalObjectUse;
-  /** Only an object with commits has content. `endLsn` is the LSN of the next key. */
+  /** What the object contains, if it has WAL commits. `endLsn` is the WAL position at which the next object begins. */
   readonly content: { readonly lsn: number; readonly endLsn: number; readonly commits: number; readonly batches: number } | null;
   readonly damage: readonly string[];
 }
@@ -30,7 +30,10 @@ export function tryParseWalKey(text: string): string | undefined {
   return key !== undefined && parseSideKey(key) !== undefined ? key : undefined;
 }
 
-/** `key` comes from `tryParseWalKey`. Rejects with a Trouble, "object-missing" when it is not there. */
+/**
+ * Reads and describes one WAL object. `key` comes from `tryParseWalKey`. Rejects with a Trouble, which is "object-missing" if the object
+ * does not exist.
+ */
 export async function reportWalObject(key: string, { store, log }: AuditedCluster, crc32c: Crc32c): Promise<WalObjectReport> {
   const { walId, sideNumber, lsn, isOfCopy } = parseSideKey(key)!;
   const [info, bytes] = [await store.head(key), await store.get(key)];

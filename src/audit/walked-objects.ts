@@ -1,12 +1,15 @@
 /**
- * The set of segment objects that the metadata pages list, in four bytes each. A petabyte has 100 million, whose keys do not fit into
- * memory. A writer counts its keys, so the count is an object's place in a table. The entry has a hash of its key and size, and what it is
- * used for.
+ * The set of segment objects that the metadata pages list, in four bytes for each object. A petabyte has 100 million objects, whose keys do
+ * not fit into memory. Each key contains its writer's counter, which serves as the object's index in a table for that writer. The table's
+ * entry has a hash of the key and size, and what the object is used for.
  */
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { PlacedRange } from "./page-walk.ts";
 
-/** An entry stores the index into this list plus 1. An earlier use wins, because forks share pages that they use in part. */
+/**
+ * What an object is used for. A table entry stores the index into this list plus 1. If an object has several uses, the earliest in the list
+ * wins. That happens when forked topics share a page, and some use only part of it.
+ */
 const USES = ["referenced", "keptAfterMerge", "garbage"] as const;
 export type WalkedUse = (typeof USES)[number];
 
@@ -43,7 +46,7 @@ export class WalkedObjects {
     if (use === 1) this.#unlistedCount += 1;
   }
 
-  /** Returns undefined if the walk has found no object with this key and size. */
+  /** Returns what the object is used for, or undefined if no object with this key and size was added. */
   getUse(object: SizedKey): WalkedUse | undefined {
     return USES[(this.#get(object) & USE_MASK) - 1];
   }
