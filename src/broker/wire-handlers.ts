@@ -42,6 +42,7 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
   const { applications } = inputs.server;
   applications.topics = { metadata, topicRules };
   applications.forcedAborts = transactions.forcedAborts;
+  applications.findDeparture = (groupId, memberId) => groups.history.findDeparture(groupId, memberId);
   const draining = new AbortController();
   services.add("begun", { close: () => draining.abort() });
   return createApiHandlers({

@@ -30,7 +30,7 @@ import { reportUnreadable } from "../coordinator/unreadable-records.ts";
 import { getGroupState, isFollowed } from "../metadata/links/group-states.ts";
 import { LINKED_GROUPS } from "../metadata/links/link-maps.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
-import type { AnyGroup, AnyMemberGroup } from "./any-group.ts";
+import { type AnyGroup, type AnyMemberGroup, findMember } from "./any-group.ts";
 import { ClassicGroup } from "./classic/classic-group.ts";
 import type { GroupHost, GroupView, StoredGroup } from "./classic/group-host.ts";
 import { StoredGroups } from "./classic/stored-groups.ts";
@@ -189,6 +189,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     });
     if (this.#isClosed()) return;
     this.#state = "active";
+    // The commits that were replayed from the log are not news.
+    this.offsets.rewinds = [];
     for (const group of this.#groups.values()) {
       if (group.kind !== "classic") continue;
       group.startSessions();
@@ -244,6 +246,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   #endTransaction(producerId: number, isCommit: boolean): void {
     for (const { groupId } of applyMarker(this, producerId, isCommit)) this.#getOrCreate(groupId);
+    if (this.offsets.rewinds?.length) this.history.noteRewinds(this.offsets.rewinds.splice(0), "transaction");
   }
 
   #applyStoredGroup(groupId: string, stored: StoredGroup | undefined): void {
@@ -325,11 +328,16 @@ export class CoordinatorShard implements GroupHost, LogShard {
     // The WAL stays full. This commit times out like those before it, but leaves no batch in memory.
     if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
     this.history.noteCommit(groupId, known?.getMembership(request.memberId), request.offsets);
-    return this.putOffsets(groupId, request.offsets, request.retentionMs);
+    return this.putOffsets(groupId, request.offsets, request.retentionMs, request.memberId);
   }
 
   /** Stores offsets without checking the group's membership. A cluster link calls it too. */
-  putOffsets(groupId: string, offsets: CommitRequest["offsets"], retentionMs?: bigint): ReturnType<CoordinatorShard["commit"]> {
+  putOffsets(
+    groupId: string,
+    offsets: CommitRequest["offsets"],
+    retentionMs?: bigint,
+    memberId = "",
+  ): ReturnType<CoordinatorShard["commit"]> {
     const nowMs = this.wallMs();
     const expireTimestampMs = retentionMs === undefined ? undefined : BigInt.asIntN(64, BigInt(nowMs) + retentionMs);
     const { settings, maxBatchBytes, crc32c, metrics } = this.#options;
@@ -343,6 +351,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     // The group's own string is the key of its offsets, so their map compares no characters.
     const group = this.#getOrCreate(groupId);
     for (const at of accepted) applyOffset(this, group.groupId, at, toCommitted(at, nowMs, expireTimestampMs), undefined, false);
+    if (this.offsets.rewinds?.length) this.history.noteRewinds(this.offsets.rewinds.splice(0), findMember(group, memberId) ?? "other");
     metrics.commits.add(accepted.length);
     const { promise, resolve } = this.#answers.create<typeof results>();
     this.#log.append(batches, () => resolve(results));

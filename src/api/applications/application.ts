@@ -2,16 +2,19 @@
  * What a broker remembers about one application, which is a user and a client id. Every list here is short, and every text is cut.
  *
  * Rates need no timer. Time is divided into periods of 30 s, and a rate is the mean of the last period and the current one. The next
- * request or report ends a period that is over.
+ * request or report ends a period that is over, which then becomes a step of the trend.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import { sumSteps, TREND_STEP_MS, Trend } from "../../base/rates/trend.ts";
 import { cutText as cutTo } from "../../base/text/cut-text.ts";
 import {
   type ApplicationFields,
   type ClientErrorFields,
   type ClientHintFields,
+  type ClientsRequest,
   type ClientTopicFields,
+  type ClientTrendFields,
   MAX_NAME_CHARS,
 } from "../../protocol/clients/clients-report.ts";
 import type { Explanation } from "./explanation.ts";
@@ -20,7 +23,7 @@ import { MetadataRequests } from "./metadata-requests.ts";
 import { UsedNames } from "./used-names.ts";
 import type { WrittenRecords } from "./written-records.ts";
 
-const PERIOD_MS = 30_000;
+const PERIOD_MS = TREND_STEP_MS;
 export const REMEMBERED_MS = 3_600_000;
 /** The time for which a hint is kept after the client last showed the behaviour. */
 const HINT_MS = 300_000;
@@ -40,6 +43,8 @@ interface RememberedError {
   count: number;
   readonly firstMs: number;
   lastMs: number;
+  /** A routine error has none. */
+  readonly trend: Trend | undefined;
 }
 
 /** An amount in the current period and in the one before. */
@@ -51,6 +56,11 @@ class Amount {
     this.previous = keepsCurrent ? this.current : 0;
     this.current = 0;
   }
+}
+
+/** An amount whose past rates are kept. */
+class Total extends Amount {
+  readonly perSecond = new Trend();
 }
 
 export class TopicUse {
@@ -76,6 +86,9 @@ export class Application {
   readonly zones: string[] = [];
   readonly groups = new UsedNames();
   readonly transactionalIds = new UsedNames();
+  /** The topics that were created automatically, because the application asked for their metadata. */
+  readonly createdTopics = new UsedNames();
+  readonly newProducers = new Trend();
   /** Whether the application has tried to consume, even without success. Looking up or joining a group counts as consuming. */
   hasConsumed = false;
   hasProduced = false;
@@ -83,14 +96,15 @@ export class Application {
   metadataRequests: MetadataRequests | undefined = new MetadataRequests();
   /** The time when the application last read or wrote a topic. */
   lastRecordsMs = Number.NEGATIVE_INFINITY;
-  connections = 0;
   lastMs: number;
   habits = new Habits();
   readonly #firstMs: number;
-  readonly #requests = new Amount();
-  readonly #producedBytes = new Amount();
-  readonly #fetchedBytes = new Amount();
-  readonly #throttledMs = new Amount();
+  #connections = 0;
+  readonly #pastConnections = new Trend();
+  readonly #requests = new Total();
+  readonly #producedBytes = new Total();
+  readonly #fetchedBytes = new Total();
+  readonly #throttledMs = new Total();
   #periodMs: number;
   #previousPeriodMs: number;
   /** The time up to `countedMs` is in `#throttledMs`. */
@@ -105,6 +119,10 @@ export class Application {
     this.principal = principal;
     this.clientId = clientId;
     this.lastMs = this.#firstMs = this.#periodMs = this.#previousPeriodMs = nowMs;
+  }
+
+  get connections(): number {
+    return this.#connections;
   }
 
   get hasProblems(): boolean {
@@ -129,6 +147,12 @@ export class Application {
   remember(list: string[], value: string | undefined): void {
     if (value === undefined || list.includes(cutText(value))) return;
     if (list.push(cutText(value)) > MAX_VALUES) list.shift();
+  }
+
+  /** `change` is 1 for a connection that joins the application, and -1 for one that leaves it. */
+  countConnection(change: 1 | -1, nowMs: number): void {
+    this.#connections += change;
+    this.#pastConnections.set(nowMs, this.#connections);
   }
 
   countRequest(nowMs: number): void {
@@ -180,7 +204,9 @@ export class Application {
     const isDue = known === undefined || nowMs - known.explainedMs >= EXPLAIN_EVERY_MS;
     const explanation = isDue ? cutExplanation(explain()) : known.explanation;
     const explainedMs = isDue ? nowMs : known.explainedMs;
-    errors.push({ key, explanation, explainedMs, count: (known?.count ?? 0) + count, firstMs: known?.firstMs ?? nowMs, lastMs: nowMs });
+    const { firstMs = nowMs, trend = key.isRoutine ? undefined : new Trend() } = known ?? {};
+    trend?.add(nowMs, count);
+    errors.push({ key, explanation, explainedMs, count: (known?.count ?? 0) + count, firstMs, lastMs: nowMs, trend });
     return isDue ? explanation : undefined;
   }
 
@@ -190,7 +216,12 @@ export class Application {
   }
 
   /** `toWallMs` converts a time. `findTopicName` returns undefined for the id of a deleted topic. */
-  report(nowMs: number, toWallMs: (atMs: number) => number, findTopicName: (key: string) => string | undefined): ApplicationFields {
+  report(
+    nowMs: number,
+    toWallMs: (atMs: number) => number,
+    findTopicName: (key: string) => string | undefined,
+    trends?: ClientsRequest["trends"],
+  ): ApplicationFields {
     this.advance(nowMs);
     this.#settleThrottle(nowMs);
     this.#collectHints(nowMs);
@@ -226,7 +257,7 @@ export class Application {
       rates: { producedBytes: toRate(this.#producedBytes), fetchedBytes: toRate(this.#fetchedBytes), requests: toRate(this.#requests) },
       throttledShare: Math.min(1, toRate(this.#throttledMs) / 1000),
       topics: [...topics.values()],
-      errors: errors.map(({ key, explanation: { reason, remedy, consumerRemedy, unexplainedEpoch }, count, firstMs, lastMs }) => ({
+      errors: errors.map(({ key, explanation: { reason, remedy, consumerRemedy, unexplainedEpoch }, count, firstMs, lastMs, trend }) => ({
         ...key,
         reason,
         remedy: (this.hasConsumed && !this.hasProduced ? consumerRemedy : undefined) ?? remedy ?? null,
@@ -235,11 +266,28 @@ export class Application {
         count,
         firstMs: toWallMs(firstMs),
         lastMs: toWallMs(lastMs),
+        ...(trends !== undefined && trend !== undefined && { steps: trend.list(nowMs) }),
       })),
       hints: Array.from(this.#hints?.values() ?? [], ({ name, text }) => ({ name, text })),
       ...(this.metadataRequests !== undefined && { givenAddresses: this.metadataRequests.givenAddresses }),
       groups: this.groups.listSince(nowMs - REMEMBERED_MS),
       transactionalIds: this.transactionalIds.listSince(nowMs - REMEMBERED_MS),
+      newProducers: sumSteps(this.newProducers.list(nowMs)),
+      createdTopics: this.createdTopics.listSince(nowMs - REMEMBERED_MS).filter((name) => findTopicName(name) === name),
+      ...(trends === "all" && { steps: this.#listSteps(nowMs, toRate) }),
+    };
+  }
+
+  /** The current period is not over, so its step has the present rate. */
+  #listSteps(nowMs: number, toRate: (amount: Amount) => number): ClientTrendFields {
+    const listRates = (total: Total): number[] => [...total.perSecond.list(this.#periodMs).slice(0, -1), toRate(total)];
+    return {
+      connections: this.#pastConnections.list(nowMs),
+      newProducers: this.newProducers.list(nowMs),
+      producedBytes: listRates(this.#producedBytes),
+      fetchedBytes: listRates(this.#fetchedBytes),
+      requests: listRates(this.#requests),
+      throttledShare: listRates(this.#throttledMs).map((ms) => Math.min(1, ms / 1000)),
     };
   }
 
@@ -250,7 +298,10 @@ export class Application {
     this.#settleThrottle(beginsMs);
     this.#collectHints(this.lastMs);
     this.habits = new Habits();
-    for (const amount of [this.#requests, this.#producedBytes, this.#fetchedBytes, this.#throttledMs]) amount.endPeriod(isRecent);
+    for (const total of [this.#requests, this.#producedBytes, this.#fetchedBytes, this.#throttledMs]) {
+      total.perSecond.add(this.#periodMs, (1000 * total.current) / PERIOD_MS);
+      total.endPeriod(isRecent);
+    }
     for (const { produced, fetched } of this.#topics?.values() ?? []) {
       produced?.endPeriod(isRecent);
       fetched?.endPeriod(isRecent);

@@ -22,9 +22,11 @@ import {
   type ClientsReport,
   type ClientsRequest,
   isNamed,
+  toIdFilter,
   toNameFilter,
 } from "../../protocol/clients/clients-report.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
+import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { ForcedAbort } from "../../transaction/forced-aborts.ts";
@@ -75,6 +77,8 @@ export class Applications {
   readonly claims = new BoundedMap<string, TransactionalClaim>(MAX_CLAIMS);
   /** The transactions that this broker's transaction coordinator has aborted by force, by transactional id. */
   forcedAborts: ReadonlyMap<string, ForcedAbort> = new Map();
+  /** Returns why a member has gone from a group that this broker coordinates, if the group's history still has it. */
+  findDeparture: (groupId: string, memberId: string) => RebalanceCause | undefined = () => undefined;
   readonly fetchPositions = new FetchPositions();
   readonly writtenTopics: WrittenTopics;
   readonly #all = new Map<string, Application>();
@@ -121,7 +125,7 @@ export class Applications {
     const application = this.#all.get(key) ?? this.#add(key, principal, clientId, nowMs, isLasting);
     this.#gone.quiet.delete(application);
     this.#gone.troubled.delete(application);
-    application.connections++;
+    application.countConnection(1, nowMs);
     application.remember(application.addresses, host);
     return application;
   }
@@ -131,7 +135,8 @@ export class Applications {
   }
 
   leave(application: Application, host: string): void {
-    if (--application.connections > 0 || application === this.#others) return;
+    application.countConnection(-1, this.options.clock.monotonicMs());
+    if (application.connections > 0 || application === this.#others) return;
     const gone = application.hasProblems ? this.#gone.troubled : this.#gone.quiet;
     gone.set(application, toKey(application.principal, application.clientId, host));
   }
@@ -207,7 +212,7 @@ export class Applications {
     const applications = [...this.#all.values(), ...(this.#others === undefined ? [] : [this.#others])].filter(this.#toFilter(request));
     const toWallMs = (atMs: number): number => Math.round(wallMs - (nowMs - atMs));
     return {
-      applications: applications.map((each) => each.report(nowMs, toWallMs, (key) => this.findTopic(key)?.name)),
+      applications: applications.map((each) => each.report(nowMs, toWallMs, (key) => this.findTopic(key)?.name, request.trends)),
       forgottenCount: nowMs - this.#forgotten.lastMs > REMEMBERED_MS ? 0 : this.#forgotten.count,
       aborts: this.#listAborts(nowMs),
     };
@@ -226,12 +231,14 @@ export class Applications {
     const { topic } = request;
     const topicId = topic === undefined ? undefined : this.findTopic(topic)?.topicId;
     const hasName = toNameFilter(request);
+    const hasId = toIdFilter(request);
     const ever = Number.NEGATIVE_INFINITY;
     return (application) =>
       (request.isFailing !== true || application.hasProblems) &&
       (topic === undefined || application.hasTopic(topic, topicId)) &&
       (hasName?.({ groups: application.groups.listSince(ever), transactionalIds: application.transactionalIds.listSince(ever) }) ?? true) &&
-      isNamed(application, request);
+      isNamed(application, request) &&
+      hasId(application);
   }
 
   #add(key: string, principal: string | null, clientId: string | null, nowMs: number, isLasting: boolean): Application {

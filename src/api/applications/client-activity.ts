@@ -162,6 +162,7 @@ export class ClientActivity {
         if (isAbort(message as InitProducerIdRequest)) break;
         application.hasProduced = this.#hasAskedForProducerId = true;
         this.#noteTransactionalId(application, request, nowMs);
+        if (errors === undefined && startsProducer(message as InitProducerIdRequest)) application.newProducers.add(nowMs, 1);
         this.#noteClaim(message as InitProducerIdRequest, response as InitProducerIdResponse, nowMs);
         break;
       default:
@@ -186,6 +187,13 @@ export class ClientActivity {
   /** Remembers an ACL denial, so that the explanation of the response's error can name the missing permission. */
   noteDenial(denial: Denial): void {
     this.#denial = denial;
+  }
+
+  /** Records a topic that the broker has created automatically for a Metadata request of this client. */
+  noteCreatedTopic(name: string): void {
+    const nowMs = this.#now();
+    this.#findApplication(this.#client.clientId, nowMs)?.createdTopics.note(name, nowMs);
+    this.#leaveIfEnded();
   }
 
   /** Records that the client was throttled. If `throttling` is undefined, the cause is broker overload and not a quota. */
@@ -406,6 +414,7 @@ export class ClientActivity {
           topic: view && { ...applications.topics!.topicRules.get(view), ...view },
           denial: this.#denial,
           hasBeenMember: this.#hasBeenMember,
+          findDeparture: applications.findDeparture,
           transaction: this.#findTransaction(apiName, request, error),
           isProducer: (this.#produceCount > 0 || this.#hasAskedForProducerId) && !application.hasConsumed,
         }),
@@ -428,6 +437,11 @@ export class ClientActivity {
 /** An operator's command aborts a transaction with this request, and does not take the transactional id. */
 function isAbort(request: InitProducerIdRequest): boolean {
   return ONLY_TRANSACTION.read(request) !== undefined;
+}
+
+/** A transactional producer that sends its producer id only bumps its epoch. Any other request gets a new producer id or a new claim. */
+function startsProducer({ transactionalId, producerId }: InitProducerIdRequest): boolean {
+  return transactionalId === null || producerId === -1n;
 }
 
 function measure(records: Records | null): number {

@@ -17,12 +17,10 @@ import { AclResource, type Denial, nameOf, Operation } from "../../security/auth
 import { findCause, findReasonText } from "./error-notes.ts";
 import type { FoundError } from "./error-subjects.ts";
 import type { Explanation } from "./explanation.ts";
-import { explainUnknownMember } from "./member-reasons.ts";
+import { explainUnknownMember, type MemberRequest } from "./member-reasons.ts";
 import { explainLostEpoch, type TransactionFacts } from "./transaction-reasons.ts";
 
-export interface Circumstances {
-  readonly apiName: string;
-  readonly request: unknown;
+export interface Circumstances extends MemberRequest {
   readonly error: FoundError;
   readonly principal: string;
   /** The topic's name, even if the request has only the topic's id. */
@@ -35,8 +33,6 @@ export interface Circumstances {
   readonly transaction: TransactionFacts | undefined;
   /** The connection has written or asked for a producer id, and its application has never acted as a consumer. */
   readonly isProducer: boolean;
-  /** The connection has joined a group, or sent a heartbeat. */
-  readonly hasBeenMember: boolean;
   readonly nowMs: number;
 }
 

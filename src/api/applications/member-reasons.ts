@@ -1,4 +1,5 @@
-/** Explains UNKNOWN_MEMBER_ID. The request shows whether the client considered itself a group member. */
+/** Explains UNKNOWN_MEMBER_ID. The request shows whether the client considered itself a group member, and the group's history why it has gone. */
+import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
 import type { OffsetCommitRequest } from "../../protocol/messages/offset-commit.ts";
 
 const NOT_A_MEMBER = {
@@ -13,10 +14,35 @@ const NO_LONGER_A_MEMBER = {
     "`weir group describe` shows why members have gone. After a poll timeout, lower `max.poll.records` or raise `max.poll.interval.ms`. After a session timeout, look for pauses of the process, or raise `session.timeout.ms`.",
 };
 
-interface Commit {
+/** The explanations for a member whose departure the coordinator has seen. */
+const DEPARTURES: Partial<Record<RebalanceCause, typeof NOT_A_MEMBER>> = {
+  replaced: {
+    reason: "another process has joined with the same `group.instance.id`, and has replaced this member",
+    remedy:
+      "Give each running instance its own `group.instance.id`. To see the id, run `weir group describe`. If this process is being shut down, nothing needs to change.",
+  },
+  "session-timeout": {
+    reason: "the member was removed, because it sent no heartbeat within its session timeout",
+    remedy:
+      "Look for pauses of the process or its network, or raise `session.timeout.ms`. KafkaJS sends no heartbeats while a handler runs.",
+  },
+  "poll-timeout": {
+    reason: "the member has left the group, because `max.poll.interval.ms` had passed",
+    remedy: "Lower `max.poll.records`, or raise `max.poll.interval.ms`.",
+  },
+  "rebalance-timeout": {
+    reason: "the member was removed, because it did not take part in a rebalance in time",
+    remedy: "Lower `max.poll.records`, or raise `max.poll.interval.ms`.",
+  },
+};
+
+export interface MemberRequest {
   readonly apiName: string;
   readonly request: unknown;
+  /** The connection has joined a group, or sent a heartbeat. */
   readonly hasBeenMember: boolean;
+  /** As in `Applications`. */
+  readonly findDeparture?: ((groupId: string, memberId: string) => RebalanceCause | undefined) | undefined;
 }
 
 /**
@@ -24,7 +50,9 @@ interface Commit {
  * After a poll timeout, it sends its former generation without one. Java's consumer protocol then sends no generation either, but its
  * connection has sent heartbeats.
  */
-export function explainUnknownMember({ apiName, request, hasBeenMember }: Commit): typeof NOT_A_MEMBER {
+export function explainUnknownMember({ apiName, request, hasBeenMember, findDeparture }: MemberRequest): typeof NOT_A_MEMBER {
+  const { groupId, memberId } = request as { readonly groupId?: string; readonly memberId?: string };
+  const cause = groupId === undefined || !memberId ? undefined : findDeparture?.(groupId, memberId);
   const hasNoGeneration = apiName === "OffsetCommit" && (request as OffsetCommitRequest).generationIdOrMemberEpoch < 0;
-  return hasNoGeneration && !hasBeenMember ? NOT_A_MEMBER : NO_LONGER_A_MEMBER;
+  return hasNoGeneration && !hasBeenMember ? NOT_A_MEMBER : ((cause && DEPARTURES[cause]) ?? NO_LONGER_A_MEMBER);
 }

@@ -170,7 +170,8 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     if (reserved !== undefined) for (const name of (await reserved).keys()) plans.delete(name);
     if (plans.size === 0) return;
     try {
-      await metadata.createTopics([...plans.values()], config.getNumber("request.timeout.ms"));
+      const outcomes = await metadata.createTopics([...plans.values()], config.getNumber("request.timeout.ms"));
+      for (const outcome of outcomes) if (outcome.kind === "done") context.connection.activity?.noteCreatedTopic(outcome.topic.name);
     } catch (error) {
       logger.warn("topic.auto-create-failed", `topics could not be created automatically: ${messageOf(error)}`, { topics: plans.size });
     }

@@ -56,7 +56,8 @@ export const CLIENTS_SERVICE: OwnService<Services, ClientsRequest, ClientsAnswer
     const aborts = report.aborts
       ?.filter(({ transactionalId }) => mayDescribe(PERMISSIONS[65].transaction, transactionalId))
       .slice(0, ABORTS_MAX);
-    return { applications, aborts, omittedCount: wanted.length - applications.length, forgottenCount: seesAll ? report.forgottenCount : 0 };
+    const answer = { applications, aborts, omittedCount: wanted.length - applications.length };
+    return seesAll ? { ...answer, forgottenCount: report.forgottenCount } : { ...answer, forgottenCount: 0, isRestricted: true };
   },
 };
 
@@ -102,6 +103,7 @@ function hideNames(application: ApplicationFields, mayDescribe: MayDescribe): Ap
     ...application,
     topics: application.topics.filter(({ name }) => mayDescribe(PERMISSIONS[60].topic, name)),
     errors: application.errors.map((error) => hideResources(error, mayDescribe)),
+    createdTopics: application.createdTopics?.filter((name) => mayDescribe(PERMISSIONS[60].topic, name)),
     groups: application.groups?.filter((name) => mayDescribe(PERMISSIONS[60].group, name)),
     transactionalIds: application.transactionalIds?.filter((name) => mayDescribe(PERMISSIONS[65].transaction, name)),
   };

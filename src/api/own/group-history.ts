@@ -20,7 +20,12 @@ export const GROUP_HISTORY_SERVICE: OwnService<Services, { readonly group: strin
     const history = await groups.withShard(group, (shard) => groups.history.read(group, shard.loaded?.atMs ?? 0));
     if (typeof history === "string") return { code: groupErrorCode(history), message: null };
     const isVisible = getVisibility(services, context);
-    return { ...history, events: history.events.flatMap((event) => hideTopics(event, isVisible)) };
+    const { events, rewinds } = history;
+    return {
+      ...history,
+      events: events.flatMap((event) => hideTopics(event, isVisible)),
+      rewinds: rewinds && { ...rewinds, latest: rewinds.latest.filter(({ topic }) => isVisible(topic)) },
+    };
   },
 };
 

@@ -277,6 +277,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const keepsGeneration = this.#state === "Stable" && this.roster.selectProtocol() === this.#protocolName;
     const { history } = this.#host;
     history.noteDeparture(this, old, "replaced", undefined, !keepsGeneration);
+    history.noteReplacement(this.groupId, old.groupInstanceId!);
     member.membership = history.noteJoin(this, member, request, false);
     if (keepsGeneration) {
       this.#keepGenerationFor(member, old, request, formerLeader);
@@ -572,7 +573,10 @@ export class ClassicGroup implements GroupView, HistoryGroup {
         return "fenced-instance";
       }
     }
-    return this.roster.has(memberId) ? undefined : "unknown-member";
+    if (this.roster.has(memberId)) return undefined;
+    // Some clients send their instance id only in JoinGroup.
+    this.#host.history.noteFenced(this.groupId, memberId);
+    return "unknown-member";
   }
 
   /**

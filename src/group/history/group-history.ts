@@ -8,14 +8,22 @@ import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { cutText } from "../../base/text/cut-text.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
-import type { GroupHistoryFields, RebalanceCause, RetentionFields } from "../../protocol/lag/group-history.ts";
+import type {
+  GroupHistoryFields,
+  RebalanceCause,
+  ReplacementFields,
+  RetentionFields,
+  RewindFields,
+} from "../../protocol/lag/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { JoinOrigin } from "../group-types.ts";
+import type { ClientIdentity, JoinOrigin } from "../group-types.ts";
+import type { Rewind } from "../offsets/offset-store.ts";
 import { namesPollTimeout, readReason } from "./client-reasons.ts";
 import { type Departure, type HistoryGroup, type HistoryMember, MAX_TEXT_CHARS, type Membership, toMemberFields } from "./history-types.ts";
 import { OffsetLog } from "./offset-log.ts";
 import { RebalanceLog } from "./rebalance-log.ts";
+import { RecentEvents } from "./recent-events.ts";
 
 /** The most rebalances and departures that are kept, over all groups. The group that has been quiet for longest is evicted first. */
 export const MAX_ENTRIES = 20_000;
@@ -46,6 +54,8 @@ export class GroupHistory {
   /** The logs by group id, in the order of their last change. */
   readonly #rebalances = new Map<string, RebalanceLog>();
   readonly #offsets = new BoundedMap<string, OffsetLog>(MAX_OFFSET_LOGS);
+  readonly #rewinds: RecentEvents<RewindFields>;
+  readonly #replacements: RecentEvents<ReplacementFields>;
   #entryCount = 0;
   /** The wall-clock time of the last eviction. A group without a log may have had one until then. */
   #evictedMs = 0;
@@ -54,6 +64,8 @@ export class GroupHistory {
 
   constructor(options: GroupHistoryOptions) {
     this.#options = options;
+    this.#rewinds = new RecentEvents(options.clock);
+    this.#replacements = new RecentEvents(options.clock);
   }
 
   // --- members ---
@@ -95,7 +107,12 @@ export class GroupHistory {
     this.#change(group.groupId, (log) => log.noteDeparture(group, member, { cause: told, reason, topics }, rebalances));
   }
 
-  /** A request of this member was answered with FENCED_INSTANCE_ID. */
+  /** Records that a process has joined with the instance id of a member. That member's departure is recorded too. */
+  noteReplacement(groupId: string, instanceId: string): void {
+    this.#addRecent(this.#replacements, groupId, (atMs) => ({ atMs, instance: cutText(instanceId, MAX_TEXT_CHARS) }));
+  }
+
+  /** A request of this member was answered with FENCED_INSTANCE_ID, or with UNKNOWN_MEMBER_ID if it had no instance id. */
   noteFenced(groupId: string, memberId: string): void {
     this.#rebalances.get(groupId)?.noteFenced(cutText(memberId, MAX_TEXT_CHARS));
   }
@@ -161,6 +178,16 @@ export class GroupHistory {
     if (log !== undefined) for (const { topic } of offsets) log.noteCommit(topic, clock.monotonicMs());
   }
 
+  /** Records the offsets that one commit or one transaction has set back. */
+  noteRewinds(rewinds: readonly Rewind[], by: (ClientIdentity & { readonly memberId: string }) | "transaction" | "other"): void {
+    const who = typeof by === "string" ? { by, member: null } : { by: "member" as const, member: toMemberFields(by) };
+    for (const [groupId, own] of Map.groupBy(rewinds, (each) => each.groupId)) {
+      const { topic, partition, from, to } = own[0]!;
+      const first = { topic, partition, from: String(from), to: String(to) };
+      this.#addRecent(this.#rewinds, groupId, (atMs) => ({ atMs, ...first, partitions: own.length, ...who }));
+    }
+  }
+
   // --- reading ---
 
   /** `loadedMs` is when this broker became the group's coordinator, by the monotonic clock. */
@@ -171,7 +198,18 @@ export class GroupHistory {
     const wallOffsetMs = clock.wallMs() - clock.monotonicMs();
     if (Math.abs(wallOffsetMs - this.#wallOffsetMs) > CLOCK_STEP_MS) this.#wallOffsetMs = wallOffsetMs;
     const sinceMs = Math.max(loadedMs + this.#wallOffsetMs, log?.completeSinceMs ?? this.#evictedMs);
-    return { sinceMs: Math.floor(sinceMs), events: events.sort((left, right) => left.atMs - right.atMs).reverse() };
+    return {
+      sinceMs: Math.floor(sinceMs),
+      events: events.sort((left, right) => left.atMs - right.atMs).reverse(),
+      rewinds: this.#rewinds.read(groupId),
+      replacements: this.#replacements.read(groupId),
+    };
+  }
+
+  /** Returns why a member has gone, if it is one of the last 20. */
+  findDeparture(groupId: string, memberId: string): RebalanceCause | undefined {
+    const keptId = cutText(memberId, MAX_TEXT_CHARS);
+    return this.listDepartures(groupId).findLast(({ member }) => member.memberId === keptId)?.cause;
   }
 
   /** Returns the last 20 members that have left or were removed, oldest first. */
@@ -194,6 +232,13 @@ export class GroupHistory {
   forgetPartition(partition: number): void {
     for (const [groupId, log] of this.#rebalances) if (log.partition === partition) this.#take(groupId);
     for (const [groupId, log] of this.#offsets) if (log.partition === partition) this.#offsets.delete(groupId);
+    this.#rewinds.forgetPartition(partition);
+    this.#replacements.forgetPartition(partition);
+  }
+
+  #addRecent<Event>(recent: RecentEvents<Event>, groupId: string, toEvent: (atMs: number) => Event): void {
+    const { clock, partitionOf } = this.#options;
+    if (groupId.length <= MAX_GROUP_ID_CHARS) recent.add(groupId, partitionOf(groupId), toEvent(Math.round(clock.wallMs())));
   }
 
   #change(groupId: string, change: (log: RebalanceLog) => void): void {

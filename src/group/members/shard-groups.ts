@@ -239,8 +239,9 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   /** Call it before the records of a heartbeat or a JoinGroup are applied. */
   protected noteReplacement(group: G, memberId: string, instanceId: string | undefined): void {
     const old = group.getStaticMember(instanceId);
-    if (old !== undefined && old.memberId !== memberId && old.progress.epoch >= 0)
-      this.noteDeparture(group, old, "replaced", undefined, false);
+    if (old === undefined || old.memberId === memberId || old.progress.epoch < 0) return;
+    this.noteDeparture(group, old, "replaced", undefined, false);
+    this.options.history.noteReplacement(group.groupId, instanceId!);
   }
 
   /** Call it after those records are applied. `before` is the member's previous state. */

@@ -6,7 +6,16 @@ export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, CommittedOffs
 
 const NOTHING: GroupOffsets = new Map();
 
+/** A committed offset that a lower one has replaced. */
+export interface Rewind extends TopicPartition {
+  readonly groupId: string;
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
 export class OffsetStore {
+  /** While this is set, `put` adds to it each offset that goes backwards. Its owner empties it. */
+  rewinds: Rewind[] | undefined;
   readonly #groups = new Map<string, Map<string, Map<number, CommittedOffset>>>();
   /** The topic ids with which each topic name was committed, even if those offsets were removed since. They reveal a deleted topic. */
   readonly #topicIds = new Map<string, Set<string>>();
@@ -29,10 +38,12 @@ export class OffsetStore {
 
   put(groupId: string, { topic, partition }: TopicPartition, committed: CommittedOffset): void {
     const partitions = this.#groups.get(groupId)?.get(topic) ?? this.#addTopic(groupId, topic);
-    const sizeBefore = partitions.size;
+    const before = partitions.get(partition);
     partitions.set(partition, committed);
-    this.#count += partitions.size - sizeBefore;
-    const { topicId } = committed;
+    const { topicId, offset } = committed;
+    if (before === undefined) this.#count += 1;
+    else if (offset < before.offset && topicId === before.topicId)
+      this.rewinds?.push({ groupId, topic, partition, from: before.offset, to: offset });
     if (topic !== this.#last.topic || topicId !== this.#last.topicId) this.#noteTopic(topic, topicId);
   }
 

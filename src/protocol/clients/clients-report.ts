@@ -45,7 +45,14 @@ export interface ClientErrorFields {
   /** Wall times. */
   readonly firstMs: number;
   readonly lastMs: number;
+  /** The count in each step of `base/rates/trend.ts`. Present if trends were asked for, and the error is not routine. */
+  readonly steps?: readonly number[] | undefined;
 }
+
+export const TREND_NAMES = ["connections", "newProducers", "producedBytes", "fetchedBytes", "requests", "throttledShare"] as const;
+
+/** The steps of `base/rates/trend.ts`. They have the most open connections, the count of new producers, and the means of the others. */
+export type ClientTrendFields = Readonly<Record<(typeof TREND_NAMES)[number], readonly number[]>>;
 
 /** A client setting that is expensive for the application or the cluster. */
 export interface ClientHintFields {
@@ -87,6 +94,12 @@ export interface ApplicationFields {
    * Metadata response. It may be idle, be a monitoring tool, or be unable to connect to them. Empty: it has not asked yet.
    */
   readonly givenAddresses?: readonly string[] | undefined;
+  /** The idempotent and transactional producers that it has started in the last hour. Earlier releases leave it out. */
+  readonly newProducers?: number | undefined;
+  /** The last topics that were created automatically in the last hour, because it asked for them. Earlier releases leave it out. */
+  readonly createdTopics?: readonly string[] | undefined;
+  /** Present if all trends were asked for. */
+  readonly steps?: ClientTrendFields | undefined;
 }
 
 /** The fields that identify an application. */
@@ -108,6 +121,10 @@ export interface ClientsRequest {
   readonly transactionalIds?: readonly string[] | undefined;
   /** From `toApplicationId`. */
   readonly id?: string | undefined;
+  /** Only the applications with one of these ids. Earlier releases ignore it. */
+  readonly ids?: readonly string[] | undefined;
+  /** Asks for the trends of the errors, or also for those of the other numbers. Earlier releases ignore it. */
+  readonly trends?: "errors" | "all" | undefined;
   /** Only the applications that have a problem at this broker. */
   readonly isFailing?: boolean | undefined;
 }
@@ -130,19 +147,23 @@ export interface ClientsReport {
 export interface ClientsAnswer extends ClientsReport {
   /** Applications that did not fit into the response. Those with problems are left out last. */
   readonly omittedCount: number;
+  /** The user may see only some applications. Earlier releases leave it out. */
+  readonly isRestricted?: true | undefined;
 }
 
 const pickText = (value: unknown): string | undefined => (typeof value === "string" ? value : undefined);
 
 export const CLIENTS_CALL = ownCall(
   10_190,
-  checked<ClientsRequest>(({ topic, principal, clientId, groups, transactionalIds, id, isFailing }) => ({
+  checked<ClientsRequest>(({ topic, principal, clientId, groups, transactionalIds, id, ids, trends, isFailing }) => ({
     topic: pickText(topic),
     principal: pickText(principal),
     clientId: pickText(clientId),
     groups: groups === undefined ? undefined : pickStrings(groups),
     transactionalIds: transactionalIds === undefined ? undefined : pickStrings(transactionalIds),
     id: pickText(id),
+    ids: ids === undefined ? undefined : pickStrings(ids),
+    trends: trends === "errors" || trends === "all" ? trends : undefined,
     isFailing: isFailing === true,
   })),
   json<ClientsAnswer>(),
@@ -167,6 +188,12 @@ export function isNamed(application: ApplicationName, { principal, clientId, id 
     (clientId === undefined || clientId === application.clientId) &&
     (id === undefined || id === toApplicationId(application))
   );
+}
+
+/** Tests whether an application has one of the request's `ids`. */
+export function toIdFilter({ ids }: ClientsRequest): (application: ApplicationName) => boolean {
+  const wanted = ids && new Set(ids);
+  return (application) => wanted?.has(toApplicationId(application)) ?? true;
 }
 
 type UsedNameFields = Pick<ApplicationFields, "groups" | "transactionalIds">;

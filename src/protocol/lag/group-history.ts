@@ -58,11 +58,44 @@ export type GroupEventFields = { /** Wall time. */ readonly atMs: number } & (
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number }
 );
 
+/** A commit that has set offsets below those that were committed before. The group reads the records between them again. */
+export interface RewindFields {
+  /** Wall time. */
+  readonly atMs: number;
+  /** The first of the `partitions` that went backwards, with its offsets as decimal strings. */
+  readonly topic: string;
+  readonly partition: number;
+  readonly from: string;
+  readonly to: string;
+  readonly partitions: number;
+  /** "other": a client that is no member, such as a tool that resets offsets, or a cluster link. */
+  readonly by: "member" | "transaction" | "other";
+  readonly member: GroupMemberFields | null;
+}
+
+/** A process has joined with the `group.instance.id` of a member that had not left. That need not cause a rebalance. */
+export interface ReplacementFields {
+  /** Wall time. */
+  readonly atMs: number;
+  readonly instance: string;
+}
+
+/** The events of one kind in the last hour. */
+export interface RecentFields<Event> {
+  /** The count in each step of `base/rates/trend.ts`. */
+  readonly steps: readonly number[];
+  /** The last few, the latest first. */
+  readonly latest: readonly Event[];
+}
+
 export interface GroupHistoryFields {
   /** Wall time. The coordinator may have missed or dropped what happened before. */
   readonly sinceMs: number;
   /** The latest first. */
   readonly events: readonly GroupEventFields[];
+  /** Earlier releases leave these two out. They are no `events`, because an earlier command line cannot show an unknown kind. */
+  readonly rewinds?: RecentFields<RewindFields> | undefined;
+  readonly replacements?: RecentFields<ReplacementFields> | undefined;
 }
 
 /** The group's coordinator answers it, also if the group no longer exists. */

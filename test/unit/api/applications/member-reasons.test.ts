@@ -16,3 +16,18 @@ test.each([
     timeout: !isAssigned,
   });
 });
+
+test.each([
+  ["replaced", "group.instance.id"],
+  ["session-timeout", "session.timeout.ms"],
+  ["poll-timeout", "max.poll.interval.ms"],
+] as const)("a member that has gone as %s gets only the remedy for that", (cause, setting) => {
+  const findDeparture = (groupId: string, memberId: string) => (groupId === "g" && memberId === "m" ? cause : undefined);
+  const { remedy } = explainUnknownMember({
+    apiName: "Heartbeat",
+    request: { groupId: "g", memberId: "m" },
+    hasBeenMember: true,
+    findDeparture,
+  });
+  expect([...new Set(remedy.match(/group\.instance\.id|session\.timeout\.ms|max\.poll\.interval\.ms/g))]).toEqual([setting]);
+});
