@@ -1,6 +1,7 @@
 /** `weir cluster clients`: the applications of the whole cluster, with their errors, findings and hints. */
 import { unsupported } from "../../../client/admin/brokers.ts";
 import { isTool } from "../../../client/admin/clients/add-applications.ts";
+import { withTrend } from "../../../client/admin/clients/application-trend.ts";
 import { readApplications } from "../../../client/admin/clients/read-applications.ts";
 import { hasProblems, joinFindings, pickFindings } from "../../../client/admin/findings/join-findings.ts";
 import { readKnownFindings } from "../../../client/admin/findings/known-findings.ts";
@@ -27,8 +28,10 @@ export interface ClientsOptions {
 export async function listClients({ client, output, print, warn }: BrokerSession, options: ClientsOptions): Promise<number> {
   const { user, clientId, topic } = options;
   const principal = user === undefined || user.startsWith("User:") ? user : `User:${user}`;
-  const [{ isSupported, incompleteBrokers: _, ...found }, known] = await Promise.all([
-    readApplications(client, { principal, clientId, topic }, ANSWER_WITHIN_MS),
+  // The trends of all applications would not fit into a response.
+  const trends = options.detail && clientId !== undefined ? "all" : undefined;
+  const [{ isSupported, incompleteBrokers: _, isRestricted: __, ...found }, known] = await Promise.all([
+    readApplications(client, { principal, clientId, topic, trends }, ANSWER_WITHIN_MS),
     readKnownFindings(client),
   ]);
   if (!isSupported) throw unsupported("report its clients");
@@ -37,7 +40,8 @@ export async function listClients({ client, output, print, warn }: BrokerSession
     .filter((application) => !options.problems || hasProblems(application));
   const findings = pickFindings(known.findings, applications, { namesApplications: (user ?? clientId) !== undefined, topic });
   const nowMs = client.options.clock.wallMs();
-  if (output === "json") await print(escapeInvisible(renderJson({ ...found, applications, findings })));
+  if (output === "json")
+    await print(escapeInvisible(renderJson({ ...found, applications: applications.map((each) => withTrend(each, nowMs)), findings })));
   else if (options.detail && applications.length > 0) {
     const attached = new Set(applications.flatMap((application) => application.findings));
     const others = renderAttention(findings.filter((finding) => !attached.has(finding)));

@@ -2,6 +2,7 @@
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { type Application, type ApplicationError, listProblems } from "../../../client/admin/clients/add-applications.ts";
+import { type ApplicationTrend, toApplicationTrend } from "../../../client/admin/clients/application-trend.ts";
 import type { Finding } from "../../../client/admin/findings/finding.ts";
 import type { ExplainedApplication } from "../../../client/admin/findings/join-findings.ts";
 import { counted, joinParts, renderFields, renderTable } from "../../output.ts";
@@ -16,6 +17,7 @@ import {
   showUser,
 } from "../client-text.ts";
 import { renderAttention } from "../render-attention.ts";
+import { renderTrend, showMost, showPerMinute, toMean } from "../render-trend.ts";
 
 const LISTED_PROBLEMS = 3;
 
@@ -89,6 +91,8 @@ export function renderDetail(application: ExplainedApplication, nowMs: number): 
     ["throttled", showThrottling(application.throttledShare)],
     ["groups", showAll(application.groups)],
     ["transactional ids", showAll(application.transactionalIds)],
+    ["new producers", application.newProducers],
+    ["created topics", showAll(application.createdTopics)],
   ]);
   const given = application.givenAddresses;
   const onlyMetadata = given && `It has only asked for metadata. It was given these brokers: ${showAll(given)}\n`;
@@ -103,14 +107,28 @@ export function renderDetail(application: ExplainedApplication, nowMs: number): 
   return joinParts([
     about,
     onlyMetadata ?? "",
+    renderApplicationTrend(toApplicationTrend(application, nowMs)),
     used,
     renderAttention(application.findings, "  ") + renderErrors(ordered, nowMs) + renderHints(application),
   ]);
 }
 
+function renderApplicationTrend(trend: ApplicationTrend | null): string {
+  if (trend === null) return "";
+  return renderTrend([
+    { name: "errors", values: trend.errors, show: showPerMinute },
+    { name: "connections", values: trend.connections, show: showMost },
+    { name: "new producers", values: trend.newProducers, show: showPerMinute },
+    { name: "produce", values: trend.producedBytes, show: (rates) => showRate(toMean(rates)) },
+    { name: "fetch", values: trend.fetchedBytes, show: (rates) => showRate(toMean(rates)) },
+    { name: "requests", values: trend.requests, show: (rates) => showRequests(toMean(rates)) },
+    { name: "throttled", values: trend.throttledShare, show: (shares) => showThrottling(toMean(shares)) ?? "0%" },
+  ]);
+}
+
 const renderLine = (label: string, text: string): string => `  ${label.padEnd(9)}${text}\n`;
 
-function renderErrors(errors: readonly ApplicationError[], nowMs: number): string {
+export function renderErrors(errors: readonly ApplicationError[], nowMs: number): string {
   const render = ({ api, error, topic, group, transactionalId, reason, remedy, isRoutine, count, lastMs }: ApplicationError): string => {
     const resources = Object.entries({ topic, group, "transactional id": transactionalId }).flatMap(([kind, name]) =>
       name === null ? [] : `${kind} ${showText(name, NAME_CHARACTERS)}`,

@@ -10,8 +10,11 @@ import {
   toNamed,
 } from "../../../client/admin/findings/find-applications.ts";
 import { type GroupRow, readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { readGroupErrors } from "../../../client/admin/groups/group-errors.ts";
+import { type GroupFacts, readGroupFacts } from "../../../client/admin/groups/group-facts.ts";
 import { readLags } from "../../../client/admin/groups/group-lags.ts";
 import { deleteGroup, readListings } from "../../../client/admin/groups/group-listing.ts";
+import { rankGroup, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
 import { type GroupView, type MemberView, readGroup, showPartitions, type Task } from "../../../client/admin/groups/group-view.ts";
 import { explainIdleMembers } from "../../../client/admin/groups/idle-members.ts";
 import { explainLag, type LagCause } from "../../../client/admin/groups/lag-causes.ts";
@@ -28,13 +31,16 @@ import { readKnown } from "../known-answers.ts";
 import { reportDeletions } from "../outcomes.ts";
 import { renderAttention, renderTime } from "../render-attention.ts";
 import { readGroupNotes, renderHistory, toHistoryJson } from "./group-notes.ts";
+import { renderFacts, renderGroupTrend, renderSubscriptions } from "./render-facts.ts";
 import { toTransactionJson } from "./transaction-command.ts";
 
 const TRANSACTIONS_SHOWN = 3;
 const EVENTS_SHOWN = 5;
 
-export async function listGroups(session: BrokerSession): Promise<number> {
+/** Without `sort`, a table on a terminal is ordered by status. Other output is ordered by name, and its table has no errors, for scripts. */
+export async function listGroups(session: BrokerSession, sort?: "name" | "status"): Promise<number> {
   const { client, output, print } = session;
+  const isByStatus = sort === undefined ? output === "table" && process.stdout.isTTY === true : sort === "status";
   // A broker that is down may stay so for long, so the command does not wait for its groups.
   const offline = new Set<string>();
   const known = await readKnown(session, (onMissing) => {
@@ -48,17 +54,36 @@ export async function listGroups(session: BrokerSession): Promise<number> {
   const onMissing = ({ message }: Trouble): void => void reasons.push(message);
   const lags = await readLags(client, listed, onMissing).catch((error: unknown) => onMissing(keepTrouble(error)));
   if (reasons.length > 0) session.warn(`the lag of some groups is not known: ${reasons[0]}`);
+  const [errors, warned] = await Promise.all([
+    isByStatus || output === "json" ? readGroupErrors(client) : undefined,
+    isByStatus ? readWarnedGroups(client) : undefined,
+  ]);
+  const nowMs = client.options.clock.wallMs();
   const groups = listed
     .map(({ groupId, groupState, groupType, protocolType }, index) => {
-      const { lag = null, lagMs = null, committedAtMs = null } = lags?.[index] ?? {};
-      return { group: groupId, state: groupState, type: groupType, protocol: protocolType, lag, lagMs, committedAtMs };
+      const { lag = null, lagMs = null, committedAtMs = null, topics = [] } = lags?.[index] ?? {};
+      const errorCount = errors?.count(groupId, new Set(topics)) ?? null;
+      return { group: groupId, state: groupState, type: groupType, protocol: protocolType, lag, lagMs, committedAtMs, errorCount };
     })
     .sort((left, right) => (left.group < right.group ? -1 : 1));
-  const nowMs = client.options.clock.wallMs();
+  const rank = (each: (typeof groups)[number]): number =>
+    rankGroup(
+      { state: each.state, committedAtMs: each.committedAtMs, isTroubled: Boolean(each.errorCount) || warned?.has(each.group) === true },
+      nowMs,
+    );
+  if (isByStatus) groups.sort((left, right) => rank(left) - rank(right));
   const table = (): string =>
     renderTable(
-      ["group", "state", "type", "protocol", "lag", "lag in time", "last commit"],
-      groups.map((each) => [each.group, each.state, each.type, each.protocol, each.lag, ...showTimes(each, nowMs)]),
+      ["group", "state", "type", "protocol", "lag", "lag in time", "last commit", ...(isByStatus ? ["errors"] : [])],
+      groups.map((each) => [
+        each.group,
+        each.state,
+        each.type,
+        each.protocol,
+        each.lag,
+        ...showTimes(each, nowMs),
+        ...(isByStatus ? [each.errorCount] : []),
+      ]),
     );
   await print(output === "json" ? renderJson(groups) : table());
   return exitCode;
@@ -68,8 +93,8 @@ function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committed
   return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
-/** What each row of the table stands for. The JSON output has all three. */
-export type GroupTable = "partitions" | "members" | "history";
+/** What each row of the table stands for. The JSON output has all of them. */
+export type GroupTable = "partitions" | "members" | "history" | "subscriptions" | "trend";
 
 export async function describeGroup(session: BrokerSession, groupId: string, wanted: GroupTable = "partitions"): Promise<number> {
   const { client, output, print } = session;
@@ -94,11 +119,12 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
     if (codeOf(error) === "group-id-not-found") await reportPast(session, groupId, mostEvents);
     throw error;
   });
-  const { group, rows, table } = found;
+  const { group, rows } = found;
   const [{ applications, findings, history }, getApplications] = await Promise.all([
     readGroupNotes(session, groupId),
     readTransactionApplications(client, listHolders(rows)),
   ]);
+  const activity = await readGroupFacts(client, { group, offsetTopics: rows.map(({ topic }) => topic), applications, history });
   const idleMembers = explainIdleMembers(group);
   if (output === "json") {
     const members = group.members.map((member) => ({ ...member, application: findMemberApplication(applications, member) }));
@@ -107,10 +133,11 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
       transaction: transaction && toTransactionJson(transaction, getApplications),
     }));
     const notes = { applications: applications.map(toNamed), findings, idleMembers, history: history && toHistoryJson(history) };
-    await print(escapeInvisible(renderJson({ ...group, members, partitions, ...notes })));
+    await print(escapeInvisible(renderJson({ ...group, members, partitions, ...notes, activity })));
     return exitCode;
   }
   if (wanted === "history" && history === null) throw unsupported("report the history of a group");
+  const table = showActivity(activity, wanted) ?? found.table;
   const { members, targetEpoch, inputTopics, ...about } = group;
   const known = Object.entries({
     ...about,
@@ -122,6 +149,7 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
   }).filter(([, value]) => value !== null);
   const notes = joinParts([
     renderAttention(findings),
+    renderFacts(activity, client.options.clock.wallMs()),
     renderLines(idleMembers === null ? [] : [idleMembers]),
     renderHistory(history, mostEvents),
   ]);
@@ -129,6 +157,12 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
   const text = notes === "" ? renderFields(known) + table : joinParts([renderFields(known), notes, table]);
   await print(text + showCauses(rows, getApplications));
   return exitCode;
+}
+
+function showActivity(activity: GroupFacts, wanted: GroupTable): string | undefined {
+  if (wanted !== "subscriptions") return wanted === "trend" ? renderGroupTrend(activity) : undefined;
+  if (activity.subscriptions !== null) return renderSubscriptions(activity.subscriptions);
+  return "The subscriptions are not known. The group is rebalancing, or its members are no consumers.\n";
 }
 
 /** A group ends when its offsets expire. Its history explains that. The command fails, so this goes to stderr. */

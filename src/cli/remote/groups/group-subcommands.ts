@@ -26,6 +26,8 @@ Examples:
 
 The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
 
+const TABLE_FLAGS = ["members", "history", "subscriptions", "trend"] as const;
+
 const parseDescribeOutput = parseOneOf("--output", ["table", "json", "csv"]);
 
 export function addGroupSubcommands(program: Command, run: Run): void {
@@ -34,19 +36,27 @@ export function addGroupSubcommands(program: Command, run: Run): void {
     .command("group")
     .description("manage consumer, share and streams groups and their offsets")
     .addHelpText("after", GROUP_EXAMPLES);
-  addRemote(group, "list", "list groups with their states and lag").action((flags: BrokerFlags) =>
-    run(flags, async (session) => (await load()).listGroups(session)),
-  );
+  addRemote(group, "list", "list groups with their states and lag")
+    .option(
+      "--sort <order>",
+      "name, or status for troubled and running groups first, with their errors (default: status on a terminal)",
+      parseOneOf("--sort", ["name", "status"]),
+    )
+    .action((flags: BrokerFlags & { readonly sort?: "name" | "status" }) =>
+      run(flags, async (session) => (await load()).listGroups(session, flags.sort)),
+    );
   withBrokerOptions(
     group
       .command("describe <group>")
-      .description("show a group's findings, last rebalances, offsets and lag, or its members")
+      .description("show a group's findings, errors, last rebalances, offsets and lag, or its members")
       .option("--members", "show current and target assignment of each member instead of offsets; --output json has both")
-      .option("--history", "show all rebalances that the coordinator remembers instead of offsets"),
+      .option("--history", "show all rebalances that the coordinator remembers instead of offsets")
+      .option("--subscriptions", "show the subscribers and the assigned partitions of each topic instead of offsets")
+      .option("--trend", "show members, connections and errors over the last hour instead of offsets"),
     "table, json, or csv for the offsets that `weir group reset --from-file` reads",
-  ).action((groupId: string, flags: BrokerFlags & { readonly members?: boolean; readonly history?: boolean }) => {
-    if (flags.members && flags.history) throw usage("--members and --history ask for different tables", "leave one of them out");
-    const table = flags.members ? "members" : flags.history ? "history" : "partitions";
+  ).action((groupId: string, flags: BrokerFlags & Partial<Record<(typeof TABLE_FLAGS)[number], boolean>>) => {
+    const [table = "partitions", other] = TABLE_FLAGS.filter((name) => flags[name]);
+    if (other !== undefined) throw usage(`--${table} and --${other} ask for different tables`, "leave one of them out");
     if (parseDescribeOutput(flags.output) !== "csv")
       return run(flags, async (session) => (await load()).describeGroup(session, groupId, table));
     if (table !== "partitions") throw usage(`--output csv has only offsets, so --${table} has no effect`, "leave one of them out");

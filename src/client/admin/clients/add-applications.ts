@@ -1,11 +1,14 @@
 /** Adds up what several brokers report about the same applications. It does no IO. */
+import { combineSteps } from "../../../base/rates/trend.ts";
 import {
   type AbortFields,
   type ApplicationFields,
   type ClientErrorFields,
   type ClientTopicFields,
+  type ClientTrendFields,
   isProblem,
   TOOL_CLIENT_IDS,
+  TREND_NAMES,
   toApplicationId,
 } from "../../../protocol/clients/clients-report.ts";
 
@@ -18,6 +21,9 @@ export interface Application extends ApplicationFields {
   readonly errors: readonly ApplicationError[];
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
+  /** Absent if a broker runs an earlier release, which does not count them. The same holds for `steps`. */
+  readonly newProducers?: number | undefined;
+  readonly createdTopics: readonly string[];
   /**
    * The addresses that the application was given. Present only if it has asked for metadata, and has done nothing else at any broker that
    * reports it. Never empty.
@@ -61,9 +67,9 @@ export function explainByAborts(application: ApplicationFields, aborts: readonly
 /** `parts` has one entry for each broker, the latest first. */
 function addParts(id: string, parts: readonly ApplicationFields[], nowMs: number): Application {
   const { principal, clientId, lastMs } = parts[0]!;
-  const unite = (list: "software" | "addresses" | "listeners" | "zones" | "groups" | "transactionalIds" | "givenAddresses"): string[] => [
-    ...new Set(parts.flatMap((part) => part[list] ?? [])),
-  ];
+  const unite = (
+    list: "software" | "addresses" | "listeners" | "zones" | "groups" | "transactionalIds" | "givenAddresses" | "createdTopics",
+  ): string[] => [...new Set(parts.flatMap((part) => part[list] ?? []))];
   const [topics, errors, hints] = [
     parts.flatMap((part) => part.topics),
     parts.flatMap((part) => part.errors),
@@ -98,7 +104,20 @@ function addParts(id: string, parts: readonly ApplicationFields[], nowMs: number
     groups: unite("groups").sort(),
     transactionalIds: unite("transactionalIds").sort(),
     ...(givenAddresses.length > 0 && { givenAddresses }),
+    createdTopics: unite("createdTopics").sort(),
+    ...(parts.every((part) => part.newProducers !== undefined) && { newProducers: sum(parts, (part) => part.newProducers!) }),
+    ...(parts.every((part) => part.steps !== undefined) && { steps: addSteps(parts.map((part) => part.steps!)) }),
   };
+}
+
+function addSteps(parts: readonly ClientTrendFields[]): ClientTrendFields {
+  const add = (name: keyof ClientTrendFields): number[] =>
+    combineSteps(
+      parts.map((part) => part[name]),
+      0,
+      name === "throttledShare" ? Math.max : undefined,
+    );
+  return Object.fromEntries(TREND_NAMES.map((name) => [name, add(name)])) as Record<keyof ClientTrendFields, number[]>;
 }
 
 function addTopics(same: readonly ClientTopicFields[]): ClientTopicFields {
@@ -110,9 +129,10 @@ function addTopics(same: readonly ClientTopicFields[]): ClientTopicFields {
 
 /** `same` holds errors of one kind, the latest first. */
 function addErrors(same: readonly ClientErrorFields[], nowMs: number): ApplicationError {
-  const latest = same[0]!;
+  const { steps: _, ...latest } = same[0]!;
+  const steps = same.every((error) => error.steps !== undefined) && { steps: combineSteps(same.map((error) => error.steps!)) };
   const firstMs = Math.min(...same.map((error) => error.firstMs));
-  return { ...latest, count: sum(same, ({ count }) => count), firstMs, isProblem: isProblem(latest, nowMs) };
+  return { ...latest, ...steps, count: sum(same, ({ count }) => count), firstMs, isProblem: isProblem(latest, nowMs) };
 }
 
 function sortLatestFirst<Item extends { readonly lastMs: number }>(items: readonly Item[]): Item[] {

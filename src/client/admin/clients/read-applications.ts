@@ -1,7 +1,13 @@
 /** Asks all running brokers for their applications. A broker that gives no report is named in the result. */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
-import { CLIENTS_CALL, type ClientsAnswer, type ClientsRequest, toNameFilter } from "../../../protocol/clients/clients-report.ts";
+import {
+  CLIENTS_CALL,
+  type ClientsAnswer,
+  type ClientsRequest,
+  toIdFilter,
+  toNameFilter,
+} from "../../../protocol/clients/clients-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import type { MissingBroker } from "../ask-brokers.ts";
@@ -20,6 +26,8 @@ export interface ClusterApplications {
   readonly omittedCount: number;
   /** The node ids of the brokers that are missing, or have left applications out. */
   readonly incompleteBrokers: readonly number[];
+  /** The user may see only some applications. */
+  readonly isRestricted: boolean;
 }
 
 /** A filter by topic, group, transactional id or problems leaves out the application's connections and rates at the brokers where it does not apply. */
@@ -35,9 +43,12 @@ export async function readApplications(kafka: KafkaClient, request: ClientsReque
   const aborts = answers.flatMap((answer) => answer.aborts ?? []);
   const reported = answers.flatMap(({ applications }) => applications.map((each) => explainByAborts(each, aborts)));
   return {
-    // Brokers of earlier releases ignore the groups and the transactional ids.
-    applications: addApplications(reported, clock.wallMs()).filter(toNameFilter(request) ?? (() => true)),
+    // Brokers of earlier releases ignore the groups, the transactional ids and the ids.
+    applications: addApplications(reported, clock.wallMs())
+      .filter(toNameFilter(request) ?? (() => true))
+      .filter(toIdFilter(request)),
     missing,
+    isRestricted: answers.some(({ isRestricted }) => isRestricted),
     isSupported: answers.length > 0 || missing.some(({ reason }) => reason === NO_ANSWER),
     forgottenCount: answers.reduce((total, { forgottenCount }) => total + forgottenCount, 0),
     omittedCount: answers.reduce((total, { omittedCount }) => total + omittedCount, 0),

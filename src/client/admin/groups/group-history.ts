@@ -6,6 +6,7 @@ import {
   type GroupHistoryFields,
   type RebalanceCause,
   type RetentionFields,
+  type RewindFields,
 } from "../../../protocol/lag/group-history.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
@@ -39,6 +40,14 @@ export function describeGroupEvent(event: GroupEventFields): string {
   const first = describeCause(event);
   const later = (event.removed ?? []).map((each) => ` Meanwhile client ${JSON.stringify(each.member.clientId)} ${describeCause(each)}`);
   return `${first.charAt(0).toUpperCase()}${first.slice(1)}${later.join("")}`;
+}
+
+/** One sentence. The client id in it is quoted as JSON. */
+export function describeRewind({ topic, partition, from, to, partitions, by, member }: RewindFields): string {
+  const other = by === "transaction" ? "A transaction" : "A client that is no member, such as a tool,";
+  const who = member === null ? other : `Client ${JSON.stringify(member.clientId)} at ${member.host}`;
+  const more = partitions > 1 ? `, and ${count(partitions - 1, "more partition")}` : "";
+  return `${who} set back partition ${partition} of ${topic} from offset ${from} to ${to}${more}.`;
 }
 
 export function describeRetention({ retentionMs, isSetByClient }: RetentionFields): string {

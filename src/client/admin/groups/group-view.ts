@@ -1,7 +1,7 @@
 /** A group of any type as `weir group` and the console see it. Each type has an API that describes it, and that finds no group of another type. */
 
 import { DecodeError } from "../../../protocol/codec-error.ts";
-import { readAssignment } from "../../../protocol/consumer-protocol.ts";
+import { readAssignment, readSubscribedTopics } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import {
   type Assignment,
@@ -36,6 +36,10 @@ export interface MemberView {
   /** Null in a classic group. */
   readonly epoch: number | null;
   readonly protocol: GroupType;
+  /** The topics that it has subscribed to by name. Null in a streams group, and in a classic group that rebalances or is no consumer group. */
+  readonly subscribed: readonly string[] | null;
+  /** The regular expression that it has subscribed to. A classic member resolves its own, so the coordinator sees only names. */
+  readonly pattern: string | null;
   readonly assigned: readonly AssignedPartition[];
   /** The member's target assignment. Null in a classic group and in a share group. */
   readonly target: readonly AssignedPartition[] | null;
@@ -126,6 +130,8 @@ function viewConsumer(group: ConsumerGroup): GroupView {
     members: group.members.map((member) => ({
       ...viewMember(member, member.instanceId),
       protocol: member.memberType === 0 ? "classic" : "consumer",
+      subscribed: member.subscribedTopicNames,
+      pattern: member.subscribedTopicRegex || null,
       assigned: flatten(member.assignment),
       target: flatten(member.targetAssignment),
     })),
@@ -138,6 +144,8 @@ function viewShare(group: ShareGroup): GroupView {
     members: group.members.map((member) => ({
       ...viewMember(member, null),
       protocol: "share",
+      subscribed: member.subscribedTopicNames,
+      pattern: null,
       assigned: flatten(member.assignment),
       target: null,
     })),
@@ -159,6 +167,8 @@ function viewStreams(group: StreamsGroup): GroupView {
     members: group.members.map((member) => ({
       ...viewMember(member, member.instanceId),
       protocol: "streams",
+      subscribed: null,
+      pattern: null,
       assigned: listInputs(member.assignment.activeTasks),
       target: listInputs(member.targetAssignment.activeTasks),
       process: member.processId,
@@ -184,6 +194,8 @@ function viewClassic({ groupId, groupState, protocolType, protocolData, members 
       host: member.clientHost,
       epoch: null,
       protocol: "classic",
+      subscribed: (protocolType === "consumer" && readSubscribedTopics(member.memberMetadata)) || null,
+      pattern: null,
       assigned: protocolType === "consumer" ? parseAssignment(member.memberId, member.memberAssignment) : [],
       target: null,
     })),

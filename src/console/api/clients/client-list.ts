@@ -1,5 +1,6 @@
 /** Filters and pages the applications for the HTTP API. The findings and errors that lead the list are those of all its pages. */
 import { type Application, isTool, listProblems } from "../../../client/admin/clients/add-applications.ts";
+import { dropSteps, withTrend } from "../../../client/admin/clients/application-trend.ts";
 import { toNamed } from "../../../client/admin/findings/find-applications.ts";
 import { hasProblems, joinFindings, pickFindings } from "../../../client/admin/findings/join-findings.ts";
 import type { KnownFindings } from "../../../client/admin/findings/known-findings.ts";
@@ -13,6 +14,7 @@ export function listClients(
   applications: readonly Application[],
   known: KnownFindings,
   query: ClientQuery,
+  nowMs: number,
 ): Pick<ClientList, "items" | "total" | "findings" | "errors"> {
   const isFound = matches(query.search);
   const found = joinFindings(applications, known.findings)
@@ -25,11 +27,11 @@ export function listClients(
     .flatMap((each) =>
       listProblems(each)
         .slice(0, 1)
-        .map((error) => ({ application: { ...toNamed(each), addresses: each.addresses }, error })),
+        .map((error) => ({ application: { ...toNamed(each), addresses: each.addresses }, error: dropSteps(error) })),
     )
     .sort((left, right) => right.error.lastMs - left.error.lastMs);
   return {
-    items: takePage(found, query),
+    items: takePage(found, query).map((application) => withTrend(application, nowMs)),
     total: found.length,
     findings: { items: findings.slice(0, LEADING_FINDINGS), total: findings.length, unchecked: known.unchecked },
     errors: { items: errors.slice(0, LEADING_ERRORS), total: errors.length },

@@ -23,10 +23,13 @@ export function addClientRoutes(api: ApiRouter): void {
       const query = context.req.valid("query");
       const { kafka } = context.var;
       const [{ applications, missing, omittedCount, forgottenCount }, known] = await Promise.all([
-        readApplications(kafka, { topic: query.topic, id: query.application }),
+        readApplications(kafka, { topic: query.topic, id: query.application, trends: query.application === undefined ? undefined : "all" }),
         readKnownFindings(kafka),
       ]);
-      return context.json({ ...listClients(applications, known, query), missing, omittedCount, forgottenCount }, 200);
+      return context.json(
+        { ...listClients(applications, known, query, kafka.options.clock.wallMs()), missing, omittedCount, forgottenCount },
+        200,
+      );
     },
   );
   api.openapi(

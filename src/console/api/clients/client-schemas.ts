@@ -65,6 +65,25 @@ export const ClientTopic = z
   .openapi("ClientTopic", { description: "A topic that an application has written or read in the last hour." });
 export type ClientTopic = z.infer<typeof ClientTopic>;
 
+export const Series = z.array(z.number().nullable());
+export const StepTimes = z
+  .array(Time)
+  .describe("A time for each 30 s of the last hour, oldest first. Each series has a value for each. Null: not known.");
+
+export const ClientTrend = z
+  .object({
+    timesMs: StepTimes,
+    errors: Series.describe("The number of errors that are problems, without throttling."),
+    connections: Series.describe("The most open connections."),
+    newProducers: Series,
+    producedBytes: Series.describe("Bytes in a second."),
+    fetchedBytes: Series.describe("Bytes in a second."),
+    requests: Series.describe("Requests in a second."),
+    throttledShare: Series,
+  })
+  .openapi("ClientTrend");
+export type ClientTrend = z.infer<typeof ClientTrend>;
+
 export const ClientApplication = z
   .object({
     id: z.string().describe("It follows from the user and the client id, and is the same at every broker."),
@@ -92,6 +111,11 @@ export const ClientApplication = z
     givenAddresses: Texts.optional().describe(
       "The first few brokers that it was given, as host:port. Only if it has done nothing but ask for metadata.",
     ),
+    newProducers: Count.nullable().describe(
+      "The idempotent and transactional producers that it has started in the last hour. Null: not known.",
+    ),
+    createdTopics: Texts.describe("The last topics that were created automatically in the last hour, because it asked for them."),
+    trend: z.union([ClientTrend, z.null()]).describe("Null without the parameter `application`, or if a broker runs an earlier release."),
     findings: z.array(Finding).readonly(),
   })
   .openapi("ClientApplication", { description: "All connections of one user with one client id. Clients choose most of these texts." });

@@ -1,6 +1,7 @@
 /** Describes one group for the HTTP API: its lag, partitions and members. It uses the same functions as `weir group describe`. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
+import { ignoreTrouble } from "../../../base/trouble.ts";
 import {
   findMemberApplication,
   type GetApplications,
@@ -8,7 +9,9 @@ import {
   readTransactionApplications,
   toNamed,
 } from "../../../client/admin/findings/find-applications.ts";
-import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { readCommitted, readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { readGroupFacts } from "../../../client/admin/groups/group-facts.ts";
+import { readGroupHistory } from "../../../client/admin/groups/group-history.ts";
 import { sumLag } from "../../../client/admin/groups/group-lags.ts";
 import { readListings } from "../../../client/admin/groups/group-listing.ts";
 import {
@@ -31,6 +34,7 @@ import { type PageQuery, toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { mayOnTopic, type Scope } from "../scope.ts";
 import { readLagTrend } from "../stats/read-stats.ts";
+import type { GroupFacts } from "./fact-schemas.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
 import { toOpenTransaction } from "./transaction-routes.ts";
@@ -71,6 +75,20 @@ export async function readDetail(scope: Scope, groupId: string): Promise<Omit<Gr
     trend: await readLagTrend(kafka, groupId, lag),
     isComplete,
   };
+}
+
+export async function readFacts(scope: Scope, groupId: string): Promise<GroupFacts> {
+  const { kafka } = scope;
+  const group = await readVisibleGroup(scope, groupId);
+  const [committed = [], applications = [], history = null] = await Promise.all([
+    group.type === "share" ? [] : readCommitted(kafka, groupId).catch(ignoreTrouble),
+    readGroupApplications(kafka, groupId),
+    readGroupHistory(kafka, groupId).catch(ignoreTrouble),
+  ]);
+  const offsetTopics = committed.map(({ name }) => name);
+  const facts = await readGroupFacts(kafka, { group, offsetTopics, applications, history });
+  if (!group.areMembersHidden) return facts;
+  return { ...facts, subscriptions: null, trend: { ...facts.trend, members: facts.trend.timesMs.map(() => null) } };
 }
 
 export async function listPartitions(scope: Scope, groupId: string, query: PartitionQuery): Promise<GroupPartitionList> {
@@ -137,6 +155,7 @@ async function readVisibleGroup(scope: Scope, groupId: string): Promise<VisibleG
     const group = await readGroup(kafka, groupId);
     const members = group.members.map((member) => ({
       ...member,
+      subscribed: member.subscribed?.filter((topic) => mayOnTopic(scope, Operation.DESCRIBE, topic)) ?? null,
       assigned: member.assigned.filter(({ topic }) => mayOnTopic(scope, Operation.DESCRIBE, topic)),
     }));
     // The explanation of idle members would count the partitions of hidden topics.
@@ -186,7 +205,7 @@ async function readPositions(scope: Scope, group: GroupView, wantsAges: boolean,
 }
 
 function toMember(view: MemberView): Omit<GroupMember, "application"> {
-  const { member, instance, client, host, epoch, protocol, assigned, target, process: processId, ...tasks } = view;
+  const { member, instance, client, host, epoch, protocol, subscribed, pattern, assigned, target, process: processId, ...tasks } = view;
   const bySubtopology = (own: readonly Task[] = []) => byName(own.map(({ subtopology, partition }) => ({ topic: subtopology, partition })));
   return {
     member,
@@ -195,6 +214,8 @@ function toMember(view: MemberView): Omit<GroupMember, "application"> {
     host,
     epoch,
     protocol,
+    subscribed,
+    pattern,
     assigned: byName(assigned),
     target: target === null ? null : byName(target),
     tasks:

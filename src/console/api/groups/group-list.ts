@@ -1,10 +1,13 @@
 /** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers and partitions, and not on the groups. */
 
-import { collectInSlices, filterInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
-import { Trouble } from "../../../base/trouble.ts";
+import { collectInSlices, filterInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
+import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
+import { type GroupErrors, readGroupErrors } from "../../../client/admin/groups/group-errors.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
+import { hasMembers, rankGroup, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
 import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../../../client/admin/groups/group-view.ts";
+import { readGroupLags } from "../../../client/admin/groups/lag-causes.ts";
 import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
 import { startListing } from "../../../client/start-listing.ts";
@@ -21,8 +24,12 @@ interface Entry {
   readonly listing: Listing;
   readonly type: GroupType;
   readonly topics: Set<string>;
+  /** The topics that its members subscribe to. They need not exist. */
+  subscribed: readonly string[];
   members: number | null;
   measured: GroupLag | undefined;
+  /** It is set only for the order by status. */
+  rank: number;
 }
 
 export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<GroupList, "allowed">> {
@@ -33,20 +40,50 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
   const { type, state, topic, sort, order } = query;
   const isFound = matches(query.search);
   const slices = startListing(scope.services);
+  const [listings, errors] = await Promise.all([readListings(scope.kafka, onMissing), readGroupErrors(scope.kafka)]);
   // A group that moves can be listed by two brokers.
-  const listed = await groupInSlices(slices, await readListings(scope.kafka, onMissing), ({ groupId }) => groupId);
+  const listed = await groupInSlices(slices, listings, ({ groupId }) => groupId);
   const entries = await collectInSlices(slices, listed.values(), (same): Entry | undefined => {
     const listing = same.at(-1)!;
     const hasState = state === undefined || listing.groupState.toLowerCase() === state.toLowerCase();
     const isWanted = isFound(listing.groupId) && hasState && (type === undefined || typeOf(listing) === type);
-    return isWanted ? { listing, type: typeOf(listing), topics: new Set(), members: null, measured: undefined } : undefined;
+    return isWanted
+      ? { listing, type: typeOf(listing), topics: new Set(), subscribed: [], members: null, measured: undefined, rank: 0 }
+      : undefined;
   });
-  const needsAll = topic !== undefined || !["name", "type", "state"].includes(sort);
+  const needsAll = topic !== undefined || !["name", "status", "type", "state"].includes(sort);
   if (needsAll) await fill(scope, entries, onMissing);
   const found = entries.filter(({ topics }) => topic === undefined || topics.has(topic));
+  if (sort === "status") await rank(scope, found, errors, onMissing);
   const page = takePage(await sortBy(slices, await sortBy(slices, found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
   if (!needsAll) await fill(scope, page, onMissing);
-  return { items: page.map(toRow), total: found.length, isComplete };
+  return { items: page.map((entry) => toRow(entry, errors)), total: found.length, isComplete };
+}
+
+const countErrors = ({ listing, topics, subscribed }: Entry, errors: GroupErrors): number | null =>
+  errors.count(listing.groupId, new Set([...topics, ...subscribed]));
+
+/** It reads the members and offsets only of the groups that may have errors. Of a group without members, it reads the last commit. */
+async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors, onMissing: OnMissing): Promise<void> {
+  const { kafka, services } = scope;
+  const slices = startListing(services);
+  const suspects = await filterInSlices(slices, entries, ({ listing }) => errors.mayHave(listing.groupId));
+  const [warned] = await Promise.all([readWarnedGroups(kafka), fill(scope, suspects, onMissing)]);
+  const failing = new Set(suspects.filter((entry) => countErrors(entry, errors)));
+  const nowMs = services.clock.wallMs();
+  const work = [...(await groupInSlices(slices, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
+    const empty = await filterInSlices(slices, own, ({ listing }) => !hasMembers(listing.groupState));
+    const lags = await kafka
+      .broker(nodeId)
+      .then((coordinator) => readGroupLags(coordinator, idsOf(empty)))
+      .catch(ignoreTrouble);
+    await forEachInSlices(slices, own, (entry) => {
+      const { groupId, groupState: state } = entry.listing;
+      const committedAtMs = lags?.get(groupId)?.committedAtMs ?? null;
+      entry.rank = rankGroup({ state, committedAtMs, isTroubled: failing.has(entry) || warned.has(groupId) }, nowMs);
+    });
+  });
+  await Promise.all(work);
 }
 
 export const typeOf = ({ groupType }: Listing): GroupType => groupType.toLowerCase() as GroupType;
@@ -58,6 +95,7 @@ export function hidesMembers(error: unknown): boolean {
 
 const SORT_KEYS = {
   name: ({ listing }: Entry) => listing.groupId,
+  status: ({ rank }: Entry) => rank,
   type: ({ type }: Entry) => type,
   state: ({ listing }: Entry) => listing.groupState,
   members: ({ members }: Entry) => members,
@@ -66,7 +104,8 @@ const SORT_KEYS = {
   committedAtMs: ({ measured }: Entry) => measured?.committedAtMs ?? null,
 } as const;
 
-function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
+function toRow(entry: Entry, errors: GroupErrors): GroupRow {
+  const { listing, type, members, topics, measured } = entry;
   const { lag = null, lagMs = null, committedAtMs = null } = measured ?? {};
   const { groupId: group, groupState: state, coordinator } = listing;
   return {
@@ -80,12 +119,18 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
     lag: toInt64(lag),
     lagMs,
     committedAtMs,
+    errorCount: countErrors(entry, errors),
   };
 }
 
+/** Reads the members and the lag of the entries that lack them. */
 async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   const slices = startListing(scope.services);
-  const allowed = await filterInSlices(slices, entries, ({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
+  const allowed = await filterInSlices(
+    slices,
+    entries,
+    ({ listing, measured }) => measured === undefined && mayOnGroup(scope, Operation.DESCRIBE, listing.groupId),
+  );
   const work = [...(await groupInSlices(slices, allowed, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) =>
     fillMembers(scope, await scope.kafka.broker(nodeId), own, onMissing),
   );
@@ -112,6 +157,7 @@ async function fillMembers(scope: Scope, coordinator: ClientConnection, entries:
       const view = tryView(answers[index], onMissing);
       if (view === undefined) continue;
       entry.members = view.members.length;
+      entry.subscribed = view.members.flatMap(({ subscribed }) => subscribed ?? []);
       const assigned = new Set(view.members.flatMap((member) => member.assigned.map(({ topic }) => topic)));
       for (const topic of [...assigned, ...(view.inputTopics ?? [])])
         if (mayOnTopic(scope, Operation.DESCRIBE, topic)) entry.topics.add(topic);

@@ -22,8 +22,9 @@ import {
   OffsetDeletion,
 } from "./change-schemas.ts";
 import { findLetterPermissions, readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
+import { GroupFacts } from "./fact-schemas.ts";
 import { commitForGroup, copyGroup, createGroup, deleteGroupOffsets, resetGroup } from "./group-changes.ts";
-import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
+import { listMembers, listPartitions, readDetail, readFacts } from "./group-detail.ts";
 import { listGroups } from "./group-list.ts";
 import {
   GroupDetail,
@@ -120,6 +121,17 @@ function addViews(api: ApiRouter): void {
 }
 
 function addHistory(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups/{group}/activity",
+      operationId: "readGroupActivity",
+      summary: "Show a group's errors, subscriptions, commits that went backwards and replaced members",
+      request: { params: GroupPath },
+      responses: { 200: answers(GroupFacts, "What the brokers have seen in the last hour, with its trend."), ...PROBLEMS },
+    }),
+    async (context) => context.json(await context.var.kafka.retrying(() => readFacts(context.var, idOf(context))), 200),
+  );
   api.openapi(
     createRoute({
       method: "get",

@@ -19,6 +19,9 @@ const Deleted = Int64.describe(
   "The number of offsets that were deleted before the group committed them. They count until an hour after the group has moved on.",
 );
 const Members = Count.nullable().describe("The number of members. Null: the user may not see the members, or they cannot be read.");
+export const ErrorCount = Count.nullable().describe(
+  "The errors of the last hour that are problems. Null: none is known, but a broker did not report all, or the user may not see all applications.",
+);
 
 const ALLOWED = { description: "What the ACLs allow this user. A change of offsets also needs READ on each topic." };
 
@@ -36,7 +39,10 @@ export const GroupQuery = PageQuery.extend({
   type: GroupType.optional(),
   state: z.string().max(100).optional().describe("Lists only the groups in this state, such as Stable or Empty. Case is ignored."),
   topic: TopicName.optional().describe("Lists only the groups that have offsets or assignments in this topic."),
-  sort: z.enum(["name", "type", "state", "members", "lag", "lagMs", "committedAtMs"]).default("name"),
+  sort: z
+    .enum(["name", "status", "type", "state", "members", "lag", "lagMs", "committedAtMs"])
+    .default("name")
+    .describe("status: groups with errors or warnings, then running groups, and then the others by their last commit."),
   order: Order,
 });
 export type GroupQuery = z.infer<typeof GroupQuery>;
@@ -53,6 +59,7 @@ export const GroupRow = z
     lag: Lag,
     lagMs: LagMs,
     committedAtMs: CommittedAtMs,
+    errorCount: ErrorCount,
   })
   .openapi("GroupRow");
 export type GroupRow = z.infer<typeof GroupRow>;
@@ -164,6 +171,8 @@ export const GroupMember = z
     application: z.union([NamedApplication, z.null()]).describe("Null: it is not known, or the user may not see it."),
     epoch: Count.nullable(),
     protocol: GroupType,
+    subscribed: z.array(z.string()).readonly().nullable().describe("The topics that it has subscribed to by name. Null: not known."),
+    pattern: z.string().nullable().describe("The regular expression that it has subscribed to."),
     assigned: Assignment.describe("The assigned partitions, by topic."),
     target: Assignment.nullable().describe("The member's target assignment after the rebalance. Null in classic groups and share groups."),
     tasks: z
@@ -177,7 +186,7 @@ export type GroupMember = z.infer<typeof GroupMember>;
 export const GroupMemberList = pageOf(GroupMember).openapi("GroupMemberList");
 export type GroupMemberList = z.infer<typeof GroupMemberList>;
 
-const EventMember = z.object({ memberId: z.string(), clientId: z.string(), host: z.string() });
+export const EventMember = z.object({ memberId: z.string(), clientId: z.string(), host: z.string() });
 
 export const GroupEvent = z
   .object({

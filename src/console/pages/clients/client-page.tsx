@@ -1,4 +1,4 @@
-/** One application: its findings, errors, hints, rates, groups, topics and connections. */
+/** One application: its findings, errors, hints, rates and their trends, groups, topics and connections. */
 import type { ClientApplication, ClientError, ClientList, ClientTopic } from "../../api/clients/client-schemas.ts";
 import {
   Await,
@@ -28,7 +28,9 @@ import {
 } from "../kit/kit.ts";
 import { nameApplication } from "./application-links.tsx";
 import { ErrorItem, GapNotices, keyOfError, listProblems, REFRESH_MS, Status, UserName } from "./client-parts.tsx";
+import { CreatedTopics } from "./created-topics.tsx";
 import { FindingsCard } from "./findings-card.tsx";
+import { TrendCard } from "./trend-card.tsx";
 
 const CRUMBS = [{ href: "/clients", label: "Clients" }];
 
@@ -72,7 +74,7 @@ function Names({ application: { groups, transactionalIds } }: { application: Cli
 }
 
 function Application({ application }: { application: ClientApplication }) {
-  const { rates, topics, errors, hints } = application;
+  const { rates, topics, errors, hints, trend } = application;
   return (
     <>
       <Errors title="Problems" description="The errors of the last hour, the latest first." errors={listProblems(application)} />
@@ -81,12 +83,29 @@ function Application({ application }: { application: ClientApplication }) {
           <QuotingText text={toSentence(text)} />
         </Notice>
       ))}
+      <CreatedTopics topics={application.createdTopics} />
       <Stats>
         <Stat label="Produced" value={formatByteRate(rates.producedBytes)} hint="In the last minute" />
         <Stat label="Consumed" value={formatByteRate(rates.fetchedBytes)} hint="In the last minute" />
         <Stat label="Requests" value={formatRate(rates.requests)} hint="In the last minute" />
         <Stat label="Throttled" value={formatPercent(application.throttledShare)} hint="Of the last minute" />
+        <Stat label="Connections" value={formatInteger(application.connections)} hint="Open now" />
+        <Stat label="New producers" value={formatInteger(application.newProducers)} hint="In the last hour" />
       </Stats>
+      {trend !== null && (
+        <TrendCard
+          timesMs={trend.timesMs}
+          charts={[
+            { label: "Errors", values: trend.errors },
+            { label: "Connections", values: trend.connections },
+            { label: "New producers", values: trend.newProducers },
+            { label: "Produced", values: trend.producedBytes, format: formatByteRate },
+            { label: "Consumed", values: trend.fetchedBytes, format: formatByteRate },
+            { label: "Requests", values: trend.requests, format: formatRate },
+            ...(trend.throttledShare.some(Boolean) ? [{ label: "Throttled", values: trend.throttledShare, format: formatPercent }] : []),
+          ]}
+        />
+      )}
       <Card title="Connections">
         <div class="clients-facts stack">
           <Facts
@@ -131,7 +150,7 @@ export function ClientPage({ application: id = "" }: { application?: string }) {
       <PageHeader
         title={application === undefined ? "Application" : nameApplication(application)}
         crumbs={CRUMBS}
-        badges={application && <Status application={application} />}
+        badges={application && <Status application={application} isComplete={loaded.data?.missing.length === 0} />}
       />
       <GapNotices list={loaded.data && { ...loaded.data, forgottenCount: 0 }} />
       <FindingsCard list={loaded.data?.findings} />

@@ -69,11 +69,13 @@ export function FindingsBadge({ findings }: { findings: readonly Finding[] }) {
   );
 }
 
-export function Status({ application }: { application: ClientApplication }) {
+/** `isComplete` is false if a broker has not reported. The application may have errors there. */
+export function Status({ application, isComplete }: { application: ClientApplication; isComplete: boolean }) {
   const { throttledShare, hints, findings } = application;
   const errors = listProblems(application).filter(({ error }) => error !== "THROTTLED" || throttledShare === 0);
   const count = errors.reduce((total, error) => total + error.count, 0);
-  if (count + throttledShare + hints.length + findings.length === 0) return <Badge tone="ok">No errors</Badge>;
+  if (count + throttledShare + hints.length + findings.length === 0)
+    return isComplete ? <Badge tone="ok">No errors</Badge> : <Badge>No errors known</Badge>;
   return (
     <span class="row">
       {count > 0 && <Badge tone="danger">{formatCount(count, "error")}</Badge>}

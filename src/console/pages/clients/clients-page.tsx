@@ -26,10 +26,10 @@ import { FindingsCard } from "./findings-card.tsx";
 
 const renderRate = (bytes: number) => <span class={bytes === 0 ? "muted" : undefined}>{formatByteRate(bytes)}</span>;
 
-const COLUMNS: readonly Column<ClientApplication>[] = [
+const listColumns = (isComplete: boolean): readonly Column<ClientApplication>[] => [
   { title: "Client id", cell: (application) => <ApplicationLink application={application} /> },
   { title: "User", wide: true, cell: ({ principal }) => <UserName principal={principal} /> },
-  { title: "Status", cell: (application) => <Status application={application} /> },
+  { title: "Status", cell: (application) => <Status application={application} isComplete={isComplete} /> },
   { title: "Library", wide: true, cell: ({ software }) => <Library software={software} /> },
   {
     title: "Address",
@@ -128,7 +128,14 @@ export function ClientsPage() {
         }
       >
         <div class="clients-table">
-          <PagedTable loaded={clients} list={list} label="Applications" columns={COLUMNS} rowKey={({ id }) => id} empty={empty} />
+          <PagedTable
+            loaded={clients}
+            list={list}
+            label="Applications"
+            columns={listColumns(clients.data?.missing.length === 0)}
+            rowKey={({ id }) => id}
+            empty={empty}
+          />
         </div>
       </Card>
     </>

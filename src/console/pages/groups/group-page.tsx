@@ -1,5 +1,6 @@
-/** The page of one group: its findings, its lag with the trend, its dead letters, its partitions or members, and its history. */
+/** The page of one group: its findings and errors, its lag with the trend, its dead letters, its partitions or members, and its history. */
 import { useState } from "preact/hooks";
+import type { GroupFacts } from "../../api/groups/fact-schemas.ts";
 import type { GroupDetail, GroupEventList } from "../../api/groups/group-schemas.ts";
 import { ApplicationLine } from "../clients/application-links.tsx";
 import { LoadedFindings, useFindings } from "../clients/findings-card.tsx";
@@ -10,9 +11,11 @@ import {
   Badge,
   Button,
   ConfirmDialog,
+  ErrorNotice,
   formatAgo,
   formatCompact,
   formatInteger,
+  formatTime,
   groupUrl,
   Notice,
   PageHeader,
@@ -25,7 +28,8 @@ import {
   useQuery,
 } from "../kit/kit.ts";
 import { DeadLettersCard } from "./dead-letters-card.tsx";
-import { formatLagTime, IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } from "./group-parts.tsx";
+import { GroupActivity, GroupProblems, listUnread, SubscriptionsCard } from "./fact-cards.tsx";
+import { ErrorsBadge, formatLagTime, IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } from "./group-parts.tsx";
 import { MembersCard, PartitionsCard } from "./group-tables.tsx";
 import { HistoryCard } from "./history-card.tsx";
 import { LagCauses } from "./lag-causes.tsx";
@@ -49,7 +53,6 @@ function describeChange({ trend, lag, isComplete }: GroupDetail): string {
 }
 
 function Summary({ detail }: { detail: GroupDetail }) {
-  const lastCommit = detail.committedAtMs === null ? "Age of the oldest unread record" : `Last commit ${formatAgo(detail.committedAtMs)}`;
   const assignor = detail.assignor !== "" && (
     <>
       Assignor <UserText text={detail.assignor} />
@@ -58,7 +61,14 @@ function Summary({ detail }: { detail: GroupDetail }) {
   return (
     <Stats>
       <Stat label="Lag" value={formatInteger(detail.lag)} hint={describeChange(detail)} />
-      <Stat label="Lag in time" value={formatLagTime(detail.lagMs)} hint={lastCommit} />
+      <Stat label="Lag in time" value={formatLagTime(detail.lagMs)} hint="Oldest unread record" />
+      {detail.type !== "share" && (
+        <Stat
+          label="Last commit"
+          value={formatAgo(detail.committedAtMs)}
+          hint={detail.committedAtMs !== null && formatTime(detail.committedAtMs)}
+        />
+      )}
       <Stat label="Members" value={formatInteger(detail.members)} hint={detail.members === null ? "They cannot be shown" : assignor} />
       <Stat label="Coordinator" value={`Broker ${detail.coordinator}`} hint={detail.epoch !== null && `Group epoch ${detail.epoch}`} />
     </Stats>
@@ -87,6 +97,7 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
   const path = groupUrl(group);
   const loaded = useApi<GroupDetail>(path, { refreshMs: REFRESH_MS });
   const history = useApi<GroupEventList>(`${path}/events`, { refreshMs: REFRESH_MS });
+  const activity = useApi<GroupFacts>(`${path}/activity`, { refreshMs: REFRESH_MS });
   const findings = useFindings({ group });
   const [{ view }] = useQuery({ view: "" });
   const [dialog, setDialog] = useState<"reset" | "copy" | "delete-offsets" | "delete">();
@@ -109,10 +120,14 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
     loaded.reload();
     setChanges((count) => count + 1);
   };
+  const facts = activity.error === undefined ? activity.data : undefined;
+  const isWell =
+    facts?.errorCount === 0 && listUnread(facts).length === 0 && findings.data?.items.every(({ severity }) => severity === "info") === true;
   const badges = detail && (
     <>
       <Badge>{TYPE_NAMES[detail.type]} group</Badge>
-      <StateBadge state={detail.state} />
+      <StateBadge state={detail.state} isWell={isWell} />
+      <ErrorsBadge count={facts?.errorCount} />
     </>
   );
   const actions = detail && (
@@ -152,10 +167,15 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
             <IncompleteNotice isComplete={shown.isComplete} />
             <ApplicationLine applications={shown.applications} />
             <LoadedFindings loaded={findings} />
+            <ErrorNotice error={activity.error} />
+            {facts && <GroupProblems facts={facts} />}
             <Summary detail={shown} />
             {shown.idleMembers !== null && <Notice>{shown.idleMembers}</Notice>}
             {view === "members" ? (
-              <MembersCard detail={shown} />
+              <>
+                {facts && <SubscriptionsCard facts={facts} />}
+                <MembersCard detail={shown} />
+              </>
             ) : (
               <>
                 <LagCauses detail={shown} findings={findings.data?.items ?? []} />
@@ -164,6 +184,7 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
                 <PartitionsCard key={changes} detail={shown} />
               </>
             )}
+            {facts && <GroupActivity facts={facts} />}
             <HistoryCard loaded={history} />
             {dialog === "reset" && <ResetDialog detail={shown} onClose={close} onChanged={onChanged} />}
             {dialog === "copy" && <CopyDialog detail={shown} onClose={close} />}

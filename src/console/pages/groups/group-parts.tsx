@@ -1,6 +1,6 @@
 /** What the list of groups and the page of one group share. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { NameLink, Notice, StatusBadge, type Tone, topicUrl, UNKNOWN } from "../kit/kit.ts";
+import { Badge, formatCount, NameLink, Notice, StatusBadge, type Tone, topicUrl, UNKNOWN } from "../kit/kit.ts";
 
 export const REFRESH_MS = 5000;
 
@@ -26,8 +26,15 @@ export function LagTime({ lagMs }: { lagMs: number | null }) {
   return <span class={lagMs ? "nowrap" : "muted"}>{formatLagTime(lagMs)}</span>;
 }
 
-export function StateBadge({ state }: { state: string }) {
-  return <StatusBadge look={[STATE_TONES[state] ?? "neutral", state]} />;
+/** A state is green only if the group `isWell`, which means that it is known to have no errors and no other trouble. */
+export function StateBadge({ state, isWell }: { state: string; isWell: boolean }) {
+  const tone = STATE_TONES[state] ?? "neutral";
+  return <StatusBadge look={[tone === "ok" && !isWell ? "neutral" : tone, state]} />;
+}
+
+/** Nothing if no error is known. */
+export function ErrorsBadge({ count }: { count: number | null | undefined }) {
+  return count ? <Badge tone="danger">{formatCount(count, "error")}</Badge> : null;
 }
 
 export function TopicLink({ topic }: { topic: string }) {

@@ -100,6 +100,12 @@ function Assignment({ parts }: { parts: GroupMember["assigned"] | null | undefin
   );
 }
 
+function Subscribed({ subscribed, pattern }: GroupMember) {
+  if (subscribed === null) return <span class="muted">{UNKNOWN}</span>;
+  const names = [...(pattern === null ? [] : [`Pattern ${pattern}`]), ...subscribed];
+  return <Assignment parts={names.map((name) => ({ name, partitions: [] }))} />;
+}
+
 function Identity({ client, member, instance, application }: GroupMember) {
   return (
     <>
@@ -121,6 +127,7 @@ function listMemberColumns(type: GroupDetail["type"]): readonly Column<GroupMemb
   const columns: Column<GroupMember>[] = [
     { title: "Client and member", cell: (member) => <Identity {...member} /> },
     { title: "Host", wide: true, cell: ({ host }) => <UserText text={host.replace(/^\//, "")} /> },
+    ...(type === "streams" ? [] : [{ title: "Subscribes to", cell: (member: GroupMember) => <Subscribed {...member} /> }]),
     { title: "Assigned partitions", cell: ({ assigned }) => <Assignment parts={assigned} /> },
   ];
   if (type === "consumer" || type === "streams")

@@ -24,7 +24,7 @@ import {
   useList,
   useQuery,
 } from "../kit/kit.ts";
-import { IncompleteNotice, LagTime, REFRESH_MS, STATE_TONES, StateBadge, TopicLink, TYPE_NAMES } from "./group-parts.tsx";
+import { ErrorsBadge, IncompleteNotice, LagTime, REFRESH_MS, STATE_TONES, StateBadge, TopicLink, TYPE_NAMES } from "./group-parts.tsx";
 import { CreateGroupDialog } from "./offset-dialogs.tsx";
 
 const SHOWN_TOPICS = 2;
@@ -46,17 +46,28 @@ const listColumns = (findings: readonly Finding[]): readonly Column<GroupRow>[] 
   {
     title: "Group",
     sort: "name",
-    cell: ({ group }) => (
+    cell: ({ group, errorCount }) => (
       <span class="row">
         <a class="strong clients-name" href={groupUrl(group)}>
           <UserText text={group} truncate />
         </a>
+        <ErrorsBadge count={errorCount} />
         <FindingsBadge findings={findings.filter((finding) => finding.group === group)} />
       </span>
     ),
   },
   { title: "Type", sort: "type", wide: true, cell: ({ type }) => TYPE_NAMES[type] },
-  { title: "State", sort: "state", wide: true, cell: ({ state }) => <StateBadge state={state} /> },
+  {
+    title: "State",
+    sort: "status",
+    wide: true,
+    cell: ({ group, state, errorCount }) => (
+      <StateBadge
+        state={state}
+        isWell={errorCount === 0 && !findings.some((finding) => finding.group === group && finding.severity !== "info")}
+      />
+    ),
+  },
   { title: "Topics", wide: true, cell: (row) => <Topics {...row} /> },
   { title: "Members", sort: "members", numeric: true, wide: true, cell: ({ members }) => formatInteger(members) },
   {
@@ -70,7 +81,7 @@ const listColumns = (findings: readonly Finding[]): readonly Column<GroupRow>[] 
 ];
 
 export function GroupsPage() {
-  const list = useList({ sort: "name" });
+  const list = useList({ sort: "status" });
   const [{ type, state, topic }, change] = useQuery({ type: "", state: "", topic: "", page: "1" });
   const groups = useApi<GroupList>("/groups", { query: { ...list.query, type, state, topic }, refreshMs: REFRESH_MS });
   const columns = listColumns(useFindings({ limit: MOST_FINDINGS }).data?.items ?? []);
@@ -110,7 +121,11 @@ export function GroupsPage() {
   );
   return (
     <>
-      <PageHeader title="Groups" description="Who reads which topics, and how far behind they are." actions={create} />
+      <PageHeader
+        title="Groups"
+        description="Who reads which topics, and how far behind they are. Troubled and running groups come first."
+        actions={create}
+      />
       {isCreating && <CreateGroupDialog onClose={() => setCreating(false)} />}
       <IncompleteNotice isComplete={groups.data?.isComplete} />
       <Card

@@ -6,6 +6,8 @@ import { explainIdleMembers } from "../../../../../src/client/admin/groups/idle-
 function explain(assignments: readonly string[], fields: Partial<GroupView> = {}): string | null {
   const members = assignments.map((text, index) => ({
     ...({ member: `m${index}`, instance: null, client: "c", host: "h", epoch: null, protocol: "classic", target: null } as const),
+    subscribed: null,
+    pattern: null,
     assigned: (text.match(/\w\d/g) ?? []).map((name) => ({ topic: name[0]!, partition: Number(name[1]) })),
   }));
   return explainIdleMembers({

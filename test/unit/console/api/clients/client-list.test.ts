@@ -13,7 +13,7 @@ const findings = [
   makeFinding({ code: "of-mailer", applications: applications.filter(({ clientId }) => clientId === "mailer").map(toNamed) }),
   makeFinding({ code: "of-nobody", topic: "orders" }),
 ];
-const list = (query: Record<string, string>) => listClients(applications, { findings, unchecked: [] }, ClientQuery.parse(query));
+const list = (query: Record<string, string>) => listClients(applications, { findings, unchecked: [] }, ClientQuery.parse(query), 0);
 const listCodes = (query: Record<string, string>) => list(query).findings.items.map(({ code }) => code);
 
 test("each page leads with the findings and the latest errors of all pages", () => {

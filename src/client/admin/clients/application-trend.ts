@@ -1,0 +1,47 @@
+/** Turns the steps that brokers report into series with times, for the HTTP API and the command line. It does no IO. */
+import { combineSteps, TREND_STEP_MS, TREND_STEPS } from "../../../base/rates/trend.ts";
+import { type ClientTrendFields, TREND_NAMES } from "../../../protocol/clients/clients-report.ts";
+import { type Application, type ApplicationError, listProblems } from "./add-applications.ts";
+
+/** Each series has a value for each of `timesMs`. Null: it is not known. */
+export type Trends<Name extends string> = { readonly timesMs: number[] } & Readonly<Record<Name, (number | null)[]>>;
+
+export type ApplicationTrend = Trends<keyof ClientTrendFields | "errors">;
+
+/** The times of the steps from `sinceMs` until now, for at most an hour. A line needs two of them. */
+export function listStepTimes(sinceMs: number, nowMs: number): number[] {
+  const length = Math.max(2, Math.min(TREND_STEPS, Math.ceil((nowMs - sinceMs) / TREND_STEP_MS) + 1));
+  return Array.from({ length }, (_, at) => Math.round(nowMs) - (length - 1 - at) * TREND_STEP_MS);
+}
+
+/** Adds up lists of steps. If one of them is not known, neither is the sum. */
+export function toSeries(lists: readonly (readonly number[] | undefined)[], timesMs: readonly number[]): (number | null)[] {
+  if (!lists.every((list) => list !== undefined)) return timesMs.map(() => null);
+  return combineSteps(lists, timesMs.length).slice(-timesMs.length);
+}
+
+/** Returns null if the trends were not asked for, or a broker runs an earlier release. */
+export function toApplicationTrend(application: Application, nowMs: number): ApplicationTrend | null {
+  const { steps, firstMs } = application;
+  if (steps === undefined) return null;
+  const timesMs = listStepTimes(firstMs, nowMs);
+  // Throttling has its own series.
+  const errors = listProblems(application).filter(({ error }) => error !== "THROTTLED");
+  const series = Object.fromEntries(TREND_NAMES.map((name) => [name, toSeries([steps[name]], timesMs)]));
+  return {
+    ...(series as Record<keyof ClientTrendFields, (number | null)[]>),
+    timesMs,
+    errors: toSeries(
+      errors.map((error) => error.steps),
+      timesMs,
+    ),
+  };
+}
+
+export const dropSteps = ({ steps: _, ...error }: ApplicationError): Omit<ApplicationError, "steps"> => error;
+
+/** Replaces the steps of an application and of its errors by its trend. */
+export function withTrend<Full extends Application>(application: Full, nowMs: number) {
+  const { steps: _, errors, newProducers = null, ...rest } = application;
+  return { ...rest, errors: errors.map(dropSteps), newProducers, trend: toApplicationTrend(application, nowMs) };
+}

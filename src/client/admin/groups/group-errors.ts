@@ -1,0 +1,86 @@
+/**
+ * Finds the errors of groups among those of the applications. An error belongs to a group if it names the group. An error of reading names
+ * only a topic, and belongs to each group of its application that reads this topic.
+ */
+import { sumSteps } from "../../../base/rates/trend.ts";
+import { ignoreTrouble } from "../../../base/trouble.ts";
+import type { ClientsRequest } from "../../../protocol/clients/clients-report.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { type Application, type ApplicationError, isTool, listProblems } from "../clients/add-applications.ts";
+import { readApplications } from "../clients/read-applications.ts";
+
+const READING_APIS: readonly (string | null)[] = [
+  "Fetch",
+  "ShareFetch",
+  "ShareAcknowledge",
+  "ListOffsets",
+  "OffsetForLeaderEpoch",
+  "Metadata",
+];
+
+export interface GroupError {
+  readonly application: Application;
+  readonly error: ApplicationError;
+}
+
+const isOfReading = ({ api, group, topic }: ApplicationError): boolean => group === null && topic !== null && READING_APIS.includes(api);
+
+/** `count` also has the older errors of a kind that goes on. Earlier releases report no steps. */
+const countRecent = ({ count, steps }: ApplicationError): number => (steps === undefined ? count : Math.max(1, sumSteps(steps)));
+
+export class GroupErrors {
+  readonly applications: readonly Application[];
+  /** False if a broker has not reported all its applications, or the user may not see all. */
+  readonly isComplete: boolean;
+  readonly #byGroup = new Map<string, GroupError[]>();
+
+  constructor(applications: readonly Application[], isComplete: boolean) {
+    this.applications = applications;
+    this.isComplete = isComplete;
+    for (const application of applications) {
+      for (const error of listProblems(application)) {
+        const groups = error.group !== null ? [error.group] : isOfReading(error) ? application.groups : [];
+        for (const group of groups) this.#byGroup.getOrInsertComputed(group, () => []).push({ application, error });
+      }
+    }
+  }
+
+  /** Whether `list` can return errors for the group, before its topics are known. */
+  mayHave(group: string): boolean {
+    return this.#byGroup.has(group);
+  }
+
+  /** Returns the errors of the last hour, the latest first. */
+  list(group: string, topics: ReadonlySet<string>): GroupError[] {
+    const own = this.#byGroup.get(group)?.filter(({ error }) => error.group !== null || topics.has(error.topic!)) ?? [];
+    return own.sort((left, right) => right.error.lastMs - left.error.lastMs);
+  }
+
+  /** Counts the errors of the last hour. Returns null if there is none, and a broker may have left some out. */
+  count(group: string, topics: ReadonlySet<string>): number | null {
+    const count = this.list(group, topics).reduce((sum, { error }) => sum + countRecent(error), 0);
+    return count === 0 && !this.isComplete ? null : count;
+  }
+}
+
+/**
+ * Reads the applications that have errors, and those with the given ids. Only the coordinator knows an application's groups, and only a
+ * leader its errors of reading. So an application with such errors is read again from all brokers.
+ *
+ * A user who sees only some applications cannot know that a group has no errors. `mayBeRestricted` says that it sees those that matter.
+ */
+export async function readGroupErrors(
+  kafka: KafkaClient,
+  { ids = [], trends = "errors" }: Pick<ClientsRequest, "ids" | "trends"> = {},
+  mayBeRestricted = false,
+): Promise<GroupErrors> {
+  const read = (request: ClientsRequest) => readApplications(kafka, request).catch(ignoreTrouble);
+  const failing = await read({ isFailing: true, trends: "errors" });
+  if (failing?.isSupported !== true) return new GroupErrors([], false);
+  const reading = failing.applications.filter((each) => !isTool(each) && listProblems(each).some(isOfReading));
+  const wanted = ids.length > 0 ? ids : reading.map(({ id }) => id);
+  const answers = wanted.length === 0 ? [failing] : [failing, await read({ ids: wanted, trends })];
+  const byId = new Map(answers.flatMap((answer) => answer?.applications ?? []).map((each) => [each.id, each]));
+  const isComplete = (mayBeRestricted || !failing.isRestricted) && answers.every((answer) => answer?.incompleteBrokers.length === 0);
+  return new GroupErrors([...byId.values().filter((each) => !isTool(each))], isComplete);
+}
