@@ -48,6 +48,7 @@ const API_STEPS: readonly Step[] = [
   () => import("./api/groups/group-schemas.ts"),
   () => import("./api/groups/change-schemas.ts"),
   () => import("./api/clients/client-schemas.ts"),
+  () => import("./api/groups/fact-schemas.ts"),
   () => import("./api/links/link-schemas.ts"),
   () => import("./api/permissions/permission-schemas.ts"),
   () => import("./api/schemas/subject-schemas.ts"),
