@@ -1,11 +1,13 @@
 /**
- * The rules for records without a schema id, whose schema a user chooses. The client and Iceberg tables both follow them.
+ * The rules for decoding records that have no schema id, with a schema that the user chooses. Weir's client and its Iceberg tables both
+ * follow them.
  *
- * - Bytes fit a chosen Avro schema only if it explains all of them. Left-over bytes show a wrong choice.
+ * - Bytes fit a chosen Avro schema only if decoding consumes all of them. Left-over bytes show a wrong choice.
  * - Protobuf may have unknown fields, within the limits of `checkChosenMessage` in `protobuf/records/records.ts`.
- * - An id in a header counts before the choice.
- * - Plain Avro can begin as an id does. So the id before the data counts only if the bytes do not fit the choice.
- * - If the bytes fit the choice and also name a registered schema, they are not decoded.
+ * - A schema id in a record header takes precedence over the chosen schema.
+ * - Plain Avro data can begin with the same bytes as a schema id. So such a prefix counts as an id only if the bytes do not fit the chosen
+ *   schema.
+ * - If the bytes fit the chosen schema and also begin with the id of a registered schema, they are ambiguous, and are not decoded.
  */
 import type { SchemaId } from "./wire-format.ts";
 

@@ -47,7 +47,7 @@ const NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const UNICODE_ESCAPE = /\\u[0-9a-fA-F]{4}/y;
 /** Matches all characters except control characters, the quote and the backslash. */
 const UNESCAPED = /[ !#-[\]-\uffff]*/y;
-/** Up to this length, a loop is faster than a regular expression. */
+/** The string length up to which scanning in a loop is faster than with a regular expression. */
 const SHORT_STRING_LENGTH = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -128,7 +128,7 @@ class Parser {
     return runStart > start ? JSON.parse(this.#text.slice(start, this.#at)) : this.#text.slice(start + 1, this.#at - 1);
   }
 
-  /** Skips white space. */
+  /** Skips white space, and returns the next character without consuming it. */
   #peek(): string | undefined {
     let next = this.#text[this.#at];
     while (next === " " || next === "\n" || next === "\r" || next === "\t") next = this.#text[++this.#at];

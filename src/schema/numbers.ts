@@ -39,12 +39,15 @@ export function fitsBits(value: bigint, bits: number): boolean {
   return BigInt.asIntN(bits, value) === value;
 }
 
-/** Whether a number in a schema is an integer of that width. There, as in Java, 1.0 is not an integer. */
+/** Whether a number in a schema is an integer that fits in `bits` bits. As in the Java libraries, 1.0 does not count as an integer. */
 export function isIntegerOf(value: ExactJson | undefined, bits: 32 | 64): value is ExactNumber {
   return value instanceof ExactNumber && /^-?\d{1,19}$/.test(value.text) && fitsBits(BigInt(value.text), bits);
 }
 
-/** An integer stays an integer. Other numbers get the notation in which a Java client sends them, without rounding. */
+/**
+ * Normalizes the text of a JSON number. An integer stays an integer. Other numbers get the notation in which a Java client sends them,
+ * without rounding.
+ */
 export function toCanonicalNumber(text: string): string {
   if (!/[.eE]/.test(text)) return text === "-0" ? "0" : text;
   const parts = trySplitDecimal(text);
@@ -67,7 +70,7 @@ export function toJavaNumber(text: string): string {
   return Number.isFinite(value) && !Object.is(value, -0) ? toCanonicalNumber(value.toExponential()) : showDouble(value);
 }
 
-/** JSON has no numbers for these, so they are strings. */
+/** Whether the value is the name of NaN or an infinity. JSON has no numbers for these, so they are written as strings. */
 export function isNonFiniteName(value: ExactJson): value is string {
   return value === "NaN" || value === "Infinity" || value === "-Infinity";
 }

@@ -1,6 +1,6 @@
 /**
- * The walk through the references of a schema. Its caller does the look-ups, because the registry has the schemas in memory and a client
- * must ask.
+ * Collects the direct and indirect references of a schema. The caller does the lookups, because the registry has the schemas in memory and
+ * a client must request them.
  */
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES } from "./limits.ts";
 import type { ReferencedSchema } from "./schema.ts";
@@ -14,8 +14,9 @@ interface Target<Reference> {
 type Walk<Reference, Result> = Generator<readonly [fromSubject: string, reference: Reference], Result, Target<Reference>>;
 
 /**
- * Yields each reference, and receives its target. Of two references with the same name, the schema's own one counts, or else the first.
- * Returns each schema after those that it refers to, or undefined beyond MAX_REFERENCES or MAX_REFERENCED_BYTES.
+ * Yields each reference, and expects the referenced schema as the argument of `next`. Of two references with the same name, the root
+ * schema's own one counts, or else the first one found. Returns the schemas, each after those that it refers to. Returns undefined if they
+ * exceed MAX_REFERENCES or MAX_REFERENCED_BYTES.
  */
 export function* walkReferences<Reference extends { readonly name: string }>(
   subject: string,

@@ -32,7 +32,10 @@ export interface SchemaDecoder {
   listTags(schema: SchemaSource): Promise<readonly EntityTags[]>;
   /** Returns the text of the changed schema. */
   changeTags(schema: SchemaSource, changes: readonly TagChange[]): Promise<string>;
-  /** A record that is wrong or too costly has a problem, and does not affect the others. */
+  /**
+   * Decodes payloads to JSON text. A record that is invalid, or exceeds the time or memory limit, gets a `problem` and does not affect the
+   * others.
+   */
   decode(schema: SchemaSource, payloads: readonly Uint8Array[], messageName?: string): Promise<readonly Converted<string>[]>;
   encode(
     schema: SchemaSource,
@@ -41,6 +44,6 @@ export interface SchemaDecoder {
     dialect?: Dialect,
   ): Promise<readonly Converted<Uint8Array>[]>;
   makeExample(schema: SchemaSource, messageName?: string): Promise<string>;
-  /** Ends the process. Open and later calls reject. */
+  /** Ends the child process. Calls in progress and later calls reject. */
   close(): void;
 }

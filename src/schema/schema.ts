@@ -1,4 +1,7 @@
-/** What the three schema formats have in common. Only a confined child may call a `SchemaFormat`, because its input comes from users. */
+/**
+ * What the three schema formats have in common. Only a sandboxed child process may call a `SchemaFormat`, because its input comes from
+ * users.
+ */
 
 export const SCHEMA_TYPES = ["AVRO", "PROTOBUF", "JSON"] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
@@ -17,18 +20,23 @@ export interface SchemaSource {
   readonly text: string;
   /** The direct and indirect references, each name once. A schema comes after those that it refers to. */
   readonly references: readonly ReferencedSchema[];
-  /** Flaws that other registries accept and that change no record are tolerated, such as an undefined option. In references they always are. */
+  /**
+   * Whether to tolerate flaws that other registries accept and that affect no record, such as an undefined Protobuf option. In referenced
+   * schemas they are always tolerated.
+   */
   readonly isLenient?: boolean;
 }
 
 /**
+ * The forms in which a schema can be printed:
  * - canonical: what is stored and compared. White space and comments do not matter. Order, defaults and docs do.
  * - normalized: canonical, and sorted wherever the order has no meaning.
  * - serialized: Protobuf's FileDescriptorProto in base64. Canonical for the other types.
- * - resolved: Avro with its references written in. Canonical for the other types.
+ * - resolved: Avro with its referenced types inlined. Canonical for the other types.
  * - unextended: Protobuf without extensions and custom options. Canonical for the other types.
- * - maps-last: Protobuf with each map that is written as a message moved behind the other messages. Canonical for the other types.
- * - short-maps: Protobuf with each map as `map<K, V>`, for compilers that count its entry. Canonical for the other types.
+ * - maps-last: Protobuf with each map entry that is written as a message moved behind the other messages. Canonical for the other types.
+ * - short-maps: Protobuf with each map as `map<K, V>`, for compilers that count its entry as a nested message. Canonical for the other
+ *   types.
  * - comparable, comparable-normalized: the same for all texts that clients make of one schema. It is only compared, and may not parse.
  */
 export type SchemaForm =
@@ -42,12 +50,17 @@ export type SchemaForm =
   | "comparable"
   | "comparable-normalized";
 
-/** Where the maps of a Protobuf schema stand before nested messages, which the comparable forms leave out. The texts are only compared. */
+/**
+ * The positions of the maps of a Protobuf schema that come before nested messages, and so affect the message indexes of records. The
+ * comparable forms of a schema leave those out. The strings here are only compared with each other.
+ */
 export interface MapPositions {
   /** The positions of the maps whose entries the message indexes of records count. */
   readonly counted: string;
   readonly uncounted: string;
-  /** Whether an earlier release has stored the text. It then applies to all clients, however they count. */
+  /**
+   * Whether an earlier release of Weir has stored the schema's text. Such a schema applies to all clients, however they count map entries.
+   */
   readonly isEarlier: boolean;
 }
 
@@ -63,17 +76,20 @@ export interface EntityTags {
 }
 
 export interface TagChange extends EntityTags {
-  /** "inherit" adds the tags if the schema has the entity. The others need it. */
+  /**
+   * "inherit" adds the tags if the schema has that record or field, and otherwise does nothing. "add" and "remove" fail if the schema lacks
+   * it.
+   */
   readonly action: "inherit" | "add" | "remove";
 }
 
-/** A record or a field. */
+/** A record or a field of a schema, which can have tags such as PII. */
 export interface Taggable {
   readonly type: EntityType;
   /** The paths that name the entity. The first one is shown. */
   readonly paths: readonly string[];
   readonly tags: readonly string[];
-  /** The name of a field of the outermost record. */
+  /** The field's name, if this is a field of the outermost record. */
   readonly topLevelName?: string | undefined;
 }
 
@@ -83,7 +99,10 @@ export interface TaggedSchema {
   print(changed: ReadonlyMap<Taggable, readonly string[]>): string;
 }
 
-/** LENIENT lets a JSON Schema declare an optional property that the other one allows with any value. */
+/**
+ * The compatibility policies for JSON Schema. Under LENIENT, the reader's schema may declare an optional property that the writer's schema
+ * does not declare and allows with any value.
+ */
 export const POLICIES = ["STRICT", "LENIENT"] as const;
 export type Policy = (typeof POLICIES)[number];
 
@@ -101,7 +120,10 @@ export interface Incompatibility {
   readonly remedy: string;
 }
 
-/** How the JSON of a record is read where Confluent's REST Proxy differs from what `decode` writes. console/rest-proxy/README.md has the differences. */
+/**
+ * With "rest-proxy", the JSON of a record is read as Confluent's REST Proxy reads it, where that differs from what `decode` writes.
+ * console/rest-proxy/README.md has the differences.
+ */
 export type Dialect = "rest-proxy";
 
 /** A schema or a record is wrong or beyond a limit. The message says where and why, and never holds more than a line of the input. */

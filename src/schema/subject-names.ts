@@ -16,12 +16,12 @@ export function getContext(subject: string): string {
   return subject.startsWith(":.") ? splitSubject(subject).context : DEFAULT_CONTEXT;
 }
 
-/** A path may name a context as `NAME`, `.NAME` or `:.NAME:`. */
+/** Normalizes the name of a context to `.NAME`. The path of a URL may give it as `NAME`, `.NAME` or `:.NAME:`. */
 export function toContext(named: string): string {
   return `.${named.replace(/^:|:$/g, "").replace(/^\./, "")}`;
 }
 
-/** Returns the stored form of `subject`. One that names no context is in `context`. */
+/** Returns the stored form of `subject`. A subject without a context prefix is put into `context`. */
 export function qualify(subject: string, context: string): string {
   const parts = subject.startsWith(":.") ? splitSubject(subject) : { context, name: subject };
   return parts.context === DEFAULT_CONTEXT ? parts.name : `:${parts.context}:${parts.name}`;
@@ -35,7 +35,8 @@ export function findSubjectFault(subject: string, mayBeContext = false): string 
   if (name === "" && !mayBeContext) return "it has no name";
   if (name === "." || name === "..") return "a URL cannot name it";
   if (name === "*" || name.startsWith(":*:") || name.startsWith(":.")) return "it looks like a pattern or a second context";
-  // The replay removes the default context, so the record would replace one of another subject.
+  // When the registry replays its stored records, it strips the prefix of the default context. A name that still has that prefix would then
+  // overwrite another subject.
   if (qualify(subject, DEFAULT_CONTEXT) !== subject) return "it names the default context twice";
   return undefined;
 }

@@ -43,7 +43,9 @@ function writeTagsOf(object: ExactObject, tags: readonly string[]): void {
   else object.set(TAGS_KEY, [...tags]);
 }
 
-/** This serves the formats that are written in JSON. `objects` are parts of `root`, which printing changes. */
+/**
+ * Builds a `TaggedSchema` for Avro or JSON Schema, which are written in JSON. `objects` are parts of `root`. `print` changes them in place.
+ */
 export function toTaggedSchema(root: ExactJson, objects: ReadonlyMap<Taggable, ExactObject>): TaggedSchema {
   return {
     entities: [...objects.keys()],

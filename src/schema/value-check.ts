@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
  */
 export type ValueCheck = (bytes: Buffer, start: number, end: number) => void;
 
-/** The maximum length that is scanned in a loop. Beyond it, a view and a call of the runtime cost less. */
+/** The maximum length that is scanned for ASCII in a loop. For longer strings, `subarray` and the native `isUtf8` are faster. */
 const MAX_LOOPED_BYTES = 128;
 
 export function isUtf8Between(bytes: Uint8Array, start: number, end: number): boolean {

@@ -14,7 +14,8 @@ import { openTags } from "./tags.ts";
 export const avroFormat: SchemaFormat<AvroSchema> = {
   parse(text, references) {
     const schema = parseSchema(text, references);
-    // The printed form is what gets stored and parsed again. It can be deeper or longer than the text.
+    // The size of the canonical form is checked too, because that form is stored and parsed again later. It can be deeper or longer than
+    // the submitted text.
     if (Buffer.byteLength(printSchema(schema, "canonical")) > MAX_SCHEMA_BYTES) {
       throw new SchemaError(`The canonical form of the schema has more than ${MAX_SCHEMA_BYTES} bytes.`);
     }

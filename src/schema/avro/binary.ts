@@ -3,8 +3,8 @@ import { MAX_DECODED_BYTES } from "../limits.ts";
 import { SchemaError } from "../schema.ts";
 
 /**
- * A value is wrong. The decoder or the encoder adds its path. This class does not extend Error, because a union may try many branches, and
- * stack traces cost time.
+ * Thrown for an invalid Avro value. The decoder or the encoder catches it, and adds the value's path. This class does not extend Error,
+ * because a union may try many branches, and stack traces cost time.
  */
 export class BadValue {
   readonly problem: string;
@@ -99,7 +99,7 @@ export class BinaryWriter {
     this.#bytes[at] = byte;
   }
 
-  /** A value of the type `number` must be an int or a length. */
+  /** Writes an Avro int or long. Pass a JavaScript `number` only for an int or a length, and a bigint for a full 64-bit value. */
   writeLong(value: number | bigint): void {
     if (typeof value === "number") {
       let zigzag = value < 0 ? -2 * value - 1 : 2 * value;

@@ -13,7 +13,7 @@ const MAX_NESTING = 1_000;
 /** The maximum number of empty items in one value. Such items take no bytes, but a consumer allocates each one. */
 const MAX_EMPTY_ITEMS = 1_000_000;
 const ANY_KEY: Step = { key: "*" };
-/** All checks share this cursor, so only the last batch stays in memory. */
+/** All Avro checks share this cursor. A cursor for each schema would keep that schema's last record batch in memory. */
 const cursor = new Cursor();
 
 type Skip = () => void;
@@ -150,7 +150,10 @@ function skipString(): void {
   if (!isUtf8Between(cursor.bytes, start, cursor.at)) throw new BadRecord("A string is not valid UTF-8.");
 }
 
-/** Reads a long. It is rounded beyond 2^53, where no count or index is valid. */
+/**
+ * Reads an Avro long as a JavaScript number. Values beyond 2^53 are rounded, which is harmless because no valid count or index is that
+ * large.
+ */
 function readLong(): number {
   const low = cursor.readZigzag();
   return cursor.high === low >> 31 ? low : toNumber(low, cursor.high);

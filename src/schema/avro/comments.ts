@@ -1,6 +1,9 @@
 /** Avro's Java library allows the comments of Java in a schema, and many .avsc files begin with one. */
 
-/** Comments become spaces, so lines and columns stay the same. One that is not closed stays, and the JSON parser reports it. */
+/**
+ * Replaces the comments in a schema's text by spaces, so that lines and columns stay the same. A comment that is not closed is left in
+ * place, and the JSON parser reports it.
+ */
 export function blankComments(text: string): string {
   if (!text.includes("/")) return text;
   let result = "";

@@ -1,7 +1,9 @@
 /**
- * Explains why two Avro schemas are incompatible: turns the failed checks of resolution.ts into paths, reasons and remedies. The rules have
- * the names that Avro's Java library gives them. Only the new schema can change, and it is the reader in one direction and the writer in
- * the other. So each rule has two wordings.
+ * Explains why two Avro schemas are incompatible. It turns the failed checks of `resolution.ts` into paths, reasons and remedies. The rules
+ * have the names that Avro's Java library gives them.
+ *
+ * A remedy always changes the new schema, because the old one is already registered. The new schema is the reader for backward
+ * compatibility, and the writer for forward compatibility. So each rule has two wordings.
  */
 import { MAX_INCOMPATIBILITIES } from "../limits.ts";
 import type { Direction, Incompatibility } from "../schema.ts";
@@ -59,7 +61,8 @@ class Report {
       }
       const isSeen = seen.has(check);
       seen.add(check);
-      // A type of another kind is a problem of each place where it is used.
+      // A pair of types is normally reported once. But if their kinds differ, such as a record and a string, each place that uses them is
+      // reported.
       if (isSeen && check.reader.kind === check.writer.kind) continue;
       for (const problem of check.problems.slice(0, MAX_INCOMPATIBILITIES - found.length)) {
         found.push(locate(this.#explain(check, problem), "field" in problem ? `${path}.${problem.field.name}` : path));
@@ -82,7 +85,10 @@ class Report {
     return reader.kind === "array" ? "[]" : "{}";
   }
 
-  /** Whether another type stands in the place of the old one. If one of the two names is in both schemas, nothing was renamed. */
+  /**
+   * Whether a name mismatch means that a different type is used here, as opposed to a renamed one. That is so if either name is defined in
+   * both schemas.
+   */
   #isReplaced(check: Check): boolean {
     if (check.problems[0]?.kind !== "name") return false;
     const [newType, oldType] = this.#orderByAge<NamedType>(check);
@@ -183,7 +189,10 @@ function locate({ rule, reason, remedy }: Finding, path: string): Incompatibilit
   return { rule, path: clip(path) || "(top level)", reason, remedy };
 }
 
-/** Picks the option to report when all have failed. The one with the writer's full name is the one that the author has changed. */
+/**
+ * Picks the union branch to report when none of the reader's candidates can read the writer's type. It prefers the branch with the same
+ * full name as the writer's type, because that is the one that the author has changed.
+ */
 function pickOption({ options }: Need): Check {
   return options.find(({ reader, writer }) => isNamed(reader) && isNamed(writer) && reader.fullName === writer.fullName) ?? options[0]!;
 }
@@ -198,7 +207,10 @@ function suggestDefault(field: Field, reader: RecordType, writer: RecordType): s
   return former === undefined ? `${remedy}.` : `${remedy}, or add ${quote(former.name)} to its "aliases" if it was renamed.`;
 }
 
-/** Finds a field of the same type that only the writer has. Named types are left out, because their definitions may have changed. */
+/**
+ * Guesses the former name of a renamed field. It finds a field of the same type that only the writer's record has. Fields of named types
+ * are not considered, because the definitions of those may have changed.
+ */
 function tryFindFormerField(field: Field, reader: RecordType, writer: RecordType): Field | undefined {
   const claimed = new Set(reader.fields.values().flatMap(({ name, aliases }) => [name, ...aliases]));
   return writer.fields.values().find(({ name, type }) => !claimed.has(name) && isSameUnnamed(field.type, type));

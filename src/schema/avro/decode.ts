@@ -1,6 +1,6 @@
 /**
- * Decodes Avro's binary encoding to JSON text. Some values take no bytes, such as null, so the input alone does not bound the work. But
- * each value adds to the output, and the output is bounded by the size of the input.
+ * Decodes Avro's binary encoding to JSON text. Some values take no bytes, such as null, so the size of the input alone does not bound the
+ * work. But each value adds to the output, so the decoder limits the output in proportion to the size of the input.
  */
 import { isUtf8 } from "node:buffer";
 import { MAX_DECODED_BYTES } from "../limits.ts";
@@ -12,7 +12,10 @@ import { getLayout, getShownKind } from "./unions.ts";
 import { checkDepth, invalidValue, type Step } from "./value-path.ts";
 
 const FREE_OUTPUT_BYTES = 64 * 1024;
-/** The maximum output for each input byte. One byte can stand for a field and a symbol, each with the longest name. */
+/**
+ * The maximum number of JSON bytes for each byte of Avro input. One input byte can stand for a field name and an enum symbol, each of the
+ * maximum length.
+ */
 const OUTPUT_PER_INPUT_BYTE = 1024;
 
 export function decodeRecord(root: AvroType, payload: Uint8Array): string {
@@ -121,7 +124,8 @@ class Decoder {
     if (shown !== undefined) return shown;
     this.#checkRoom(bytes.reduce((length, byte) => length + (byte >= 0x7f ? 6 : 1), 0));
     const text = JSON.stringify(bytes.toString("latin1")).replace(/[\x7f-\xff]/g, (char) => `\\u00${char.charCodeAt(0).toString(16)}`);
-    // Without a wrapper, the encoder would take the bytes of a decimal for digits.
+    // A decimal that cannot be shown as a number is shown as bytes, wrapped as in {"bytes": "..."}. Without that wrapper, the encoder would
+    // read the bytes as the digits of a number.
     return notation === undefined ? text : `{"${getBranchName(type)}":${text}}`;
   }
 

@@ -15,7 +15,7 @@ export function hasValidDefault(field: Field, budget: Budget): boolean {
 
 interface Walk {
   readonly budget: Budget;
-  /** The fields whose defaults are being checked. A default that needs itself would never end. */
+  /** The fields whose defaults are being checked. A record's default may depend on itself, and its check would otherwise never end. */
   readonly open: readonly Field[];
 }
 
@@ -61,7 +61,9 @@ function fits(type: AvroType, value: ExactJson, walk: Walk, depth: number): bool
   }
 }
 
-/** A short default of the type, as JSON text. For a union it is of the first branch, which older libraries demand. */
+/**
+ * Suggests a short default value for the type, as JSON text. For a union it is a value of the first branch, as older Avro libraries demand.
+ */
 export function trySuggestDefault(type: AvroType): string | undefined {
   switch (type.kind) {
     case "null":

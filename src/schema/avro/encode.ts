@@ -14,10 +14,11 @@ import { checkDepth, invalidValue, type Step } from "./value-path.ts";
 import { quote, quoteAll, showValue } from "./wording.ts";
 
 /**
- * - plain: as a person writes it.
- * - standard: the REST Proxy's. A string for a decimal is its bytes, as in Avro's JSON encoding. "12" is 0x3132, which is 12594.
- * - wrapped: directly within a wrapper. A string for a decimal is its bytes there, as in Avro's JSON encoding.
- * - default: as in a schema. Logical types and wrappers do not exist, and a union takes the first branch that fits.
+ * How a JSON value is interpreted. A *wrapper* is an object that names a union branch, such as {"string": "a"}.
+ * - plain: as a person writes it. A string for a decimal is its digits.
+ * - standard: as the REST Proxy does. A string for a decimal is its bytes, as in Avro's JSON encoding. "12" is 0x3132, which is 12594.
+ * - wrapped: for the value directly inside a wrapper. A string for a decimal is its bytes there, as in Avro's JSON encoding.
+ * - default: as a default value in a schema. Logical types and wrappers do not exist, and a union takes the first branch that fits.
  */
 type Notation = "plain" | "standard" | "wrapped" | "default";
 
@@ -31,7 +32,7 @@ const RANKS: Readonly<Partial<Record<Branch["kind"], number>>> = { bytes: 1, fix
 
 export function encodeRecord(root: AvroType, json: string, dialect?: Dialect): Uint8Array {
   if (Buffer.byteLength(json) > MAX_DECODED_BYTES) throw new SchemaError(`The record has more than ${MAX_DECODED_BYTES} bytes.`);
-  // Each level may have a wrapper.
+  // The JSON may be twice as deep as the record, because each level may be wrapped in an object that names its union branch.
   const value = parseExactJson(json, "The record", 2 * MAX_DEPTH + 2);
   const encoder = new Encoder(
     Math.min(MAX_STEPS, FREE_STEPS + STEPS_PER_CHARACTER * json.length),
@@ -55,9 +56,12 @@ class Encoder {
   readonly path: Step[] = [];
   readonly #output = new BinaryWriter();
   readonly #budget: Budget;
-  /** The notation of the root, and of fields and elements. */
+  /** How the JSON of the root value, of record fields and of collection elements is interpreted: "plain" or "standard". */
   readonly #notation: Notation;
-  /** Whether the encoder is inside a union value that has no wrapper. The names of its fields then choose the branch. */
+  /**
+   * Whether the encoder is inside a union value whose JSON does not name its branch. The field names then choose the branch, so an unknown
+   * field is never ignored.
+   */
   #isGuessing = false;
 
   constructor(steps: number, notation: Notation) {
@@ -149,7 +153,8 @@ class Encoder {
     if (notation !== "default") {
       this.#budget.spend(value.size);
       const unknown = value.keys().find((key) => !fields.has(key));
-      // Beside a missing field, an unknown one is probably misspelled, and the default would replace its value.
+      // The REST Proxy's notation ignores unknown fields, but only if no field is missing. Otherwise the unknown field is probably a
+      // misspelling of the missing one, whose default would silently replace the value.
       const isIgnored = () => notation === "standard" && !this.#isGuessing && fields.keys().every((name) => value.has(name));
       if (unknown !== undefined && !isIgnored()) throw new BadValue(`The record ${quote(fullName)} has no field ${quote(unknown)}.`);
     }
@@ -191,7 +196,8 @@ class Encoder {
       const ranked = usual.toSorted((one, other) => rank(one) - rank(other));
       if (this.#tryInTurn(union, ranked, value, "plain", failures)) return;
     }
-    // Some types take a second kind of JSON, such as a number for a timestamp.
+    // Now try the branches that are normally written as another kind of JSON value. For example, a timestamp is normally a string, but also
+    // accepts a number.
     const tried = new Set(usual);
     const others = branches.keys().filter((index) => !tried.has(index) && branches[index]!.kind !== "null");
     const otherFailures: Failure[] = [];
@@ -203,7 +209,10 @@ class Encoder {
     throw telling.error;
   }
 
-  /** Records with the same fields can mean different things, so an object must fit only one branch. */
+  /**
+   * Writes a JSON object as a value of a union. It throws if the object fits several branches, because records with the same fields can
+   * mean different things.
+   */
   #tryObject(union: UnionType, indexes: readonly number[], value: ExactObject, failures: Failure[]): boolean {
     const start = this.#output.length;
     let fitting: string | undefined;
@@ -219,7 +228,9 @@ class Encoder {
     return fitting !== undefined;
   }
 
-  /** Writes the first branch that fits. A branch that does not fit leaves nothing behind. */
+  /**
+   * Tries the union branches `indexes` in order, and writes the value with the first one that fits. The output of a failed try is removed.
+   */
   #tryInTurn(union: UnionType, indexes: Iterable<number>, value: ExactJson, notation: Notation, failures: Failure[]): boolean {
     const start = this.#output.length;
     const depth = this.path.length;
@@ -285,7 +296,8 @@ function toBytes(type: Branch, value: ExactJson, notation: Notation): Uint8Array
   const fits = typeof value === "string" && value.length === (size ?? value.length) && !/[\u0100-\uffff]/.test(value);
   const raw = fits ? Buffer.from(value, "latin1") : undefined;
   if (isDecimal && notation === "standard" && typeof value === "string") {
-    // An amount in quotes, such as "12.30", is mostly too large as bytes. Storing it as the amount would hide that shorter ones change.
+    // In this notation a string is the decimal's bytes. A quoted amount such as "12.30", read as bytes, usually exceeds the precision, and
+    // is then rejected. Accepting it as an amount would hide from the user that a shorter one, such as "12", is read as bytes.
     if (raw !== undefined && (logical?.tryShow(raw) !== undefined || logical?.tryRead(value) === undefined)) return raw;
     throw expected("a number without quotes, or a string with one character for each byte of the unscaled decimal", value);
   }

@@ -12,7 +12,7 @@ export interface BytesNotation {
   readonly shownAs: "number" | "string" | "object";
   /** What error messages call the expected value, such as "a UUID". */
   readonly expected: string;
-  /** Returns the value as JSON text. Only a decimal can fail to have one. */
+  /** Returns the value as JSON text. Only for a decimal can it return undefined, if the bytes are not a valid decimal of this type. */
   tryShow(bytes: Buffer): string | undefined;
   tryRead(value: ExactJson): Uint8Array | undefined;
 }
@@ -57,7 +57,10 @@ function tryMakeDecimal(type: PrimitiveType | FixedType): BytesNotation | undefi
   };
 }
 
-/** People quote decimals to keep other programs from rounding them. */
+/**
+ * Returns the digits of a JSON number or string. Strings are accepted because people quote decimals to keep other programs from rounding
+ * them.
+ */
 function getNumberText(value: ExactJson): string {
   if (value instanceof ExactNumber) return value.text;
   return typeof value === "string" ? value : "";
@@ -80,7 +83,7 @@ function toTwosComplement(value: bigint, size = ((value < 0n ? ~value : value).t
   return Buffer.from(hex.padStart(2 * size, "0"), "hex");
 }
 
-/** Its bytes are the unscaled value as Avro's bytes, and then the scale as Avro's int. */
+/** Avro's logical type `big-decimal`. Its bytes hold the unscaled value encoded as Avro bytes, followed by the scale as an Avro int. */
 const BIG_DECIMAL: BytesNotation = {
   shownAs: "number",
   expected: `a number with at most ${MAX_DECIMAL_DIGITS} digits`,

@@ -39,7 +39,7 @@ export interface Field extends Annotated {
   readonly name: string;
   readonly type: AvroType;
   readonly doc: string | undefined;
-  /** It may not fit the type. See defaults.ts. */
+  /** The field's default value. The parser does not check that it fits the type (see `defaults.ts`). */
   readonly default: ExactJson | undefined;
   readonly order: string;
   readonly aliases: readonly string[];

@@ -7,11 +7,14 @@ import { clip, quote } from "./wording.ts";
 /** The maximum length of a name. Each type and alias repeats its namespace in memory, so names need their own limit. */
 export const MAX_NAME_LENGTH = 500;
 
-/** The second pattern has no flag `u`, so it finds the characters beyond 16 bits. Java does not treat those as letters. */
+/**
+ * A valid name matches `NAME` and not `SURROGATE`. `SURROGATE` lacks the flag `u`, so it finds characters above U+FFFF. Avro's Java library
+ * does not treat those as letters.
+ */
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
 const SURROGATE = /[\ud800-\udfff]/;
 
-/** `place` is a path such as "Order.customer". It is empty at the top level. */
+/** Creates the error for an invalid schema or value. `place` is a path such as "Order.customer". It is empty at the top level. */
 export function invalid(place: string, problem: string): SchemaError {
   return new SchemaError(place === "" ? problem : `At ${clip(place)}: ${problem}`);
 }
@@ -26,13 +29,16 @@ export function checkName(name: string, what: string, place: string): void {
   throw invalid(place, `${quote(name)} is not a valid ${what}. Begin with a letter or "_", and use only letters, digits and "_".`);
 }
 
-/** Rejects only a few characters. Java checks namespaces only since 1.12, and Debezium builds them from server and table names. */
+/**
+ * Rejects a namespace only if it has a quote, a backslash, a control character or a lone surrogate. Avro's Java library checks namespaces
+ * only since 1.12, and Debezium builds them from arbitrary server and table names.
+ */
 export function checkNamespace(namespace: string, place: string): void {
   const [refused] = /["\\\p{Cc}\p{Cs}]/u.exec(namespace) ?? [];
   if (refused !== undefined) throw invalid(place, `The namespace ${quote(namespace)} must not contain ${quote(refused)}.`);
 }
 
-/** A name with a dot brings its own namespace. */
+/** Splits a written type name into namespace and name. A name without a dot gets `defaultNamespace`. */
 export function toName(written: string, defaultNamespace: string, place: string): Name {
   const dot = written.lastIndexOf(".");
   const name = written.slice(dot + 1);
@@ -45,7 +51,10 @@ export function toName(written: string, defaultNamespace: string, place: string)
 
 export class NameTable {
   readonly types = new Map<string, NamedType>();
-  /** Names that were used before their definition was complete. The object holds only the full name until `define` fills it. */
+  /**
+   * The types that were referred to before their definition was complete, by full name. `type` is a placeholder that has only its full name
+   * until `define` fills it in.
+   */
   readonly #awaited = new Map<string, { readonly type: NamedType; readonly written: string; readonly place: string }>();
 
   /** A name without a dot is looked for in the namespace, and then among the types that have none. */
@@ -60,7 +69,10 @@ export class NameTable {
     return this.#awaited.get(fullName)!.type;
   }
 
-  /** Returns the one object of that name. An equal definition may be repeated, as happens when two references contain the same type. */
+  /**
+   * Registers a named type, and returns the single object that stands for its name. An equal definition may be repeated, as happens when
+   * two references contain the same type.
+   */
   define(type: NamedType, place: string): NamedType {
     const earlier = this.types.get(type.fullName);
     if (earlier !== undefined) {

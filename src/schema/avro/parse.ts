@@ -200,7 +200,7 @@ function readFixed(json: ExactObject, heading: Heading, place: string): FixedTyp
   return { kind: "fixed", ...heading, size };
 }
 
-/** Java reads a string as a number here, because JSON has no NaN. */
+/** Reads a field's default. For a float or a double, Avro's Java library also accepts a number in a string, because JSON has no NaN. */
 function readDefault(json: ExactJson, type: AvroType, place: string): ExactJson {
   if (typeof json !== "string" || (type.kind !== "float" && type.kind !== "double")) return readValue(json, place);
   const text = json.trim().replace(/^\+(?!-)/, "");

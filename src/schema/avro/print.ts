@@ -14,17 +14,18 @@ export function printSchema(schema: AvroSchema, form: SchemaForm): string {
   const print = (isSorted: boolean, isResolved: boolean): string =>
     printExactJson(new Printer(schema, isSorted, isResolved).writeType(schema.root, "", 1));
   if (form !== "comparable" && form !== "comparable-normalized") return print(form === "normalized", form === "resolved");
-  // Avro's libraries keep no order of attributes, and generated classes have their references written in.
+  // The comparable forms sort the attributes and inline the referenced types. Avro's libraries do not preserve the order of attributes, and
+  // the schema of a generated class has its references inlined.
   try {
     return print(true, true);
   } catch (error) {
-    // No client can send a text with the references written in, if it cannot be printed.
+    // If the schema cannot be printed with its references inlined, no client can send it in that form either. So the references stay.
     if (error instanceof SchemaError) return print(true, false);
     throw error;
   }
 }
 
-/** The result has new objects for types and fields, so the caller may change them. */
+/** Returns the schema's canonical form as a JSON value. Its objects for types and fields are new, so the caller may change them. */
 export function toCanonicalJson(schema: AvroSchema): ExactJson {
   return new Printer(schema, false, false).writeType(schema.root, "", 1);
 }
@@ -55,7 +56,7 @@ class Printer {
     return toObject([...members, ...this.#writeProperties(type.properties)]);
   }
 
-  /** Returns the shortest name by which `NameTable` finds the type from here. */
+  /** Returns the shortest name that refers to the type from within the namespace `from`, by the lookup rules of `NameTable`. */
   #writeUse({ name, namespace, fullName }: Name, from: string): string {
     if (namespace !== "") return namespace === from && !KEYWORDS.has(name) && !this.#schema.named.has(name) ? name : fullName;
     if (from === "" || (this.#ended.has(name) && !this.#ended.has(`${from}.${name}`))) return name;
@@ -92,7 +93,8 @@ class Printer {
 
   #writeDefault({ type, default: value }: Field): ExactJson | undefined {
     if (value === undefined || !this.#isSorted) return value;
-    // JavaScript's clients send 0 where the author wrote 0.0.
+    // An integer default of a float or double is normalized to have a fraction, because JavaScript clients send 0 where the author wrote
+    // 0.0.
     if ((type.kind === "float" || type.kind === "double") && value instanceof ExactNumber && !value.text.includes(".")) {
       return new ExactNumber(toCanonicalNumber(/[eE]/.test(value.text) ? value.text : `${value.text}.0`));
     }

@@ -1,15 +1,16 @@
 /**
  * Whether a reader's schema can read all data of a writer's schema, by the rules of schema resolution in Avro's specification.
  *
- * Each pair of types is checked once. A check has problems of its own, and needs other checks. When all are known, failure spreads from
- * the problems to the checks that need them. What it does not reach is compatible, which settles cycles without recursion.
+ * Each pair of a reader's type and a writer's type gets one `Check`. A check can have problems of its own, and can depend on other checks.
+ * When all checks are known, failure spreads from those with problems to those that depend on them. Every check that it does not reach is
+ * compatible. This handles recursive types without recursion.
  */
 import { Budget } from "../budget.ts";
 import { hasValidDefault } from "./defaults.ts";
 import { type AvroType, type Branch, type Field, getBranches, isNamed, type NamedType, type RecordType } from "./model.ts";
 
 export type Problem =
-  /** No branch of the reader is for these branches of the writer. A type that is not a union is its own only branch. */
+  /** The reader has no branch that can read these branches of the writer. A type that is not a union counts as a union with one branch. */
   | { readonly kind: "branches"; readonly unread: readonly Branch[] }
   | { readonly kind: "name" }
   | { readonly kind: "size" }
@@ -17,11 +18,11 @@ export type Problem =
   | { readonly kind: "default"; readonly field: Field }
   | { readonly kind: "alias"; readonly field: Field; readonly matches: readonly Field[] };
 
-/** A requirement of a check. It is met if one of its options is compatible. */
+/** A dependency of the check `owner` on other checks. It is satisfied if at least one of `options` is compatible. */
 export interface Need {
   readonly owner: Check;
   readonly options: readonly Check[];
-  /** Set if the options are the types of these fields. */
+  /** The reader's and the writer's record field, if the dependency is on the types of those fields. */
   readonly fields: { readonly reader: Field; readonly writer: Field } | undefined;
   optionsLeft: number;
 }
@@ -35,7 +36,7 @@ export interface Check {
   hasFailed: boolean;
 }
 
-/** The writer's kinds that each reader's kind can read, besides its own. */
+/** Avro's type promotions. It maps a reader's type to the other writer's types that it can read. */
 const PROMOTIONS: Readonly<Partial<Record<AvroType["kind"], readonly string[]>>> = {
   long: ["int"],
   float: ["int", "long"],
@@ -44,10 +45,12 @@ const PROMOTIONS: Readonly<Partial<Record<AvroType["kind"], readonly string[]>>>
   string: ["bytes"],
 };
 const MAX_STEPS = 4_000_000;
-/** The cost of a check in steps. A check stays in memory, so it costs more than one step. */
+/**
+ * How many steps of the work budget (`MAX_STEPS`) the check of one pair of types costs. It costs more than one, because it stays in memory.
+ */
 const CHECK_STEPS = 16;
 
-/** Returns the check of the two roots. */
+/** Checks whether `reader` can read all data of `writer`. Returns the check of these two types, whose `hasFailed` is the answer. */
 export function resolve(reader: AvroType, writer: AvroType): Check {
   return new Resolution().run(reader, writer);
 }
@@ -61,7 +64,10 @@ function listUsableAliases({ aliases, namespace }: NamedType): string[] {
   return aliases.filter((alias) => alias.namespace !== "" || namespace === "").map((alias) => alias.fullName);
 }
 
-/** A reader's branch matches a writer's branch if they share a key. Namespaces count only in aliases. */
+/**
+ * Returns the lookup keys of a reader's union branch. It matches a writer's branch if one of these keys is among `listWriterKeys`. Names
+ * are compared without their namespace, and aliases with it.
+ */
 function listReaderKeys(type: Branch): string[] {
   if (!isNamed(type)) return [type.kind, ...(PROMOTIONS[type.kind] ?? [])];
   return [`${type.kind} ${type.name}`, ...listUsableAliases(type).map((alias) => `${type.kind} alias ${alias}`)];
@@ -78,7 +84,7 @@ class Resolution {
 
   run(reader: AvroType, writer: AvroType): Check {
     const root = this.#getCheck(reader, writer);
-    // Both lists grow while they are read.
+    // `#checks` and `failed` both grow while the loops below iterate over them.
     for (const check of this.#checks) this.#examine(check);
     const failed = this.#checks.filter((check) => check.problems.length > 0);
     for (const check of failed) check.hasFailed = true;
@@ -149,7 +155,8 @@ class Resolution {
       else this.#need(check, options, writer);
       for (const option of options) unused.delete(option);
     }
-    // If each side has one named type of a kind left, it was probably renamed. Their check fails too, and explains more.
+    // If reader and writer each have exactly one unmatched named type of a kind, such as a record, that type was probably renamed. The two
+    // are then checked against each other. That check fails too, but gives a more helpful message.
     const readersLeft = Map.groupBy(unused, ({ kind }) => kind);
     const unread: Branch[] = [];
     for (const [kind, writers] of Map.groupBy(unmatched, ({ kind }) => kind)) {

@@ -12,7 +12,7 @@ const FIRST_SECOND = -62_167_219_200n;
 const LAST_SECOND = 253_402_300_799n;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,18}))?(Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)?$/;
 
-/** `digits` is the number of digits after the second. */
+/** Formats a timestamp as ISO 8601 without a zone. `digits` is the number of fractional digits of a second, such as 3 for milliseconds. */
 function tryShowLocal(value: bigint, digits: number): string | undefined {
   const unit = 10n ** BigInt(digits);
   const fraction = ((value % unit) + unit) % unit;
@@ -29,7 +29,7 @@ function tryReadTimestamp(text: string, digits: number, hasZone: boolean): bigin
     return undefined;
   const local = `${date}T${minute}${second ?? ":00"}`;
   const localMs = Date.parse(`${local}Z`);
-  // Date.parse takes February 30 for a day in March.
+  // This rejects invalid dates. `Date.parse` alone would accept February 30 as a day in March.
   if (Number.isNaN(localMs) || !new Date(localMs).toISOString().startsWith(local)) return undefined;
   const seconds = BigInt(Date.parse(local + (zone ?? "Z")) / 1000);
   return seconds * 10n ** BigInt(digits) + BigInt(fraction.slice(0, digits).padEnd(digits, "0"));

@@ -1,8 +1,9 @@
 /**
  * How JSON names the branch of an Avro union. The decoder and the encoder must agree on it.
  *
- * An object whose only key is the name of a branch is a wrapper, as in Avro's JSON encoding. Any other value belongs to a branch that is
- * shown as its kind of JSON. The decoder leaves the wrapper out if there is only one such branch.
+ * An object whose only key is the name of a branch is a *wrapper*, as in Avro's JSON encoding: {"string": "a"}. Any other value belongs to
+ * a branch whose values are shown as the same kind of JSON value, such as a string or a number. The decoder leaves the wrapper out if the
+ * union has only one branch of that kind.
  */
 import { type ExactJson, ExactNumber } from "../exact-json.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "./logical-types.ts";
@@ -25,7 +26,10 @@ export function getLayout(union: UnionType): UnionLayout {
   }));
 }
 
-/** The JSON kind of the usual values. NaN, for example, is a string although a double is a number. */
+/**
+ * Returns the kind of JSON value that a branch is normally shown as. Some values differ: a double is a number, but NaN is shown as a
+ * string.
+ */
 export function getShownKind(branch: Branch): JsonKind {
   switch (branch.kind) {
     case "null":

@@ -13,8 +13,8 @@ type Unchecked = Readonly<Record<string, unknown>>;
 class Flaw extends Error {}
 
 /**
- * Returns undefined if `after` is a `TableSchema` that differs from `before`, and only by new optional fields at the end of structs and by
- * wider types. Otherwise it returns one sentence, which quotes only checked names.
+ * Returns undefined if `after` is a valid `TableSchema` that differs from `before`, and only by new optional fields at the end of structs
+ * and by wider types. Otherwise it returns the problem as one sentence. That sentence quotes only column names that have passed validation.
  */
 export function findEvolutionError(before: TableSchema, after: unknown): string | undefined {
   try {
@@ -103,7 +103,7 @@ class Check {
     this.#checkField(before?.element, list.element, list["element-id"], `${path}.element`, depth);
   }
 
-  /** The key must stay the same, because Iceberg's libraries never change one. */
+  /** Checks a map type. The type of an existing map's key must stay the same, because Iceberg's libraries never change it. */
   #checkMap(before: MapType | undefined, after: unknown, path: string, depth: number): void {
     const open = before === undefined ? ["key", "key-id", "value", "value-id"] : ["value"];
     const map = checkObject(after, before ?? { type: "map", "value-required": false }, open, `The column ${path}`);
@@ -120,7 +120,7 @@ class Check {
   }
 }
 
-/** Apart from the `open` keys, the object must equal `model`. */
+/** Checks that `value` is an object that equals `model`, except in the keys listed in `open`. Throws a Flaw otherwise. */
 function checkObject(value: unknown, model: object, open: readonly string[], subject: string): Unchecked {
   if (typeof value !== "object" || value === null || Array.isArray(value)) throw new Flaw(`${subject} is not an object.`);
   const isSame = (key: string) =>

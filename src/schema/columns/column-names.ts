@@ -28,14 +28,14 @@ const METADATA_COLUMNS = new Set([
   "__last_in_fragment",
 ]);
 
-/** Letters, digits and `_` stay. Any other character becomes `_`. */
+/** Converts a field's name to a column name. Letters, digits and `_` stay, and any other character becomes `_`. */
 export function toColumnName(name: string): string {
   return name.replace(FORBIDDEN, "_").slice(0, MAX_SOURCE_NAME_LENGTH) || "_";
 }
 
 /**
- * Returns the comment for a column whose name had to be changed. The comment keeps the column with its field when another field gets that
- * name.
+ * Returns the Iceberg `doc` for a column whose field name had to be changed, or undefined if the name is valid. The doc records the
+ * original name. So the column stays with its field even if a later field maps to the same column name.
  */
 export function tryDescribeOrigin(name: string): string | undefined {
   if (toColumnName(name) === name) return undefined;
@@ -52,7 +52,7 @@ export function foldName(name: string): string {
   return name.toLowerCase().toUpperCase().toLowerCase().replaceAll("i\u0307", "i");
 }
 
-/** Metadata column names matter only at the top level of a table. */
+/** Whether query engines reserve the name for a metadata column, such as `_file`. This matters only at the top level of a table. */
 export function isMetadataColumn(name: string): boolean {
   return METADATA_COLUMNS.has(foldName(name));
 }

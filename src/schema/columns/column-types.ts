@@ -48,7 +48,7 @@ export function holdsType(wide: PrimitiveType, narrow: PrimitiveType): boolean {
   return outer !== undefined && outer.scale === inner?.scale && outer.precision >= inner.precision;
 }
 
-/** Returns 0 if the type has no fields, elements or keys. */
+/** Returns the highest Iceberg field id inside the type, or 0 for a primitive type. */
 export function findHighestId(type: ColumnType): number {
   if (typeof type === "string") return 0;
   if (type.type === "list") return Math.max(type["element-id"], findHighestId(type.element));

@@ -1,4 +1,7 @@
-/** The named types of Kafka Connect and Debezium. Each converter writes their names and parameters in its own place. */
+/**
+ * The logical types of Kafka Connect and Debezium, by name. The Avro, Protobuf and JSON converters each write the name and the parameters
+ * of such a type in a different place of the schema.
+ */
 import type { ExactJson } from "../exact-json.ts";
 import type { BytesColumn, FixedColumn } from "./buffers/leaves.ts";
 import { createDecimalMeaning, createWidestDecimalMeaning, type DecimalMeaning, putDecimalText } from "./decimals.ts";
@@ -10,7 +13,10 @@ export const ZONED_TIMESTAMP = "io.debezium.time.ZonedTimestamp";
 export const CONNECT_DECIMAL = "org.apache.kafka.connect.data.Decimal";
 export const VARIABLE_DECIMAL = "io.debezium.data.VariableScaleDecimal";
 
-/** The meanings of integers, by type name. `io.debezium.time.MicroTime` is a plain long. */
+/**
+ * Maps the name of an integer's logical type to its column type and conversion. `io.debezium.time.MicroTime` is absent, and stays a plain
+ * long.
+ */
 export const CONNECT_INTEGERS: ReadonlyMap<unknown, IntegerMeaning> = new Map([
   ["org.apache.kafka.connect.data.Date", DATE],
   ["org.apache.kafka.connect.data.Time", TIME_MILLIS],
@@ -40,7 +46,10 @@ function getPrecision(parameters: ReadonlyMap<string, unknown>): unknown {
   return parameters.get("connect.decimal.precision") ?? parameters.get("precision");
 }
 
-/** Each value has its own scale, so it becomes a string. Another struct of that name stays what it is. */
+/**
+ * Maps Debezium's VariableScaleDecimal to a string column, because each value has its own scale. A struct that has this name but other
+ * fields is returned unchanged.
+ */
 export function toVariableDecimal(struct: Shape): Shape {
   if (!hasFields(struct, "scale:int", "value:binary") && !hasFields(struct, "scale:long", "value:binary")) return struct;
   return deriveShape("string", struct, (column: BytesColumn, position, [scale, value]) =>

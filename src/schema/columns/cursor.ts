@@ -7,13 +7,13 @@ export class Cursor {
   at = 0;
   /** The end of the record. `bytes` continues after it with other records. */
   end = 0;
-  /** The upper half of the last integer of 64 bits. Its reader returns the lower half. */
+  /** The upper 32 bits of the 64-bit integer that was read last. The method that read it has returned the lower 32 bits. */
   high = 0;
   #source = this.bytes;
   #buffer: Buffer = Buffer.alloc(0);
 
   reset(bytes: Uint8Array, start: number, end: number): void {
-    // A position that the runtime holds as a double would halve the speed of all walks.
+    // `| 0` keeps the positions 32-bit integers. If the runtime stored them as doubles, all decoding would run at half the speed.
     this.at = start | 0;
     this.end = end | 0;
     if (bytes === this.#source) return;
@@ -65,7 +65,7 @@ export class Cursor {
     return this.view.getFloat64(this.advance(8), true);
   }
 
-  /** Skips as many bytes as the integer that was just read says. Returns the previous position. */
+  /** Skips the bytes whose length was just read. `low` is the lower half of that length. Returns the position of the first skipped byte. */
   advanceByLength(low: number): number {
     if (this.high !== 0 || low < 0) throw new BadRecord("A length is negative or too large.");
     return this.advance(low);

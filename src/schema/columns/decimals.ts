@@ -10,7 +10,7 @@ import type { PrimitiveType } from "./table-schema.ts";
 
 export interface DecimalMeaning {
   readonly type: PrimitiveType;
-  /** As in `Shape`. */
+  /** Whether the decimal can also be written to a string column, if the table already has one for the field. See `Shape.fitsString`. */
   readonly fitsString?: boolean;
   /** Adds a decimal from the unscaled number, big-endian, in two's complement. */
   putBytes(column: Column, position: number, bytes: Uint8Array, start: number, end: number): void;
@@ -23,7 +23,9 @@ const SAFE_BYTES = 6;
 
 export const UNSIGNED_LONG = toDecimalType({ precision: 20, scale: 0 });
 
-/** The column type is a string if Iceberg has no such decimal, or if the precision is NaN. */
+/**
+ * Returns the column type and the conversions for a decimal. The type is a string if Iceberg has no such decimal, or if `precision` is NaN.
+ */
 export function createDecimalMeaning(precision: number, scale: number): DecimalMeaning {
   if (!(precision >= 1 && precision <= MAX_PRECISION && scale >= 0 && scale <= precision)) {
     return {
@@ -53,8 +55,8 @@ export function createDecimalMeaning(precision: number, scale: number): DecimalM
 }
 
 /**
- * Handles a decimal with a scale but not a precision. It gets the most digits that Iceberg has. Tables of release 0.2.0 have a string
- * column for it.
+ * Handles a decimal that has a scale but no precision. Its column gets Iceberg's maximum precision of 38. Tables that release 0.2.0 created
+ * have a string column for such a decimal, so it can be written to that too.
  */
 export function createWidestDecimalMeaning(scale: number): DecimalMeaning {
   const [decimal, text] = [createDecimalMeaning(MAX_PRECISION, scale), createDecimalMeaning(Number.NaN, scale)];

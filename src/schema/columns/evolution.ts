@@ -1,11 +1,12 @@
 /**
  * Schema evolution of Iceberg tables: finds the column for each field of a record's schema, and adds or widens columns.
  *
- * The result depends only on names and types. Types that widen to each other are one *family*. A field takes the first of the columns
- * `name`, `name__family`, `name__family_` and so on that is absent or of its family. No column leaves its family or is removed. So once a
- * field has a column, it keeps it in all later schemas of the table.
+ * The result depends only on names and types. Types that widen to each other, such as int and long, are one *family*. A field takes the
+ * first of the columns `name`, `name__family`, `name__family_` and so on that does not exist yet or has the field's family. For example, if
+ * `price` was a long and becomes a string, it gets the column `price__string`. No column changes its family or is removed. So once a field
+ * has a column, it keeps it in all later schemas of the table.
  *
- * A decimal without a precision has two families, its own and `string`. It takes the older of those two columns. So the string column of a
+ * A decimal without a precision fits both a decimal column and a string column. It takes the older of those two. So the string column of a
  * table of release 0.2.0 stays in use, and the workers of both releases fill it alike.
  */
 import type { Column } from "./buffers/column.ts";
@@ -19,7 +20,7 @@ import type { ColumnType, Field, PrimitiveType, TableSchema } from "./table-sche
 /** The fields for the top level of a table. */
 export interface TopFields {
   readonly shapes: readonly Shape[];
-  /** A reserved name gets a trailing `_`. The resulting name must not be reserved. */
+  /** Whether a field must not have this column name. Such a name gets a trailing `_`, and the result must not be reserved. */
   isReserved(name: string): boolean;
 }
 
@@ -35,7 +36,10 @@ export function evolveSchema(schema: TableSchema, ...parts: readonly TopFields[]
   return findEvolutionError(schema, wanted) ?? wanted;
 }
 
-/** Sets the column of each shape. `table` holds the columns of `schema`, which needs no change. */
+/**
+ * Connects each field of a record's schema to its column buffer, by setting `Shape.column`. `table` holds the buffers for `schema`.
+ * `schema` must already have all the needed columns.
+ */
 export function bindShapes(schema: TableSchema, table: NestedColumn, { shapes, isReserved }: TopFields): void {
   bindFields(schema.fields, table.children, shapes, isReserved);
 }
@@ -76,7 +80,9 @@ class Evolution {
     return fitted;
   }
 
-  /** Widens a column type to fit a shape of the same family. */
+  /**
+   * Returns a column's type, widened or extended so that it can hold the field `shape`. The two must be compatible, such as int and long.
+   */
   #fit(type: ColumnType, shape: Shape): ColumnType {
     if (typeof type === "string") {
       if (type === "string" || holdsType(type, shape.type as PrimitiveType)) return type;
@@ -88,7 +94,10 @@ class Evolution {
     return { ...type, fields: this.fitFields(type.fields, shape.members, NONE_RESERVED) };
   }
 
-  /** @param isWidest The column's name ends with its family, so its type is the one that the name says. */
+  /**
+   * Creates the type of a new column. `isWidest` says that the column's name has a type suffix, such as `price__long`. An int then becomes
+   * a long and a float a double, so that the type matches the name.
+   */
   #create({ type, members }: Shape, isWidest: boolean): ColumnType {
     if (type === "struct") return { type, fields: this.fitFields([], members, NONE_RESERVED) };
     if (type === "list")
@@ -111,7 +120,7 @@ interface Place {
   readonly namesFamily: boolean;
 }
 
-/** No two shapes get the same place. */
+/** Chooses the column for each of `shapes` among the `fields` of a struct, or the name of a new column. No two get the same column. */
 function placeFields(fields: readonly Field[], shapes: readonly Shape[], isReserved: TopFields["isReserved"]): Place[] {
   const indexes = new Map(fields.map((field, index) => [foldName(field.name), index]));
   const avoidReserved = (name: string) => (isReserved(name) ? `${name}_` : name);
@@ -151,8 +160,8 @@ function placeFields(fields: readonly Field[], shapes: readonly Shape[], isReser
 }
 
 /**
- * Returns a hash suffix for fields whose names collide. A counter would change when a later version has another such field, and would then
- * name the column of another field.
+ * Returns a hash suffix for fields whose column names collide. A counter would not do. It could shift when a later schema version adds
+ * another colliding field, and a field would then get the column of another.
  */
 function getTwinSuffix(name: string): string {
   return (Bun.hash.crc32(name) & 0xffff).toString(16).padStart(4, "0");
@@ -177,7 +186,9 @@ function getPrimitiveFamily(type: PrimitiveType): string {
   return digits === undefined ? (WIDEST[type] ?? type) : `decimal_${digits.scale}`;
 }
 
-/** The keys of a map never widen. */
+/**
+ * Returns how the type of a map's key is spelled in the type suffix of a column name. It is the exact type, because map keys never widen.
+ */
 function getKeyFamily(type: string): string {
   const digits = tryGetDigits(type);
   return digits === undefined ? type : `decimal_${digits.precision}_${digits.scale}`;

@@ -2,14 +2,14 @@
 
 export const TWO_TO_32 = 2 ** 32;
 
-/** The result is exact up to 2^53. */
+/** Combines the two 32-bit halves of a long into a number. The result is exact up to 2^53. */
 export function toNumber(low: number, high: number): number {
   return high * TWO_TO_32 + (low >>> 0);
 }
 
 /**
- * Returns the lower half of `value * factor + rest`, and stores the upper half in `result`. `value` is a safe integer. The other two are
- * at most a million.
+ * Computes the 64-bit integer `value * factor + rest`. Returns its lower 32 bits, and stores the upper ones in `result.high`. `value` must
+ * be a safe integer. `factor` and `rest` must be at most a million.
  */
 export function multiply(value: number, factor: number, rest: number, result: { high: number }): number {
   const high = Math.floor(value / TWO_TO_32);

@@ -11,7 +11,9 @@
  * | string, binary | its bytes, up to its entry in `ends`. A string is valid UTF-8. |
  */
 
-/** Each array has exactly the length of its content, and begins at an address that is aligned for its values. */
+/**
+ * The data of one primitive Parquet column. Each array has exactly the length of its content, and is aligned for the type of its values.
+ */
 export interface LeafColumn {
   readonly definitionLevels: Int16Array;
   /** Undefined outside lists and maps. */

@@ -21,13 +21,16 @@ export interface Shape {
   readonly read: Read;
   /** Whether this is a struct whose fields are the branches of a union. */
   readonly isUnion: boolean;
-  /** Whether this is a decimal that `read` can also write to a string column. It keeps such a column if the table has one. */
+  /**
+   * Whether this is a decimal that `read` can also write to a string column. If the table already has a string column for the field, that
+   * column stays in use.
+   */
   readonly fitsString?: boolean | undefined;
   /** For a root: the full name of its record or message, if it has one. */
   readonly typeName?: string | undefined;
   /** The field's name as the record's schema spells it. It is empty outside a struct. */
   name: string;
-  /** It is set before the first record is read. */
+  /** The column buffer that receives the values. It is set before the first record is read (`bindShapes`). */
   column: Column;
 }
 
@@ -51,12 +54,18 @@ export function addToPath(error: unknown, field: Shape | undefined): unknown {
   return bad;
 }
 
-/** The fields of a struct that get shapes, with all that they contain or with a choice of it. The others are skipped, and do not count as lost. */
+/**
+ * Selects the fields of a struct that get columns. A field's name maps to a selection among its own fields, or to undefined for all of
+ * them. Other fields are skipped, without marking the row as incomplete.
+ */
 export interface FieldChoice extends ReadonlyMap<string, FieldChoice | undefined> {}
 
-/** The state and the limits for building one tree of shapes. Types that use each other can make a tree far larger than its schema. */
+/**
+ * The state and the limits while one record schema is mapped to columns. Limits are needed because a named type is expanded wherever it is
+ * used, so the tree of columns can be far larger than the schema.
+ */
 export class ShapeScope {
-  /** Values that are nested more deeply become JSON. */
+  /** The maximum nesting depth of columns. Values that are nested more deeply are stored as JSON text. */
   readonly maxDepth: number;
   readonly #open: unknown[] = [];
   /** The chosen fields of the struct that is being built. */
@@ -90,7 +99,7 @@ export class ShapeScope {
     return this.#choice?.has(name) ?? true;
   }
 
-  /** Makes a field of that struct. */
+  /** Builds the field `name` of the current struct by calling `make`. Meanwhile the selection of that field's own fields applies. */
   makeField(name: string, make: () => Shape): Shape {
     const choice = this.#choice;
     this.#choice = choice?.get(name);
@@ -113,7 +122,10 @@ export class ShapeScope {
   }
 }
 
-/** The last place where a column could not hold its value. In Protobuf, neither a default nor a later part of the value may fill that null. */
+/**
+ * Remembers the last position at which a column could not hold its value and got a null. Neither a Protobuf default nor a later occurrence
+ * of the same message field may then overwrite that null.
+ */
 export class NulledMark {
   #serial = -1;
   #position = -1;
@@ -129,8 +141,9 @@ export class NulledMark {
 }
 
 /**
- * A primitive value that a record writes as a struct of primitive fields. Those are read into columns of their own, which `put` receives.
- * If the position has a value already, the struct is merged with the earlier one, as in Protobuf.
+ * Creates the reader for a primitive column whose value the record encodes as a struct, such as a timestamp with seconds and nanos. The
+ * struct's fields are read into temporary columns, and `put` converts them. If the position has a value already, the struct is merged with
+ * the earlier one, as in Protobuf.
  */
 export function deriveShape<Target extends Column>(
   type: PrimitiveType,
@@ -163,7 +176,7 @@ export function hasFields(struct: Shape, ...fields: string[]): boolean {
   );
 }
 
-/** Gives the shape and its members columns that belong to no table. */
+/** Gives `shape` and its members temporary column buffers, which belong to no table. Returns the buffer of `shape`. */
 export function bindScratch(state: RowState, shape: Shape): Column {
   const { type, members } = shape;
   const children = members.map((member) => bindScratch(state, member));

@@ -1,10 +1,10 @@
 /** Finds the fields that have several Iceberg columns, because their type has changed (`evolution.ts`). Brokers import this file. */
 import type { ColumnType } from "./table-schema.ts";
 
-/** A column's name, and the family that evolution has appended. */
+/** Matches a column name with the type suffix that `evolution.ts` appends when a field changes its type, such as `price__string`. */
 const WITH_FAMILY = /^(.+)__(?:boolean|long|double|string|binary|date|timestamp|timestamptz|struct|(?:decimal|list|map)_\w+?)_*$/;
 
-/** Returns, for each such field, the paths of its columns with the oldest first. */
+/** Finds the fields that have several columns because their type has changed. Returns the paths of each one's columns, oldest first. */
 export function listSplitColumns(type: ColumnType, path = ""): string[][] {
   if (typeof type === "string") return [];
   if (type.type === "list") return listSplitColumns(type.element, path);

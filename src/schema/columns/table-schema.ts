@@ -1,4 +1,4 @@
-/** The columns of a table, spelled as in Iceberg's JSON. Only the keys of maps are required. */
+/** The columns of an Iceberg table, spelled as in Iceberg's JSON. In Weir's tables every field is optional, except the keys of maps. */
 
 export type DecimalType = `decimal(${number}, ${number})`;
 export type PrimitiveType =

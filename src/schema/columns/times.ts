@@ -6,7 +6,7 @@ import type { FixedColumn } from "./buffers/leaves.ts";
 import { TWO_TO_32, toNumber } from "./longs.ts";
 import type { PrimitiveType } from "./table-schema.ts";
 
-/** What an integer of a record stands for. */
+/** How an integer of a record is stored, for example as a date or a timestamp. `put` converts it from its two 32-bit halves. */
 export interface IntegerMeaning {
   readonly type: PrimitiveType;
   put(column: FixedColumn, position: number, low: number, high: number): void;
@@ -25,7 +25,10 @@ const TIMESTAMP_TEXT =
 export const LONG: IntegerMeaning = { type: "long", put: (column, position, low, high) => column.addLong(position, low, high) };
 export const DATE: IntegerMeaning = { type: "date", put: (column, position, low, high) => putDays(column, position, toNumber(low, high)) };
 
-/** A time of day is a long of microseconds in any unit of the record. So a later version with another unit can share the column. */
+/**
+ * A time of day in milliseconds. It is stored as a long of microseconds, like all times of day. So a later schema version with another unit
+ * can use the same column.
+ */
 export const TIME_MILLIS: IntegerMeaning = {
   type: "long",
   put(column, position, low, high) {
@@ -48,7 +51,8 @@ export const TIMESTAMP_MILLIS: IntegerMeaning = {
 export const TIMESTAMP_MICROS: IntegerMeaning = {
   type: "timestamptz",
   put(column, position, low, high) {
-    // The upper half and both bounds are exact doubles, and near a bound so is their difference.
+    // Checks that the time is within the years 1 to 9999, without a bigint. `upper` and both bounds are exact doubles. Near a bound their
+    // difference is exact too.
     const upper = high * TWO_TO_32;
     if (upper - FIRST_SECOND * 1e6 + (low >>> 0) >= 0 && upper - END_SECOND * 1e6 + (low >>> 0) < 0) column.addLong(position, low, high);
     else column.state.countNulled();
@@ -62,7 +66,8 @@ export const LOCAL_NANOS: IntegerMeaning = { type: "timestamp", put: putNanos };
 /** Returns the days since the epoch, or NaN if there is no such day. */
 export function toDays(year: number, month: number, day: number): number {
   if (year < 0 || year > 9999 || month < 1 || month > 12 || day < 1) return Number.NaN;
-  // Date.UTC takes the years below 100 for the 20th century. The calendar repeats after 400 years.
+  // `Date.UTC` reads a year below 100 as 19xx. So 400 years are added, after which the calendar repeats, and their 146,097 days are
+  // subtracted.
   const millis = Date.UTC(year + 400, month - 1, day);
   return day <= 28 || millis < Date.UTC(year + 400, month, 1) ? millis / (1000 * DAY_SECONDS) - 146_097 : Number.NaN;
 }

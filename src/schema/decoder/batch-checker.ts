@@ -16,14 +16,20 @@ import { RecentRefusals } from "./recent-refusals.ts";
 
 export type StartChecker = DecoderParts["start"];
 
-/** Stands for the id of a value that has none. */
+/** The placeholder for the schema id of a record's value that has no id. */
 export const LATEST = "latest";
 
-/** If `mismatched` is set, the record's value does not match this schema, and `message` may quote the value. */
+/**
+ * An invalid record of a batch: its index, and the error message. If `mismatched` is set, the record's value does not match the schema with
+ * that id, and `message` may quote the value.
+ */
 export type Fault = readonly [index: number, message: string, mismatched?: SchemaId];
 
 export interface BatchResult {
-  /** If the child lacks a schema, this lists each id of the batch with its first record. `faults` is empty then. */
+  /**
+   * If the child lacks a schema, this lists each schema id in the batch, with the index of the first record that has it. `faults` is empty
+   * then.
+   */
   readonly needs: readonly (readonly [id: SchemaId, index: number])[];
   readonly faults: readonly Fault[];
   /** Whether a value without a schema id has a fault. */
@@ -32,9 +38,12 @@ export interface BatchResult {
 }
 
 export interface PendingCheck {
-  /** The result has a problem if the batch was too costly. It rejects as `SchemaDecoder` does. */
+  /**
+   * The outcome of the check. It has a `problem` if the batch exceeded the time or memory limit. It rejects like the methods of
+   * `SchemaDecoder`.
+   */
   readonly result: Promise<Converted<BatchResult>>;
-  /** The caller no longer waits, and may reuse the memory of the batch. */
+  /** Call this when the result is no longer needed. Afterwards the caller may reuse the memory of the batch. */
   abandon(): void;
 }
 
@@ -59,7 +68,8 @@ export class BatchChecker {
     const job = new Job({ task, schemas, records, readValue, resolve: ([only]) => resolve(only!), reject }, this.#refusals);
     this.#dispatcher.submit(job);
     const abandon = (): void => {
-      // A job that has begun goes on. If it is too costly, the producer's retry is rejected at once.
+      // A check that has already begun continues, with a copy of the batch. If it exceeds a limit, that is remembered, and the producer's
+      // retry is rejected at once.
       if (this.#queue.takeAll((each) => each === job).length === 0) records[0] = new Uint8Array(batch);
     };
     return { result, abandon };
@@ -73,7 +83,7 @@ const isIndex = (value: unknown): boolean => typeof value === "number" && value 
 const isId = (value: unknown): boolean =>
   Number.isInteger(value) || value === LATEST || (typeof value === "string" && /^[\da-f-]{36}$/.test(value));
 
-/** The child is not trusted. */
+/** Parses and validates the result of a check, because the child process is not trusted. Throws BrokenProtocol. */
 function readValue(body: Buffer): BatchResult {
   const result = (body.length <= MAX_LIST_BYTES ? tryParseJson(body.toString()) : undefined) as Partial<BatchResult> | null | undefined;
   const isResult =

@@ -13,13 +13,14 @@ export function runDecoder(loadFormats = loadOwnFormats): Promise<never> {
   return serveRequests({ name: "weir-decoder", keepsPriority: false }, loadRunner);
 }
 
-/** No file can be opened after `loadRunner`. */
+/** The main loop of a sandboxed child process. It enters its sandbox after `loadRunner`, and can open no file from then on. */
 export async function serveRequests(
   { name, keepsPriority }: { readonly name: string; readonly keepsPriority: boolean },
   loadRunner: (write: (response: Buffer) => void) => Promise<Pick<FormatRunner, "run">>,
 ): Promise<never> {
   try {
-    // If the parent has died before this, it has sent no request, and stdin ends.
+    // This ties the process's life to its parent's. If the parent has already died, it has sent no request, so the process exits at the end
+    // of stdin.
     becomeSubordinate(name, keepsPriority);
     const runner = await loadRunner(writeToParent);
     const { memoryBytes, requestMs }: ChildLimits = JSON.parse(String(readFrame()));

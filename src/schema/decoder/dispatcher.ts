@@ -1,9 +1,10 @@
 /**
  * Runs jobs in the decoder, the sandboxed child process that parses schemas and records, one request at a time. It starts that process,
- * watches its limits, and replaces it.
+ * enforces its limits, and replaces it.
  *
- * - The time limit counts processor time, so a busy machine makes no schema too costly.
- * - Memory counts only against the first step of a new process. Earlier jobs may have left the memory behind.
+ * - The time limit counts CPU time, so a schema does not exceed it just because the machine is busy.
+ * - A job is blamed for exceeding the memory limit only in a new process that has done nothing else. Otherwise earlier jobs may have used
+ *   the memory, and the job runs again in a new process.
  * - A process that has exceeded a limit or broken the protocol is killed, and nothing more of its output is read.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -20,7 +21,7 @@ import { JobQueue } from "./job-queue.ts";
 export interface DecoderLimits {
   readonly timeoutMs: number;
   readonly memoryBytes: number;
-  /** Whether rejections name the broker's settings. */
+  /** Whether these limits come from the broker's settings. If so, the error for an exceeded limit names the setting. */
   readonly areSettings: boolean;
 }
 
@@ -29,18 +30,22 @@ export interface DecoderParts {
   readonly clock: Pick<Clock, "monotonicMs" | "schedule">;
   readonly logger: Pick<Logger, "warn" | "error">;
   readonly metrics: Parameters<typeof declareDecoderMetrics>[0];
-  /** May throw. It does not call the listener before it has returned. */
+  /** Starts the child process, and may throw. It never calls `listener` before it has returned. */
   start(listener: ProcessListener): ConfinedProcess;
 }
 
 const CHECK_EVERY_MS = 50;
 export const IDLE_MS = 60_000;
 export const RESTART_PAUSE_MS = 1_000;
-/** The wall-clock deadline of a start, a wait or a step, as a multiple of the CPU time limit. It is at least MIN_DEADLINE_MS. */
+/**
+ * The wall-clock timeout for starting the process, for waiting in the queue, and for one step of a job. It is a multiple of the CPU time
+ * limit, and at least `MIN_DEADLINE_MS`.
+ */
 const DEADLINE_LIMITS = 30;
 const MIN_DEADLINE_MS = 60_000;
 /**
- * The CPU time for all records of one job, as a multiple of the time limit. It is also the number of its records that may be too costly.
+ * The CPU time limit for all records of one job together, as a multiple of the limit for one record. It is also the number of records that
+ * may exceed a limit before the rest of the job is skipped.
  */
 const BATCH_LIMITS = 3;
 const MAX_BATCH_OUTPUT_BYTES = 64 * 1024 ** 2;
@@ -57,8 +62,8 @@ interface Running {
   readonly job: Job;
   readonly child: Child;
   /**
-   * The process's CPU time at the start of the request. It is undefined for a check, which has one record, because a read of /proc would
-   * cost more than a small batch.
+   * The process's CPU time at the start of the request. It is undefined for the check of a produced batch. Such a job has only one input,
+   * and reading /proc would cost more than checking a small batch.
    */
   readonly startProcessorMs: number | undefined;
 }
@@ -69,7 +74,7 @@ export class Dispatcher {
   readonly metrics: DecoderMetrics;
   #child: Child | undefined;
   #running: Running | undefined;
-  /** A job that gets the next process for itself. */
+  /** The job that was running when the process failed, and may not be the cause. It runs again as the first job of a new process. */
   #suspect: Job | undefined;
   #checkTimer: TimerHandle | undefined;
   #lastBusyMs = 0;
@@ -231,7 +236,10 @@ export class Dispatcher {
     }
   }
 
-  /** Kills the process. Returns its job if nothing else can be the cause. Otherwise that job runs again. */
+  /**
+   * Kills the process after a failure. Returns the running job if it must be the cause, because the process has done nothing else.
+   * Otherwise the job is retried in a new process.
+   */
   #stopAndTryBlame(): Job | undefined {
     const isAlone = this.#child?.requestCount === 1;
     const job = this.#stop();
@@ -263,7 +271,8 @@ export class Dispatcher {
       this.#giveUp(message, this.#nowMs() + RESTART_PAUSE_MS);
       return;
     }
-    // A process that fails before its first request would otherwise be started without end.
+    // If the process failed before its first request, the next waiting job fails with it. Otherwise such a process would be restarted
+    // without end.
     const job = this.#child.requestCount === 0 ? (this.#stop() ?? this.#takeNext()) : this.#stopAndTryBlame();
     if (job !== undefined) this.#turnAway(job, message);
   }

@@ -27,7 +27,9 @@ const SLICE_MS = 50;
 const MAX_CACHED_SCHEMAS = 256;
 /** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
-/** A larger schema counts as this large, so that both sides of a comparison stay cached. */
+/**
+ * The maximum weight of one schema in the cache. A larger schema counts as this large, so that both schemas of a comparison stay cached.
+ */
 const MAX_COUNTED_CHARACTERS = MAX_CACHED_CHARACTERS / 2;
 
 export class FormatRunner {

@@ -11,7 +11,7 @@ import type { Formats } from "./format-runner.ts";
 
 export const FORMATS: Formats = { AVRO: avroFormat, PROTOBUF: protobufFormat, JSON: jsonFormat };
 
-/** Throws a SchemaError. */
+/** Parses a schema, and returns the function that validates a record's value against it. Throws a SchemaError if the schema is invalid. */
 export function makeValueCheck({ type, text, references, isLenient }: SchemaSource): ValueCheck {
   if (type === "AVRO") return makeAvroCheck(avroFormat.parse(text, references, isLenient));
   if (type === "JSON") return makeJsonCheck(jsonFormat.parse(text, references, isLenient).graph);

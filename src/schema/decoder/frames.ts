@@ -25,15 +25,21 @@ import type { SchemaId } from "../wire-format.ts";
 
 export interface ChildLimits {
   readonly memoryBytes: number;
-  /** The CPU time limit of one request, far above the parent's limit. It ends a child whose parent has stopped or replaced its program. */
+  /**
+   * The CPU time limit of one request, far above the limit that the parent enforces. It ends a runaway child whose parent can no longer do
+   * so, because the parent has stopped or has replaced its own executable.
+   */
   readonly requestMs: number;
 }
 
-/** Its one record is a record batch. Its sources are the registry's responses for `ids`. */
+/**
+ * The task of validating a produced record batch. The request carries the whole batch as its only record. Its schemas are the registry's
+ * responses for `ids`.
+ */
 export interface CheckTask {
   readonly verb: "check";
   readonly topic: string;
-  /** The scope in which the ids are valid. */
+  /** The child caches schemas by this scope and their id. An id names the same schema only within one scope. */
   readonly scope: string;
   readonly ids: readonly SchemaId[];
 }
@@ -60,7 +66,10 @@ export const MAX_VALUE_BYTES = MAX_DECODED_BYTES;
 export const MAX_LIST_BYTES = 2 * 1024 ** 2;
 export const MAX_MESSAGE_BYTES = 4096;
 
-/** The texts are not escaped, because that would take milliseconds of the parent's event loop. They must be well-formed. */
+/**
+ * Encodes a schema and its references for the child process. The texts are not JSON-escaped, because that would take milliseconds of the
+ * parent's event loop. They must be well-formed Unicode.
+ */
 export function encodeSource({ type, text, references, isLenient = false }: SchemaSource): Buffer {
   const heading = JSON.stringify([type, references.map((reference) => [reference.name, reference.text.length]), isLenient]);
   return Buffer.from([heading, ...references.map((reference) => reference.text), text].join("\n"));

@@ -5,7 +5,7 @@
 import { hasRecords } from "./frames.ts";
 import type { Job } from "./job.ts";
 
-/** The limits of each queue. */
+/** The maximum number of jobs, and of their input bytes, that may wait in one queue. */
 export const MAX_WAITING_JOBS = 1_000;
 export const MAX_WAITING_BYTES = 32 * 1024 ** 2;
 
@@ -21,7 +21,10 @@ interface Queue {
 }
 
 const getKey = ({ task }: Job): QueueKey => (task.verb === "check" ? task.topic : hasRecords(task) ? RECORDS : SCHEMAS);
-/** Slow schemas are mostly large. So a small schema overtakes larger ones that arrived shortly before it, by 10 s for each MB. */
+/**
+ * Returns the sort key of a job in its queue. Slow schemas are mostly large, so a job without records is ranked as if it had arrived later,
+ * by 10 s for each MB of its schemas. Small schemas then overtake large ones.
+ */
 const getRank = (job: Job): number => job.sinceMs + (getKey(job) === SCHEMAS ? job.inputBytes * HANDICAP_MS_PER_BYTE : 0);
 
 export class JobQueue {

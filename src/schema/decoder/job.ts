@@ -20,7 +20,7 @@ export interface JobOrder<Value> {
   readonly records: readonly RecordInput[];
   /** Throws BrokenProtocol. */
   readValue(body: Buffer): Value;
-  /** A task without records has one result, which is a value. */
+  /** Receives one result for each record. A task without records has one result, which always has a `value` and no `problem`. */
   resolve(results: Converted<Value>[]): void;
   reject(trouble: Trouble): void;
 }
@@ -69,7 +69,9 @@ export class Job<Value = unknown> {
     return this.isSettled || (!this.isParsing && this.#results.length === this.#requestEnd);
   }
 
-  /** Rejects the steps that were recently too costly, without using a process. */
+  /**
+   * Fails the job, or its next records, if the same input has recently exceeded the time or memory limit. The child process is not asked.
+   */
   applyRefusals(): void {
     for (const step of [...this.#order.schemas.keys(), "task" as const]) {
       if (step === "task" && hasRecords(this.task)) break;
@@ -83,7 +85,7 @@ export class Job<Value = unknown> {
     }
   }
 
-  /** Call `applyRefusals` first. */
+  /** Encodes the job's next request for the child process. Call `applyRefusals` first. */
   beginRequest(): Uint8Array[] {
     const records: Uint8Array[] = [];
     this.#parsedCount = 0;
@@ -110,13 +112,16 @@ export class Job<Value = unknown> {
     this.#addResult({ value: this.#order.readValue(body) });
   }
 
-  /** Fails the current step. Only a record can fail alone. */
+  /** Fails the current step. If the step is a record, only that record gets the error. Otherwise the whole job fails. */
   refuseStep(code: "schema-invalid" | "schema-too-costly", message: string): void {
     if (this.isAtRecord) this.#addResult({ problem: message });
     else this.fail(nonRetryable(code, message));
   }
 
-  /** `excess` continues a sentence about the step, such as "needs more than 2000 ms". */
+  /**
+   * Fails the current step because it has exceeded a limit, and remembers that for retries. `excess` is the end of the message, such as
+   * "needs more than 2000 ms".
+   */
   refuseCostlyStep(excess: string): void {
     const message = `${this.#describeStep()} ${excess}.`;
     if (this.isAtRecord) {
@@ -124,7 +129,8 @@ export class Job<Value = unknown> {
       this.#refusals.add(this.#getRecordKey(this.#results.length), message);
       this.#refusals.add(this.#getTaskKey(), message);
     } else {
-      // The new schema of a comparison may have left no memory for the old one. So only the first step counts against a schema.
+      // A schema itself is blamed only if it was the first to be parsed. In a comparison, the first schema may have left no memory for the
+      // second, so only that whole task is blamed.
       this.#refusals.add(this.#parsedCount === 0 ? this.#getSchemaKeys()[0]! : this.#getTaskKey(), message);
     }
     this.refuseStep("schema-too-costly", message);
@@ -172,7 +178,8 @@ export class Job<Value = unknown> {
     const record = this.#order.records[index];
     if (record === undefined) return undefined;
     if (record.length > MAX_DECODED_BYTES && this.task.verb !== "check") return `The record has more than ${MAX_DECODED_BYTES} bytes.`;
-    // The task's key says that one of its records was too costly. Other records need no hash.
+    // If any record of this task has recently exceeded a limit, the task's key is remembered too. Without that entry, the record need not
+    // be hashed.
     if (this.#refusals.tryGet(() => this.#getTaskKey()) === undefined) return undefined;
     return this.#refusals.tryGet(() => this.#getRecordKey(index));
   }

@@ -1,4 +1,4 @@
-/** Implements `SchemaDecoder` with a sandboxed child process. The child is not trusted, so the shape of each result is checked. */
+/** Implements `SchemaDecoder` with a sandboxed child process. The child is not trusted, so the structure of each result is validated. */
 import { tryParseJson } from "../../base/text/json.ts";
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
@@ -24,7 +24,7 @@ import { encodeSource, MAX_LIST_BYTES, type Task } from "./frames.ts";
 import { Job, type RecordInput } from "./job.ts";
 import { RecentRefusals } from "./recent-refusals.ts";
 
-/** The process starts at the first call. */
+/** Creates the schema decoder. Its child process starts at the first call of one of its methods. */
 export function openSchemaDecoder(parts: Omit<DecoderParts, "start">): SchemaDecoder {
   return new ProcessDecoder({
     ...parts,

@@ -20,7 +20,10 @@ export class RecentRefusals {
     this.#entries.set(key, { message, untilMs: this.#clock.monotonicMs() + this.#keepMs });
   }
 
-  /** A key is a hash of a long text, so it is computed only if there are entries. */
+  /**
+   * Returns the error message that is remembered for a key. The key is a hash of a long text, so `makeKey` is called only if there are
+   * entries.
+   */
   tryGet(makeKey: () => string): string | undefined {
     for (const [key, { untilMs }] of this.#entries) {
       if (untilMs > this.#clock.monotonicMs()) break;

@@ -1,4 +1,7 @@
-/** Whether a JSON Schema accepts one value, without compiling. Comparisons need that for an `enum`, and ajv for what it gets wrong. */
+/**
+ * Checks whether a JSON Schema accepts one value, without compiling the schema. Compatibility checks use this for the values of an `enum`.
+ * The record validator uses it for the keywords that the library ajv gets wrong.
+ */
 
 import type { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject } from "../exact-json.ts";
@@ -6,7 +9,7 @@ import { isInteger, isMultiple, parseDecimal } from "./decimal.ts";
 import { type Bound, isWithin, listParts, type SchemaNode } from "./schema-node.ts";
 import { clip, FRACTION, getType, INTEGER, NUMBER, show, toValueKey } from "./values.ts";
 
-/** The verdict is undefined if it depends on a pattern that RE2 cannot run. */
+/** Whether a schema accepts a value. It is undefined if that depends on a pattern that the regular expression engine RE2 cannot run. */
 export type Verdict = boolean | undefined;
 
 export function acceptsValue(node: SchemaNode, value: ExactJson, budget: Budget): Verdict {
@@ -100,11 +103,15 @@ function evaluates(schema: SchemaNode, key: string | number, member: ExactJson, 
 }
 
 /**
- * Caches the verdicts of branches, for as long as one budget lives. Without them, each level of a recursive value would double the work.
+ * Caches whether a value matches a branch of `anyOf`, `oneOf` or `if`. The key is the `Budget` of one validation, so the cache ends with
+ * that validation. Without it, each level of a recursive value would double the work.
  */
 const branchVerdicts = new WeakMap<Budget, Map<ExactJson, Map<SchemaNode, Verdict>>>();
 
-/** Returns `node`, its parts, and the branches that match the value. */
+/**
+ * Returns the schemas that can mark a property or item of `value` as evaluated: `node`, its `allOf` parts and references, and the branches
+ * that match the value.
+ */
 function findEvaluating(node: SchemaNode, value: ExactJson, budget: Budget): { schemas: SchemaNode[]; isCertain: boolean } {
   const byValue = branchVerdicts.get(budget) ?? new Map<ExactJson, Map<SchemaNode, Verdict>>();
   const verdicts = byValue.get(value) ?? new Map<SchemaNode, Verdict>();
@@ -154,7 +161,10 @@ function* judgeObject(node: SchemaNode, object: ExactObject, budget: Budget): Ge
   }
 }
 
-/** Returns the schemas that `node` applies to a property. Those that depend on a pattern that RE2 cannot run are only possible. */
+/**
+ * Returns the schemas that `node` applies to the property `name`. Those in `possible` may or may not apply, because that depends on a
+ * pattern that RE2 cannot run.
+ */
 export function findPropertySchemas(node: SchemaNode, name: string, budget: Budget): { certain: SchemaNode[]; possible: SchemaNode[] } {
   budget.spend(1 + (node.patternProperties?.size ?? 0));
   const declared = node.properties?.get(name);

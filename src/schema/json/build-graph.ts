@@ -53,7 +53,8 @@ class GraphBuilder {
     const reference = source.json.get(keyword);
     if (typeof reference !== "string") throw new SchemaError(`The ${keyword} at ${source.path} must be a string.`);
     const place = this.#documents[keyword === "$ref" ? "resolve" : "resolveDynamic"](source, keyword, reference);
-    // The meta-schema has not seen a target below an unknown keyword.
+    // The target may lie inside an unknown keyword, which the meta-schema does not validate. So a target that was not read yet is validated
+    // now.
     if (place.json instanceof Map && !this.#nodes.has(place.json)) {
       this.#documents.checkSchema(place.json, place.resource.draft, place.path);
     }
@@ -184,13 +185,16 @@ function set<Key extends keyof SchemaNode>(node: SchemaNode, key: Key, value: Sc
   if (value !== undefined) node[key] = value;
 }
 
-/** No string, array or object is long enough for the rounding to matter. */
+/** Reads a count such as `maxLength`. A huge count is rounded, which is harmless because no string, array or object is that long. */
 function readCount(json: ExactObject, keyword: string): number | undefined {
   const value = json.get(keyword);
   return value instanceof ExactNumber ? Math.min(Number(value.text), Number.MAX_SAFE_INTEGER) : undefined;
 }
 
-/** In draft 4, the exclusive keyword is a boolean that modifies the other one. */
+/**
+ * Reads a minimum or a maximum. In draft 4, `exclusiveMinimum` is a boolean that modifies `minimum`. In later drafts it is a number of its
+ * own.
+ */
 function readBound(json: ExactObject, keyword: string, exclusiveKeyword: string, side: 1 | -1): Bound | undefined {
   const toBound = (value: ExactJson | undefined, isExclusive: boolean) =>
     value instanceof ExactNumber ? { value: parseDecimal(value.text), isExclusive } : undefined;
@@ -200,7 +204,10 @@ function readBound(json: ExactObject, keyword: string, exclusiveKeyword: string,
 
 const BEING_MEASURED = -1;
 
-/** Rejects endless and long chains of schemas that apply to the same value. All other files rely on that when they recurse. */
+/**
+ * Returns the length of the longest chain of references and combinations, such as `allOf`, that apply to the same value as `node`. Throws
+ * if the chain is a cycle or too long. The other JSON Schema code relies on this check when it recurses.
+ */
 function measureHeight(node: SchemaNode, heights: Map<SchemaNode, number>, depth: number): number {
   let height = heights.get(node);
   if (height === BEING_MEASURED) {

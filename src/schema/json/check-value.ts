@@ -1,4 +1,7 @@
-/** Validates a produced value against its JSON Schema. The slow exact parser is used only if a double could change the result. */
+/**
+ * Validates a produced value against its JSON Schema. A value is first parsed with `JSON.parse`. The slow exact parser is used only if that
+ * value fails, or if rounding a number to a double could change the result.
+ */
 import { isUtf8 } from "node:buffer";
 import { parseExactJson } from "../exact-json.ts";
 import { SchemaError } from "../schema.ts";

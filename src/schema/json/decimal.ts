@@ -42,12 +42,16 @@ export function isInteger(value: Decimal): boolean {
 export function isMultiple(value: Decimal, divisor: Decimal): boolean {
   if (value.sign === 0) return true;
   if (value.exponent < divisor.exponent || divisor.sign === 0) return false;
-  // A divisor of n digits has fewer than 4n factors 2 or 5, so further zeros change nothing.
+  // A divisor of n digits has fewer than 4n prime factors 2 or 5. So appending more than 4n zeros to the value cannot change whether it is
+  // divisible.
   const zeros = Math.min(value.exponent - divisor.exponent, 4 * divisor.digits.length);
   return BigInt(value.digits + "0".repeat(zeros)) % BigInt(divisor.digits) === 0n;
 }
 
-/** Returns the first integer from `value` on, upwards (1) or downwards (-1). Returns undefined if it is too long to write. */
+/**
+ * Returns the first integer from `value` on, upwards (`step` 1) or downwards (-1). With `skipsValue`, `value` itself is excluded. Returns
+ * undefined if the integer has too many digits.
+ */
 export function findNextInteger(value: Decimal, step: 1 | -1, skipsValue: boolean): Decimal | undefined {
   const length = value.digits.length + value.exponent;
   if (length > MAX_NUMBER_CHARACTERS / 2) return undefined;

@@ -1,8 +1,9 @@
 /**
  * Gives the missing properties of a valid record their defaults, as Confluent's REST Proxy does for the drafts 4 to 7.
  *
- * - Only the `default` in the property's own schema counts, also beside a `$ref`. That of the reference's target does not.
- * - A property that is null is not missing. A missing object is not created for the defaults within it, and a default is not completed.
+ * - Only the `default` in the property's own schema counts, even beside a `$ref`. A default in the reference's target does not.
+ * - A property that is null is not missing.
+ * - A missing object is not created just to hold the defaults of its properties. A default that is an object gets no further defaults.
  * - Of the branches of a union or a condition, only those count that match the record as it was sent.
  */
 import { Budget } from "../budget.ts";
@@ -62,7 +63,10 @@ export class PropertyDefaults {
     return missing.length > 0;
   }
 
-  /** Generators write `"type": "string", "default": null`. Such a default would make the record invalid. */
+  /**
+   * Whether a default is valid for its own schema. Schema generators write `"type": "string", "default": null`, and adding such a default
+   * would make the record invalid.
+   */
   #fits({ schema, value }: PropertyDefault, budget: Budget): boolean {
     return this.#fitting.getOrInsertComputed(schema, () => acceptsValue(schema, value, budget) !== false);
   }
@@ -87,7 +91,7 @@ function* listMembers(node: SchemaNode, value: ExactObject | ExactJson[], budget
 /** Returns the schemas that `node` applies to `value` itself. */
 function listMatching(node: SchemaNode, value: ExactObject | ExactJson[], budget: Budget): SchemaNode[] {
   const { anyOf = [], oneOf = [], condition } = node;
-  // A pattern that cannot run matches everything, as in the validation.
+  // A pattern that RE2 cannot run counts as matching, as it does when a record is validated.
   const matches = (branch: SchemaNode): boolean => acceptsValue(branch, value, budget) !== false;
   const schemas = [...listParts(node), ...anyOf.filter(matches), ...oneOf.filter(matches)];
   if (condition) schemas.push(...(matches(condition.test) ? [condition.test, condition.ifTrue] : [condition.ifFalse]));

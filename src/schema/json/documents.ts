@@ -5,14 +5,14 @@ import { type ReferencedSchema, SchemaError } from "../schema.ts";
 import { checkAgainstMetaSchema, type Draft, findDraft } from "./drafts.ts";
 import { clip, extendPath, show } from "./values.ts";
 
-/** A value that is used as a schema. */
+/** A JSON value that is used as a schema, with its path and the resource that contains it. */
 export interface Place {
   readonly json: ExactJson;
   readonly path: string;
   readonly resource: Resource;
 }
 
-/** A whole text, or a part of it that has its own `$id`. */
+/** A schema resource: a whole schema document, or a part of one that has its own `$id`. */
 interface Resource {
   readonly json: ExactJson;
   readonly path: string;
@@ -55,7 +55,10 @@ export class Documents {
     this.root = this.#load(text, "The schema", "");
   }
 
-  /** Throws a SchemaError. Other registries do not check annotations, so a stored schema may have any value there. */
+  /**
+   * Validates a schema against its meta-schema, and throws a SchemaError if it is invalid. Annotations such as `title` are ignored in
+   * referenced schemas and in lenient mode. Other registries do not check them, so a stored schema may have any value there.
+   */
   checkSchema(json: ExactJson, draft: Draft, path: string): void {
     const isReferenced = !path.startsWith("#");
     checkAgainstMetaSchema(this.#isLenient || isReferenced ? withoutAnnotations(json) : json, draft, path);
@@ -87,8 +90,9 @@ export class Documents {
   }
 
   /**
-   * The target of `$dynamicRef` or `$recursiveRef` is in the outermost resource that has the same dynamic anchor. Only the root is
-   * considered, because the resources between the two depend on the value.
+   * Resolves a `$dynamicRef` or `$recursiveRef`. By the specification, its target is in the outermost resource on the evaluation path that
+   * has the same dynamic anchor. Only the root schema is considered here, because the resources between the root and the reference depend
+   * on the value.
    */
   resolveDynamic(from: Place, keyword: string, reference: string): Place {
     const target = this.resolve(from, keyword, reference);

@@ -20,7 +20,10 @@ const DRAFTS = new Map<string, Draft>([
   ["2020-12", 2020],
 ]);
 
-/** A `$schema` that names no draft is somebody's own meta-schema, which is never fetched. */
+/**
+ * Returns the draft that `$schema` names, or draft 7 if it names none. A `$schema` with somebody's own meta-schema also means draft 7, and
+ * is never fetched.
+ */
 export function findDraft(schema: ExactJson, path: string): Draft {
   const uri = schema instanceof Map ? schema.get("$schema") : undefined;
   const name = typeof uri === "string" ? DRAFT_URI.exec(uri.trim())?.[1] : undefined;
@@ -29,7 +32,10 @@ export function findDraft(schema: ExactJson, path: string): Draft {
   throw new SchemaError(`The draft ${show(uri!)} at ${path}/$schema is not supported. Use draft 4, 6, 7, 2019-09 or 2020-12.`);
 }
 
-/** The meta-schemas that do not come from ajv. Generators write "required": [], which only draft 4 forbids. */
+/**
+ * The meta-schemas that do not come from ajv. The one of draft 4 is relaxed to allow `"required": []`, which generators write and only that
+ * draft forbids.
+ */
 const OWN_META_SCHEMAS: Partial<Record<Draft, object>> = {
   4: { ...draft4, definitions: { ...draft4.definitions, stringArray: draft6.definitions.stringArray } },
   6: draft6,

@@ -86,7 +86,10 @@ function decodeUtf8(payload: Uint8Array): string {
   }
 }
 
-/** References lead deeper than any text is nested, and ajv follows them by recursion. */
+/**
+ * Runs `work`, and turns a stack overflow into a SchemaError. A chain of references can be much deeper than the schema's text, and ajv
+ * follows it by recursion.
+ */
 function refuseOverflow<Result>(refusal: string, work: () => Result): Result {
   try {
     return work();

@@ -26,7 +26,7 @@ export class Pattern {
       try {
         this.#compiled = RE2JS.compile(RE2JS.translateRegExp(this.source));
       } catch (error) {
-        // A lack of memory says nothing about the pattern.
+        // Only RE2's own errors mean that it cannot run the pattern. Others, such as a lack of memory, are thrown on.
         if (!(error instanceof RE2JSException)) throw error;
         this.#compiled = null;
       }
@@ -39,7 +39,10 @@ export class Pattern {
     return this.canRun ? this.#compiled!.test(text) : undefined;
   }
 
-  /** True if the two demand different beginnings, as ^s_ and ^i_ do. False means unknown. */
+  /**
+   * Returns true if no string can match both patterns, because they require different prefixes, as ^s_ and ^i_ do. False only means that
+   * this was not proved.
+   */
   excludes(other: Pattern): boolean {
     const [mine, theirs] = [findPrefix(this.source), findPrefix(other.source)];
     return !mine.startsWith(theirs) && !theirs.startsWith(mine);

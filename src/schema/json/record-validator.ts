@@ -1,6 +1,7 @@
 /**
- * Validates records against a JSON Schema with ajv. ajv gets the graph written as one schema of draft 2020-12, not the user's text. So it
- * resolves no URL, applies none of its own extensions (`nullable`, `$async`), and agrees with the comparison on what a schema means.
+ * Validates records against a JSON Schema with the library ajv. ajv does not get the user's text. It gets the parsed `SchemaGraph`, written
+ * as one schema of draft 2020-12. So it resolves no URL and applies none of its own extensions (`nullable`, `$async`). It also interprets a
+ * schema in the same way as the compatibility check does.
  */
 import Ajv2020, { type AnySchema, type ErrorObject, type SchemaObject, type ValidateFunction } from "ajv/dist/2020.js";
 import type { DataValidationCxt } from "ajv/dist/types/index.js";
@@ -15,7 +16,10 @@ import { ALL_TYPES, clip, NUMBER, nameTypes, show, toExact, toPlain } from "./va
 
 const BASE_STEPS = 1_000_000;
 const STEPS_PER_BYTE = 20;
-/** The maximum number of properties in one group. ajv nests one block of code for each property, and overflows the stack with thousands. */
+/**
+ * The maximum number of properties in one `properties` keyword that ajv gets. More are split among the parts of an `allOf`. ajv nests one
+ * block of code for each property, and overflows the stack with thousands.
+ */
 const PROPERTIES_PER_GROUP = 100;
 const SUBSCHEMA_KEYWORDS = ["items", "propertyNames", "not"] as const;
 /** The errors of these keywords only repeat that a subschema has failed. */
@@ -25,7 +29,10 @@ const MAX_SHOWN_PROBLEMS = 3;
 /** One validation. ajv passes it to the keywords as `this`. */
 interface Run {
   readonly record: ExactJson;
-  /** This is undefined if ajv validates a result of `JSON.parse`, in which no number was rounded. */
+  /**
+   * Maps the arrays and objects that ajv sees to their exactly parsed originals. It is undefined if ajv validates a result of `JSON.parse`
+   * in which no number was rounded.
+   */
   readonly originals: ReadonlyMap<unknown, ExactJson> | undefined;
   readonly budget: Budget;
 }
@@ -64,13 +71,16 @@ export class RecordValidator {
     return this.#findErrors(record, sizeBytes) === undefined;
   }
 
-  /** Validates a result of `JSON.parse`. False means that the exactly parsed record must decide. */
+  /** Validates a result of `JSON.parse`. True is final. After false, the caller must parse the record exactly and validate it again. */
   acceptsPlain(plain: unknown, sizeBytes: number): boolean {
     const run: Run = { record: null, originals: undefined, budget: makeBudget(sizeBytes) };
     return !this.#hasInheritedNames && this.#validate.call(run, plain);
   }
 
-  /** The result names only properties that the schema has. Other keys are record content, and are hidden. */
+  /**
+   * Returns why the record is invalid, or undefined if it is valid. The message names only properties that the schema has. Other keys are
+   * content of the record, and are hidden.
+   */
   findFaultWithoutContent(record: ExactJson, sizeBytes: number): string | undefined {
     const errors = this.#findErrors(record, sizeBytes);
     return errors && describe(errors.map((error) => hideContent(error, record, this.#names)));
@@ -80,7 +90,8 @@ export class RecordValidator {
     const budget = makeBudget(sizeBytes);
     const originals = new Map<unknown, ExactJson>();
     if (this.#validate.call({ record, originals, budget } satisfies Run, toPlain(record, originals))) return undefined;
-    // A skipped pattern matches everything. Below "not" or "oneOf", that rejects valid records.
+    // ajv treats a pattern that RE2 cannot run as matching everything. Under "not" or "oneOf", that would reject valid records. So the
+    // record is accepted if the result depends on such a pattern.
     if (this.#skipsPatterns && acceptsValue(this.#graph.root, record, budget) === undefined) return undefined;
     return this.#validate.errors!;
   }
@@ -106,7 +117,7 @@ export class RecordValidator {
     if (node.pattern && this.#runs(node.pattern)) schema.pattern = node.pattern.source;
     if (node.contains) {
       const { min, max } = node.contains;
-      // Beside a tuple, ajv skips "contains" for a short array.
+      // "contains" goes into a separate part of "allOf". Next to "prefixItems", ajv would skip it for a short array.
       parts.push({ contains: refer(node.contains.schema), minContains: min, ...(max < Infinity && { maxContains: max }) });
     }
     if (node.condition) parts.push(writeCondition(refer(node.condition.test), refer(node.condition.ifTrue), refer(node.condition.ifFalse)));
@@ -118,7 +129,10 @@ export class RecordValidator {
     return parts.length > 0 ? { ...schema, allOf: parts } : schema;
   }
 
-  /** Returns further parts for "allOf". */
+  /**
+   * Writes the node's property keywords into `schema`. Returns the groups of properties that must be added to its "allOf", if there are
+   * many.
+   */
   #writeProperties(node: SchemaNode, schema: SchemaObject, refer: (child: SchemaNode) => AnySchema): SchemaObject[] {
     const allPatterns = [...(node.patternProperties?.values() ?? [])];
     const patterns = allPatterns.filter(({ pattern }) => this.#runs(pattern));
@@ -216,7 +230,10 @@ function findUnevaluatedFault(node: SchemaNode, value: ExactJson, budget: Budget
   return key === undefined ? undefined : `has item ${key}, which "unevaluatedItems" rejects`;
 }
 
-/** Saves the exact arithmetic for most numbers. A bound may be rounded, so a number that equals it is not clear. */
+/**
+ * A quick test that a number is valid, which saves the exact arithmetic for most numbers. A bound may be rounded here, so it returns false
+ * for a number that equals a bound.
+ */
 function isClearlyValid({ types, values, multipleOf, minimum, maximum }: SchemaNode, number: number): boolean {
   if (values || multipleOf || ((types & NUMBER) !== NUMBER && !Number.isInteger(number))) return false;
   return (!minimum || number > Number(minimum.value.text)) && (!maximum || number < Number(maximum.value.text));

@@ -25,7 +25,7 @@ export interface Condition {
 export const COUNT_KEYWORDS = ["minLength", "maxLength", "minItems", "maxItems", "minProperties", "maxProperties"] as const;
 export type CountKeyword = (typeof COUNT_KEYWORDS)[number];
 
-/** A keyword that the schema lacks is absent. Names are those of draft 2020-12. */
+/** One schema or subschema. Its fields have the names of the keywords of draft 2020-12. A keyword that the schema lacks is absent. */
 export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
   /** The node's path, such as "#/properties/email", or "address.json#/properties/zip" in a referenced schema. */
   readonly path: string;
@@ -33,7 +33,7 @@ export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
   types: number;
   /** The values of `enum` and `const`, by `toValueKey`. */
   values?: ReadonlyMap<string, ExactJson>;
-  /** The only annotation that a compatibility rule reads. */
+  /** Whether the schema has a `default`. That is the only annotation that a compatibility rule reads. */
   hasDefault?: true;
 
   minimum?: Bound;
@@ -80,12 +80,15 @@ export function followReferences(node: SchemaNode): SchemaNode {
   return isOnlyReference ? followReferences(node.references![0]!) : node;
 }
 
-/** The schemas that each value must match too. */
+/** Returns the schemas that every value must match in addition to `node`: the targets of its references, and its `allOf`. */
 export function listParts(node: SchemaNode): SchemaNode[] {
   return [...(node.references ?? []), ...(node.allOf ?? [])];
 }
 
-/** The schemas that apply to the same value in some cases. */
+/**
+ * Returns the schemas that apply to the same value as `node` only in some cases: those of `anyOf`, `oneOf`, `if`/`then`/`else` and
+ * `dependentSchemas`.
+ */
 export function listBranches(node: SchemaNode): SchemaNode[] {
   const conditional = node.condition ? [node.condition.test, node.condition.ifTrue, node.condition.ifFalse] : [];
   return [...(node.anyOf ?? []), ...(node.oneOf ?? []), ...conditional, ...(node.dependentSchemas?.values() ?? [])];

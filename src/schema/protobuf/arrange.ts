@@ -1,10 +1,11 @@
 /**
- * The order in which the fields, extensions and messages of a Protobuf scope are printed. Records name a message by its position in the
- * descriptor. A map or a group declares a message too, so it must stay between the same nested messages.
+ * The order in which the fields, extensions and messages of a Protobuf file or message are printed. A record names its message type by that
+ * type's position in the descriptor, so printing must not change those positions. A map field or a group implicitly declares a message too,
+ * so it must stay between the same nested messages.
  */
 import { type Field, isMapEntry, listGroups, type MessageType, type Scope, Type } from "./model.ts";
 
-/** A oneof, or extensions of one message. */
+/** Fields that are printed in one block: those of a oneof, or extensions of the same message. */
 interface Block {
   readonly kind: "block";
   readonly fields: Field[];
@@ -13,7 +14,9 @@ interface Block {
 export type Member = MessageType | Field | Block;
 
 /**
- * @param messages Those of the scope, in the order that they must have.
+ * Returns the members of a file or message in the order in which they are printed.
+ *
+ * @param messages The messages that `scope` declares, in the order that they must have in the descriptor.
  * @param isShort Whether a message is the entry of a map that is printed as `map<K, V>`.
  */
 export function arrangeMembers(
@@ -38,7 +41,7 @@ export function arrangeMembers(
       waiting.push(message);
       continue;
     }
-    // No record names the entry of a map, so any map can take this position.
+    // A record never names a map's entry as its message type. So it does not matter which map's entry gets this position.
     const taken = group === undefined ? fieldQueue.takeNextMap(isShort) : (group.extendee ? extensionQueue : fieldQueue).takeThrough(group);
     if (taken.length === 0) continue;
     add([...taken.slice(0, -1), ...waiting, taken.at(-1)!]);
@@ -104,7 +107,10 @@ function gatherOneofs(fields: readonly Field[]): (Field | Block)[] {
   return [...runs].map(([owner, fields]) => (owner.kind === "oneof" ? { kind: "block", fields } : owner));
 }
 
-/** A group begins a new block, because a message may have to stand before it. */
+/**
+ * Groups consecutive extensions of the same message into `extend` blocks. A Protobuf group begins a new block, because a nested message may
+ * have to be printed just before it.
+ */
 function gatherExtensions(extensions: readonly Field[]): Block[] {
   const blocks: Block[] = [];
   for (const field of extensions) {

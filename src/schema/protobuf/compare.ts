@@ -20,7 +20,7 @@ import {
   Type,
 } from "./model.ts";
 
-/** The types of one group can replace each other. */
+/** Sets of scalar types that are compatible on the wire. A field may change its type within one set. */
 const SCALAR_GROUPS: readonly (readonly Type[])[] = [
   [Type.INT32, Type.UINT32, Type.INT64, Type.UINT64, Type.BOOL],
   [Type.INT32, Type.UINT32, Type.INT64, Type.UINT64, Type.ENUM],
@@ -34,7 +34,7 @@ interface Pair {
   readonly reader: MessageType;
   readonly writer: MessageType;
   readonly path: string;
-  /** The map that the two are entries of, in the old schema. */
+  /** If `reader` and `writer` are map entries, the map field in the old schema. */
   readonly oldMap?: Field;
 }
 
@@ -50,7 +50,10 @@ class Comparison {
   readonly #writer: LinkedSchema;
   readonly #isBackward: boolean;
   readonly #found: Incompatibility[] = [];
-  /** A queue instead of recursion, because a chain of types can be as long as the schema. */
+  /**
+   * The pairs of messages to compare. They are queued instead of compared recursively, because a chain of types can be as long as the
+   * schema.
+   */
   readonly #pairs: Pair[] = [];
   readonly #seen = new Map<MessageType, Set<MessageType>>();
 
@@ -164,7 +167,9 @@ class Comparison {
     } else refuse("FIELD_NAMED_TYPE_CHANGED");
   }
 
-  /** A reader cannot tell a member that it does not know from a oneof that is not set. */
+  /**
+   * Reports the fields of a writer's oneof that the reader's oneof lacks. The reader cannot tell such a field from a oneof that is not set.
+   */
   #findLostMembers(oneof: Oneof, readers: ReadonlyMap<number, Field>, pair: Pair): void {
     const heirs = oneof.fields.flatMap(({ proto }) => readers.get(proto.number)?.oneof ?? []);
     const namesake = this.#reader.symbols.get(`${pair.reader.fullName}.${oneof.proto.name}`);
@@ -188,7 +193,7 @@ class Comparison {
     }
   }
 
-  /** If the writer can set two members at once, the reader loses one of them. */
+  /** Reports the fields of a reader's oneof that the writer can set at the same time. The reader would keep only one of them. */
   #findJoinedMembers(oneof: Oneof, writers: ReadonlyMap<number, Field>, pair: Pair): void {
     const written = oneof.fields.flatMap(({ proto }) => writers.get(proto.number) ?? []);
     const first =
@@ -213,7 +218,7 @@ class Comparison {
     }
   }
 
-  /** Returns the new schema's part first. */
+  /** Reorders a pair from (reader, writer) to (new schema, old schema). */
   #byAge<Part>(reader: Part, writer: Part): [Part, Part] {
     return this.#isBackward ? [reader, writer] : [writer, reader];
   }
@@ -225,8 +230,8 @@ class Comparison {
 }
 
 /**
- * Records do not hold the package of a field's type. A changed package of the schema's own file is reported once, and not again for each
- * field.
+ * Whether two message types have the same name, ignoring their package. Records do not contain the package of a field's type. A changed
+ * package of the schema's own file is reported once, and not again for each field.
  */
 function haveSameName(reader: MessageType, writer: MessageType): boolean {
   return reader.fullName === writer.fullName || getLocalName(reader) === getLocalName(writer);

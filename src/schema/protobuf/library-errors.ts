@@ -1,7 +1,10 @@
 /** Turns the errors of @bufbuild/protobuf into SchemaErrors. */
 import { SchemaError } from "../schema.ts";
 
-/** @bufbuild/protobuf throws plain errors for bad input. A lack of memory is not one of those: the decoder must see it. */
+/**
+ * Runs `work`, and converts the plain errors that @bufbuild/protobuf throws for bad input into SchemaErrors. An out-of-memory error is
+ * thrown unchanged, because the decoder process must report it as such.
+ */
 export function translateErrors<Result>(work: () => Result, refuse: (cause: string) => SchemaError): Result {
   try {
     return work();

@@ -1,7 +1,8 @@
 /**
- * The positions of Protobuf's map entry messages among the nested messages. A record names a nested message by its position, and clients
- * count positions in two ways. A descriptor has a message for the entry of each map. Java counts the `message` blocks of the text. They
- * differ if an entry is *leading*, which means that a message follows it. README.md says which count applies.
+ * The positions of Protobuf's map entry messages among the nested messages. A record names a nested message type by its position, and
+ * clients count positions in two ways. Some count the messages of the descriptor, which has an implicit entry message for each map. Java
+ * counts the `message` blocks of the text. The counts differ if a map entry is *leading*, which means that an ordinary nested message
+ * follows it. README.md says which count applies.
  */
 import { clone } from "@bufbuild/protobuf";
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
@@ -10,8 +11,8 @@ import type { LinkedSchema } from "./link/link.ts";
 import { isMapEntry, listGroups, listMessages, type MessageType, type Scope } from "./model.ts";
 
 /**
- * This comment is in each stored text that has a leading entry. Earlier releases stored no comment, and counted the entries of `map<K, V>`
- * too.
+ * Weir writes this comment into each stored .proto text in which a map entry comes before a nested message. It marks how positions are
+ * counted. Earlier releases stored no such comment, and also counted the implicit entries of `map<K, V>`.
  */
 export const INDEX_COMMENT = "// Message indexes count the message blocks of this text.";
 
@@ -26,7 +27,10 @@ export function hasLeadingEntries({ file }: LinkedSchema): boolean {
   return listMessages(file).some((message) => listLeadingEntries(message).length > 0);
 }
 
-/** Returns the messages whose positions records count. No text can move an entry past a group, so beside a group all count. */
+/**
+ * Returns the nested messages that count for the message indexes of records. The implicit entries of `map<K, V>` normally do not. In a
+ * message that has a group they do, because no .proto text can move an entry past a group.
+ */
 export function listCounted({ countsShortMaps, shortMaps }: LinkedSchema, scope: Scope): readonly MessageType[] {
   if (countsShortMaps || scope.kind === "file" || listGroups(scope).size > 0) return scope.messages;
   return scope.messages.filter(({ proto }) => !shortMaps.has(proto));
@@ -46,7 +50,10 @@ export function locateMaps(schema: LinkedSchema): MapPositions {
   return { ...positions, isEarlier: schema.countsShortMaps };
 }
 
-/** The entries that records do not count are last, so that a client finds a message at the position of its block. */
+/**
+ * Returns the file's descriptor, with the map entries that message indexes do not count moved to the end. A client then finds each nested
+ * message at the position of its `message` block in the text.
+ */
 export function toCountedDescriptor(schema: LinkedSchema): FileDescriptorProto {
   const { file } = schema;
   if (!hasLeadingEntries(schema)) return file.proto;

@@ -58,7 +58,7 @@ export interface ProtoFile extends Declared<"file", FileDescriptorProto, undefin
   readonly declarations: Declaration[];
 }
 
-/** The entry of a map is a message too. */
+/** A message type. The implicit entry type of a map field is one too. */
 export interface MessageType extends Declared<"message", DescriptorProto, Scope>, Container {
   readonly fields: Field[];
   readonly fieldsByName: Map<string, Field>;
@@ -97,13 +97,18 @@ export type Method = Declared<"method", MethodDescriptorProto, Service>;
 export type Scope = ProtoFile | MessageType;
 export type Declaration = Scope | Field | Oneof | ExtensionRange | EnumType | EnumValue | Service | Method;
 
-/** @param part The part of the descriptor to point to, if it is not the whole declaration. */
+/**
+ * Creates the error for an invalid declaration, with its position in the text. `part` is the part of the descriptor to point to, if that is
+ * not the whole declaration.
+ */
 export function refuse(declaration: Declaration, problem: string, part: object = declaration.proto): SchemaError {
   const { origin } = declaration.file;
   return origin.error(problem, origin.offsets.get(part), declaration.kind === "file" ? "" : declaration.fullName);
 }
 
-/** A descriptor inherits the defaults of absent fields from its prototype. */
+/**
+ * Whether a field of a descriptor is set explicitly. An absent field still has a value, because it inherits its default from the prototype.
+ */
 export function isSet<Proto extends object>(proto: Proto | undefined, key: keyof Proto): boolean {
   return proto !== undefined && Object.hasOwn(proto, key);
 }

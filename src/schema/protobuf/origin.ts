@@ -16,7 +16,10 @@ export class Origin {
     this.#text = text;
   }
 
-  /** @param name Stands for the position in a file that was sent as a descriptor. */
+  /**
+   * Creates an error with the line and the column of `offset`. If the file has no text, the error gives `name`, the full name of the
+   * declaration.
+   */
   error(problem: string, offset?: number, name = ""): SchemaError {
     let place = name === "" ? "" : ` at ${clip(name)}`;
     if (this.#text !== undefined && offset !== undefined) {

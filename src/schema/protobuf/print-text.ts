@@ -1,4 +1,7 @@
-/** Prints a compiled .proto file. Stored schemas are found by this text, so a change of the layout changes their identity. */
+/**
+ * Prints a compiled .proto file. The registry looks up stored schemas by this text. So if the layout changed, a stored schema would no
+ * longer match itself.
+ */
 import { Edition, FieldOptions_OptionRetention as Retention, SymbolVisibility } from "@bufbuild/protobuf/wkt";
 import { arrangeMembers, listComparableMembers, type Member } from "./arrange.ts";
 import type { LinkedSchema } from "./link/link.ts";
@@ -27,7 +30,7 @@ import { quote } from "./syntax/literals.ts";
 import { TYPES_BY_KEYWORD } from "./syntax/parse-text.ts";
 import { isIdentifier } from "./syntax/tokens.ts";
 
-/** A type whose name begins with one of these words needs a leading dot. */
+/** The words that are keywords in a .proto file. A type whose name begins with one of them must be printed with a leading dot. */
 const KEYWORDS = new Set([
   ...TYPES_BY_KEYWORD.keys(),
   ..."optional required repeated map message enum oneof option extend extensions reserved stream export local".split(" "),
@@ -36,12 +39,18 @@ const KEYWORDS = new Set([
 /** Without any of these options, the text is the canonical one. */
 export interface Layout {
   readonly isSorted?: boolean;
-  /** Leaves out what clients lose or move on the way from a .proto file, and the positions of maps. */
+  /**
+   * Prints a text that is only for comparisons. It leaves out the details that clients lose or reorder when they process a .proto file, and
+   * the positions of maps.
+   */
   readonly isComparable?: boolean;
-  /** The entries that were written as messages become `map<K, V>`, in their positions or behind the other messages. */
+  /**
+   * Prints map entries that were written as explicit messages as `map<K, V>`. With "short" they keep their positions, and with "last" they
+   * move behind the other messages.
+   */
   readonly entries?: "short" | "last";
   readonly dropsExtensions?: boolean;
-  /** These replace the tags of their declarations. */
+  /** The tags to print for these declarations, instead of the tags that they have. */
   readonly tags?: ReadonlyMap<Declaration, readonly string[]>;
 }
 
@@ -52,7 +61,7 @@ export function printText(schema: LinkedSchema, layout: Layout): string {
 class Printer {
   readonly #schema: LinkedSchema;
   readonly #layout: Layout;
-  /** The entries of maps that are printed as messages, because their positions count. */
+  /** The map entries that are printed as explicit messages and not as `map<K, V>`, because the message indexes of records count them. */
   readonly #blocks = new Set<MessageType | undefined>();
   readonly #lines: string[] = [];
   #size = 0;
@@ -98,7 +107,8 @@ class Printer {
   #listMembers(scope: Scope): Member[] {
     const { isSorted = false, isComparable, entries } = this.#layout;
     if (isComparable) {
-      // A group is printed with its field, and has a position among the messages.
+      // This line records the order of the nested messages, which the message indexes of records depend on. A group is printed with its
+      // field, so its position among the messages would otherwise not show.
       this.#line(`// ${scope.messages.flatMap((message) => (isMapEntry(message) ? [] : message.proto.name)).join()}`);
       return listComparableMembers(scope, isSorted);
     }
@@ -138,7 +148,7 @@ class Printer {
     });
   }
 
-  /** @param excess By how much the end of a range in the descriptor exceeds its last number. */
+  /** Prints the `reserved` statements. `excess` is 1 for a message, whose ranges exclude their end in the descriptor, and 0 for an enum. */
   #printReserved(type: MessageType | EnumType, excess: number, max: number): void {
     const ranges = this.#sort<{ start: number; end: number }>(type.proto.reservedRange, ({ start }) => start);
     if (ranges.length > 0) this.#line(`reserved ${ranges.map(({ start, end }) => printRange(start, end - excess, max)).join(", ")};`);
@@ -167,7 +177,10 @@ class Printer {
     return type === undefined ? getTypeKeyword(field.proto.type) : this.#nameType(type, field, "type");
   }
 
-  /** In its own package, a type has the shortest name that leads to it. */
+  /**
+   * Returns the name to print for a type. A type of the file's own package gets the shortest name that resolves to it. Others get their
+   * full name.
+   */
   #nameType(type: MessageType | EnumType, user: Declaration, purpose: "type" | "other" = "other"): string {
     const { file, symbols } = this.#schema;
     const parts = type.file.fullName === file.fullName ? getLocalName(type).split(".") : [];
@@ -182,7 +195,7 @@ class Printer {
       this.#printOptionStatements(type);
       this.#printReserved(type, 0, MAX_INT32);
       this.#gap();
-      // The first value is the default.
+      // The first value stays first even if the values are sorted, because it is the enum's default.
       for (const value of [type.values[0]!, ...this.#sort(type.values.slice(1), ({ proto }) => proto.number)]) {
         this.#line(`${value.proto.name} = ${value.proto.number}${this.#printOptionList(value)};`);
       }
@@ -197,7 +210,7 @@ class Printer {
         const side = (isStream: boolean, name: string) =>
           `(${isStream ? "stream " : ""}${this.#nameType(this.#schema.symbols.get(name.slice(1)) as MessageType, method)})`;
         const head = `rpc ${proto.name}${side(proto.clientStreaming, proto.inputType)} returns ${side(proto.serverStreaming, proto.outputType)}`;
-        // protoc's descriptor tells empty braces from a semicolon.
+        // An empty `{}` after an rpc is preserved, because protoc's descriptor distinguishes it from a semicolon.
         const keepsBraces = !this.#layout.isSorted && !this.#layout.isComparable;
         const hasBraces = this.#listOptions(method).length > 0 || (keepsBraces && proto.options !== undefined);
         if (hasBraces) this.#block(head, () => this.#printOptionStatements(method));

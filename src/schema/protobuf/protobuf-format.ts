@@ -23,7 +23,8 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
   parse(text, references, isLenient = false) {
     const sent = link(text, references, { isLenient });
     if (!isBase64(text)) return { ...sent, countsShortMaps: isOfEarlierRelease(sent) };
-    // The text is what gets stored. A descriptor is accepted only if its text compiles, and keeps each message in its position.
+    // The schema came as a descriptor, but it is stored as .proto text. So it is accepted only if that text compiles, and keeps each
+    // message in its position.
     const printed = link(printText(sent, {}), references, { isLenient, hasPositions: false });
     checkPositions(sent.file, printed.file);
     return printed;
@@ -31,7 +32,7 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
 
   print(schema, form) {
     if (form === "serialized") return Buffer.from(toBinary(FileDescriptorProtoSchema, toCountedDescriptor(schema))).toString("base64");
-    // A text with the comment comes from Weir, and not from Java's serializer.
+    // A text with `INDEX_COMMENT` was printed by Weir and not by Java's serializer, so its map entries stay where they are.
     if (form === "maps-last") return printText(schema, schema.text.includes(INDEX_COMMENT) ? {} : { entries: "last" });
     return printText(schema, LAYOUTS[form] ?? {});
   },
@@ -46,8 +47,8 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
 };
 
 /**
- * Whether an earlier release has stored the schema. Those stored the canonical text with `map<K, V>` for every map, and without the
- * comment.
+ * Whether an earlier release has stored the schema. Those releases stored the canonical text with `map<K, V>` for every map, and without
+ * `INDEX_COMMENT`.
  */
 function isOfEarlierRelease(schema: LinkedSchema): boolean {
   if (schema.text.includes(INDEX_COMMENT) || schema.text.includes("map_entry") || !hasLeadingEntries(schema)) return false;

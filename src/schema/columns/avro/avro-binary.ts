@@ -5,7 +5,7 @@ import { BadRecord, type RowState } from "../buffers/column.ts";
 import type { Cursor } from "../cursor.ts";
 import { toNumber } from "../longs.ts";
 
-/** The number of bytes that a skipped value counts against the row's limit. */
+/** How many bytes a skipped value counts against the limit for the size of its row (`RowState.spend`). This bounds the work of skipping. */
 const SKIPPED_VALUE_BYTES = 8;
 
 export function readInt(cursor: Cursor): number {

@@ -1,4 +1,6 @@
-/** Maps an Avro type to its shape: an Iceberg column type, and a function that reads binary values into that column. */
+/**
+ * Maps an Avro type to an Iceberg column type, and to a function that reads its binary values into that column. The two make up a `Shape`.
+ */
 import { decodePart } from "../../avro/decode.ts";
 import { tryGetBytesNotation, tryGetTimeNotation } from "../../avro/logical-types.ts";
 import {
@@ -29,7 +31,10 @@ import { addToPath, createShape, createUnionShape, type Read, type Shape, type S
 import * as times from "../times.ts";
 import { passBytes, readBlockCount, readIndex, readInt, skipValue } from "./avro-binary.ts";
 
-/** Nanoseconds stay a long, because they have more digits than a timestamp. */
+/**
+ * The Iceberg types of Avro's logical date and time types. Those with nanoseconds are absent and stay a long, because an Iceberg timestamp
+ * holds only microseconds.
+ */
 const LOGICAL_INTEGERS: ReadonlyMap<unknown, times.IntegerMeaning> = new Map([
   ["date", times.DATE],
   ["time-millis", times.TIME_MILLIS],
@@ -39,7 +44,7 @@ const LOGICAL_INTEGERS: ReadonlyMap<unknown, times.IntegerMeaning> = new Map([
   ["local-timestamp-micros", times.LOCAL_MICROS],
 ]);
 
-/** The precision that Connect's converter writes for a Decimal that has none, because Avro's decimal needs one. */
+/** The precision that Kafka Connect's Avro converter writes for a Decimal without a precision, because Avro's decimal type requires one. */
 const CONNECT_DEFAULT_PRECISION = 64;
 
 export function createAvroShape(root: AvroType, scope: ShapeScope): Shape {

@@ -18,8 +18,8 @@ export class BadRecord {
 }
 
 /**
- * The base allowance for how much one record may grow the columns. Some values take no bytes in a record, and one byte can stand for a
- * whole struct. So the record's size alone bounds nothing.
+ * The bytes that one record may add to the column buffers regardless of its size. Each byte of the record allows `GROWTH_PER_INPUT_BYTE`
+ * more. A limit is needed because some values take no bytes in a record, and one byte can stand for a whole struct.
  */
 const FREE_GROWTH_BYTES = 1024 ** 2;
 const GROWTH_PER_INPUT_BYTE = 4096;
@@ -27,20 +27,20 @@ const MAX_GROWTH_BYTES = 64 * 1024 ** 2;
 
 /** The state that all columns of a table share. */
 export class RowState {
-  /** The approximate memory of all rows, including their levels. */
+  /** The approximate memory of all rows, including their Parquet definition and repetition levels. */
   sizeBytes = 0;
   /** Whether the columns lack some part of the key or the value that is being read. */
   isPartial = false;
-  /** The number of its parts that became null, because their columns cannot hold them. */
+  /** How many values in the current key or value were stored as null, because their columns cannot hold them. */
   nulledCount = 0;
-  /** Counts the keys and values that were read. */
+  /** The number of keys and values that were read so far. It identifies the one that is being read. */
   serial = 0;
   #startBytes = 0;
   #growthBytes = 0;
   #limitBytes = Infinity;
   readonly #maps: { dropRepeatedKeys(): void }[] = [];
 
-  /** Call it before a key or a value is read. */
+  /** Resets the state, and sets the growth limit. Call it before a record's key or value of `inputBytes` bytes is read. */
   begin(inputBytes: number): void {
     this.isPartial = false;
     this.nulledCount = 0;
@@ -57,7 +57,7 @@ export class RowState {
     this.nulledCount++;
   }
 
-  /** Call it after the columns have dropped what was added since `begin`. */
+  /** Resets `sizeBytes` to its value at `begin`. Call it after the columns have dropped what was added since then. */
   restoreSize(): void {
     this.sizeBytes = this.#startBytes;
   }
@@ -77,7 +77,7 @@ export class RowState {
     this.#maps.push(map);
   }
 
-  /** Call it after a key or a value was read. */
+  /** Removes repeated keys from the maps that were just read. Call it after a record's key or value was read. */
   finish(): void {
     while (this.#maps.length > 0) this.#maps.pop()!.dropRepeatedKeys();
   }
@@ -110,7 +110,9 @@ export abstract class Column {
     this.#valueBytes = POSITION_BYTES + valueBytes;
   }
 
-  /** Whether the position has a value. This works only for the newest position. */
+  /**
+   * Whether the column has a value at this position (a row or list element). It checks only the last value, so pass the newest position.
+   */
   has(position: number): boolean {
     return this.count > 0 && this.positions[this.count - 1] === position;
   }
@@ -124,7 +126,10 @@ export abstract class Column {
     this.trim();
   }
 
-  /** The values from `firstPosition` on move to the positions in `targets`, which rise. A target of -1 removes the value. */
+  /**
+   * Renumbers the values from `firstPosition` on. The value at `firstPosition + i` moves to the position `targets[i]`, or is removed if
+   * that is -1. The other targets must be ascending.
+   */
   move(firstPosition: number, targets: Int32Array): void {
     const first = this.countBelow(firstPosition);
     const kept: number[] = [];
@@ -144,7 +149,7 @@ export abstract class Column {
     this.count = 0;
   }
 
-  /** Returns the index of the new value. */
+  /** Allocates a slot for a value at `position`, and returns the slot's index. */
   protected claim(position: number): number {
     if (this.count === this.positions.length) this.resize(2 * this.count);
     this.state.sizeBytes += this.#valueBytes;
@@ -161,10 +166,13 @@ export abstract class Column {
     if (isOversized(this.positions.length, this.count)) this.resize(2 * this.count + FIRST_CAPACITY);
   }
 
-  /** `count` has already been lowered when this is called. */
+  /** Removes the subclass's data for the values from `position` on. `truncate` has already lowered `count` when it calls this. */
   protected abstract truncateContent(position: number): void;
 
-  /** The values with the indexes `kept` move to `first` and the following indexes. `count` is still the old one. */
+  /**
+   * Moves the subclass's data for `move`. The values with the indexes `kept` go to the index `first` and the following ones. `count` has
+   * not been updated yet.
+   */
   protected abstract moveContent(first: number, kept: readonly number[], firstPosition: number, targets: Int32Array): void;
 
   private countBelow(position: number): number {

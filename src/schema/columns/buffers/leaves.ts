@@ -1,9 +1,12 @@
-/** Buffers for the Parquet columns of primitive type. `../row-group.ts` has the form of their values. The machine is little-endian. */
+/**
+ * Buffers for the Parquet columns of primitive type. `../row-group.ts` describes how their values are laid out. The code assumes a
+ * little-endian machine.
+ */
 import { isUtf8 } from "node:buffer";
 import { multiply, toNumber } from "../longs.ts";
 import { BadRecord, Column, FIRST_CAPACITY, isOversized, type RowState, resized } from "./column.ts";
 
-/** Up to this length, a loop is faster than a view and a native call. */
+/** The length up to which copying bytes in a loop is faster than `subarray` and `set`. */
 const SHORT_BYTES = 128;
 const HIGH_BITS = 0x80808080 | 0;
 const product = { high: 0 };
@@ -19,7 +22,7 @@ export function toSource(bytes: Uint8Array): Source {
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) };
 }
 
-/** A column of booleans, numbers or times. It may be wider than the values that it receives. */
+/** A column of booleans, numbers or times. Its type may be wider than that of the values it receives, such as a long column for ints. */
 export class FixedColumn extends Column {
   readonly width: number;
   #bytes: Uint8Array;
@@ -105,7 +108,7 @@ export class FixedColumn extends Column {
 
   protected override resize(capacity: number): void {
     super.resize(capacity);
-    // The size is rounded up, so that all typed views fit.
+    // The byte size is rounded up to a multiple of 8, so that a Float64Array can view the buffer.
     this.#bytes = resized(this.#bytes, this.count * this.width, 8 * Math.ceil((capacity * this.width) / 8));
     this.#words = new Int32Array(this.#bytes.buffer);
     this.#floats = new Float32Array(this.#bytes.buffer);
@@ -198,7 +201,10 @@ export class BytesColumn extends Column {
     }
   }
 
-  /** Copies the bytes after the last value. If the result has none of HIGH_BITS, the bytes are ASCII. */
+  /**
+   * Copies the bytes to the end of the column's buffer. Returns the bitwise OR of the copied words, or `HIGH_BITS` for a long value. If the
+   * result has none of `HIGH_BITS`, the bytes are ASCII.
+   */
   #copy(source: Source, start: number, end: number): number {
     this.#reserve(end - start);
     if (end - start > SHORT_BYTES) {

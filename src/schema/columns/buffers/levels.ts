@@ -7,7 +7,9 @@ import type { Column } from "./column.ts";
 import { BytesColumn, type FixedColumn } from "./leaves.ts";
 import { ListColumn, MapColumn, StructColumn } from "./nested.ts";
 
-/** The levels that a leaf would have if its parent's children were all null. */
+/**
+ * The Parquet definition and repetition levels that a parent column passes down. A child column that is null everywhere has exactly these.
+ */
 interface Levels {
   readonly definition: Int16Array;
   readonly repetition: Int16Array | undefined;
@@ -17,7 +19,7 @@ interface Levels {
   readonly maxRepetition: number;
 }
 
-/** Each field of `table` is optional, and its positions are the rows. */
+/** Converts the column buffers to a Parquet row group. The fields of `table` are all optional, and their positions are row numbers. */
 export function toRowGroup(table: StructColumn, rowCount: number): RowGroup {
   const top = { definition: new Int16Array(rowCount), repetition: undefined, entryIndexes: undefined, maxDefinition: 0, maxRepetition: 0 };
   return { rowCount, leaves: table.children.flatMap((column) => listLeaves(column, top)) };

@@ -1,4 +1,6 @@
-/** Buffers for the Parquet columns of structs, lists and maps. A parent gets its value before its children do. */
+/**
+ * Buffers for the Parquet columns of structs, lists and maps. A struct, list or map must be opened before values are added to its children.
+ */
 import type { ColumnType, StructType } from "../table-schema.ts";
 import { Column, FIRST_CAPACITY, type RowState, resized } from "./column.ts";
 import { BytesColumn, FixedColumn } from "./leaves.ts";
@@ -6,7 +8,7 @@ import { BytesColumn, FixedColumn } from "./leaves.ts";
 const LEVEL_BYTES = 2;
 /** The memory of an element's two levels and its position while `levels.ts` runs. */
 const ELEMENT_BYTES = 8;
-/** Up to this size, the keys of a map are compared in pairs. */
+/** The number of entries up to which repeated keys of a map are found by comparing each pair. Larger maps use a hash set. */
 const SMALL_MAP = 12;
 const WIDTHS = { boolean: 1, int: 4, date: 4, float: 4, long: 8, double: 8, timestamp: 8, timestamptz: 8 } as const;
 const DECIMAL_WIDTH = 16;
@@ -41,7 +43,7 @@ export abstract class NestedColumn extends Column {
   }
 }
 
-/** Its fields have the same positions as the struct. */
+/** The buffer of a struct column. The values of its fields have the same positions (row or element numbers) as the struct itself. */
 export class StructColumn extends NestedColumn {
   constructor(state: RowState, children: readonly Column[]) {
     super(state, 0, children);
@@ -60,7 +62,10 @@ export class StructColumn extends NestedColumn {
   }
 }
 
-/** The elements of all its lists are numbered consecutively. Those numbers are the positions of its children. */
+/**
+ * The buffer of a list column. The elements of all its lists are numbered consecutively. Those numbers are the positions in its child
+ * columns.
+ */
 export class ListColumn extends NestedColumn {
   #ends = new Int32Array(FIRST_CAPACITY);
 
@@ -68,7 +73,7 @@ export class ListColumn extends NestedColumn {
     super(state, Int32Array.BYTES_PER_ELEMENT + ELEMENT_BYTES, children);
   }
 
-  /** The position of the first element of the list with this index. For `count`, the number of all elements. */
+  /** Returns the position of the first element of the list with this index. With `index === count`, that is the number of all elements. */
   getStart(index: number): number {
     return index === 0 ? 0 : this.#ends[index - 1]!;
   }
@@ -104,7 +109,10 @@ export class ListColumn extends NestedColumn {
     this.keepElements(first, kept, undefined);
   }
 
-  /** From the list `first` on, only the lists `kept` stay, and they lose the elements `dropped`. */
+  /**
+   * Compacts the lists from the index `first` on. Only those whose indexes are in `kept` stay. Their elements at the positions `dropped`
+   * are removed.
+   */
   protected keepElements(first: number, kept: readonly number[], dropped: ReadonlySet<number> | undefined): void {
     const firstPosition = this.getStart(first);
     const targets = new Int32Array(this.getStart(this.count) - firstPosition).fill(-1);
@@ -120,10 +128,10 @@ export class ListColumn extends NestedColumn {
   }
 }
 
-/** A list with two children. Each element must get a key. */
+/** The buffer of a map column. It is a list with two child columns, the keys and the values. Each element must get a key. */
 export class MapColumn extends ListColumn {
   #serial = -1;
-  /** The index of the first map of the record. */
+  /** The index of the first map that the current record has added to this column. */
   #first = 0;
 
   override open(position: number): void {
@@ -135,7 +143,10 @@ export class MapColumn extends ListColumn {
     super.open(position);
   }
 
-  /** Readers reject a map that has a key twice. In all three formats the last entry counts. */
+  /**
+   * Removes all but the last entry of each repeated key from the current record's maps. Parquet readers reject a map that has a key twice.
+   * In Avro, Protobuf and JSON the last entry counts.
+   */
   dropRepeatedKeys(): void {
     const keys = this.children[0] as FixedColumn | BytesColumn;
     let dropped: Set<number> | undefined;

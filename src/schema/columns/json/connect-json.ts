@@ -70,7 +70,10 @@ export class ConnectRecords {
     return true;
   }
 
-  /** The schema is most of a record, and is usually that of the record before. */
+  /**
+   * Skips the record's embedded schema, and remembers it. The schema is most of a record, and is usually the same as in the previous
+   * record. So its bytes are first compared with the previous ones, which avoids parsing.
+   */
   #passSchema(cursor: Cursor): void {
     const isNested = json.peek(cursor) === json.OPEN_OBJECT;
     const start = cursor.at;
@@ -90,7 +93,7 @@ export function createConnectShape(schemaText: string, scope: ShapeScope): Shape
   return shapeDocument(shapeField(schema, scope), schema instanceof Map ? schema.get("name") : undefined);
 }
 
-/** Other programs also write objects with a `schema` and a `payload`. */
+/** Whether the text is a schema in Kafka Connect's notation. Other programs also write JSON objects with a `schema` and a `payload`. */
 export function isConnectSchema(schemaText: string): boolean {
   const schema = tryParseJson(schemaText);
   if (!isObject(schema)) return false;
@@ -98,7 +101,7 @@ export function isConnectSchema(schemaText: string): boolean {
   return OTHER_TYPES.includes(schema.type) && typeof schema.optional === "boolean";
 }
 
-/** A part that is not in Connect's notation stays JSON. */
+/** Maps a field of a Connect schema to its column type and reader. A field that is not in Connect's notation is stored as JSON text. */
 function shapeField(schema: ExactJson | undefined, scope: ShapeScope): Shape {
   scope.countField();
   if (!(schema instanceof Map)) return scalars.shapeJson();
@@ -128,7 +131,7 @@ function shapeField(schema: ExactJson | undefined, scope: ShapeScope): Shape {
 function shapeNested(schema: ExactObject, scope: ShapeScope): Shape {
   const [type, keys, fields] = [schema.get("type"), schema.get("keys"), schema.get("fields")];
   if (type === "array") return shapeArray(shapeField(schema.get("items"), scope));
-  // A map with other keys is written as an array of pairs.
+  // Only a map with string keys is a JSON object. Connect writes other maps as arrays of pairs, which are stored as JSON text.
   if (type === "map" && keys instanceof Map && keys.get("type") === "string") return shapeMap(shapeField(schema.get("values"), scope));
   const named = type === "struct" && Array.isArray(fields) ? fields.filter((field) => field instanceof Map) : [];
   const members = [...new Map(named.map((field) => [field.get("field"), field]))].flatMap(([name, field]) =>

@@ -7,7 +7,10 @@ import { addToPath, createShape, createUnionShape, type Read, type Shape } from 
 import { shapeString, tryAddString } from "./json-scalars.ts";
 import * as json from "./json-text.ts";
 
-/** Wraps the root shape, so that it reads a whole JSON document. */
+/**
+ * Wraps the reader of the root value, so that it reads a whole JSON document. It allows a byte order mark and a null, and rejects trailing
+ * text.
+ */
 export function shapeDocument(root: Shape, name: unknown): Shape {
   const read: Read = (cursor, column, position) => {
     json.skipByteOrderMark(cursor);
@@ -21,11 +24,15 @@ function readValue(cursor: Cursor, shape: Shape, position: number): void {
   if (!json.tryTakeNull(cursor)) shape.read(cursor, shape.column, position);
 }
 
-/** Creates the shape of an object. If a key occurs twice, the last value counts. With `skipsOthers`, other keys do not count as lost. */
+/**
+ * Creates the reader of a JSON object into a struct column. If a key occurs twice, the last value counts. An unknown key marks the row as
+ * incomplete (`isPartial`), unless `skipsOthers` is set.
+ */
 export function shapeObject(members: readonly Shape[], skipsOthers: boolean): Shape {
   const indexes = new Map(members.map(({ name }, index) => [name, index]));
   const keys = members.map(({ name }) => new TextEncoder().encode(JSON.stringify(name)));
-  // A producer keeps the order of its keys. So the key that has followed a member is tried first next time. Entry 0 is for the first key.
+  // A producer writes its keys in the same order each time. So `successors[i + 1]` remembers which member followed member `i` last time,
+  // and that key is tried first. Entry 0 is for the object's first key.
   const successors = Int32Array.from({ length: members.length + 1 }, (_, index) => index % members.length);
   const read: Read<StructColumn> = (cursor, column, position) => {
     if (json.peek(cursor) !== json.OPEN_OBJECT) throw json.refuseType(cursor, "an object");
@@ -95,7 +102,7 @@ const KINDS_BY_BYTE: Readonly<Record<number, JsonKind>> = {
   [json.OPEN_OBJECT]: "object",
 };
 
-/** Creates a struct with one field for each kind of value. */
+/** Creates the reader for a value that can have several JSON types. Its column is a struct with one field for each of those types. */
 export function shapeKinds(branches: ReadonlyMap<JsonKind, Shape>): Shape {
   const read: Read<StructColumn> = (cursor, column, position) => {
     const branch = branches.get(KINDS_BY_BYTE[json.peek(cursor)] ?? "number");

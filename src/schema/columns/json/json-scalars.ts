@@ -80,13 +80,17 @@ export function shapeInteger({ type, put }: IntegerMeaning = LONG): Shape {
   });
 }
 
-/** Returns the lower half of the number that was just skipped, or undefined if it has more than 64 bits. */
+/**
+ * Converts the number that `passNumber` has just skipped to a long. Returns its lower 32 bits, and stores the upper ones in `cursor.high`.
+ * Returns undefined if it has more than 64 bits.
+ */
 function tryGetLong(cursor: Cursor, start: number): number | undefined {
   const { isNegative, digits, digitCount, isPlainInteger } = lastNumber;
   const sign = isNegative ? -1 : 1;
   if (isPlainInteger && digitCount <= SAFE_DIGITS) return multiply(sign * digits, 1, 0, cursor);
   if (isPlainInteger && digits < NEARLY_2_TO_63) {
-    // `digits` is off by some thousands at most. So its millions are exact once the last six digits are taken away.
+    // `digits` is a rounded double, which is off by a few thousand at most. So the last six digits are read again from the text. After
+    // subtracting them, rounding gives the exact number of millions.
     const rest = readLastSixDigits(cursor);
     return multiply(sign * Math.round((digits - rest) / 1e6), 1e6, sign * rest, cursor);
   }
@@ -103,7 +107,9 @@ export function shapeUnsignedLong(): Shape {
   );
 }
 
-/** If a number has more digits than its double, the row keeps the raw record. */
+/**
+ * Creates the reader of a JSON number into a double column. If the double loses digits of the number, the row also keeps the raw record.
+ */
 export function shapeDouble(): Shape {
   return createShape("double", (cursor, column: FixedColumn, position) => {
     if (peek(cursor) === QUOTE) return column.addFloat(position, readNonFinite(cursor));
@@ -124,7 +130,7 @@ export function shapeDouble(): Shape {
   });
 }
 
-/** Creates the shape of Connect's type `bytes`, given the name and the parameters of its schema. */
+/** Creates the column type and reader for Kafka Connect's type `bytes`, given the name and the parameters of its schema. */
 export function shapeConnectBytes(name: ExactJson | undefined, parameters: ExactJson | undefined): Shape {
   const decimal = name === CONNECT_DECIMAL ? tryGetConnectDecimal(parameters) : undefined;
   if (decimal !== undefined) return shapeConnectDecimal(decimal);
@@ -134,7 +140,10 @@ export function shapeConnectBytes(name: ExactJson | undefined, parameters: Exact
   });
 }
 
-/** The converter's setting `decimal.format` chooses between a number and base64, and does not change the schema. */
+/**
+ * Reads a Connect Decimal as either a number or base64. The converter's setting `decimal.format` chooses between them, and the schema does
+ * not show it.
+ */
 function shapeConnectDecimal(decimal: DecimalMeaning): Shape {
   return createDecimalShape(decimal, (cursor, column, position) => {
     if (peek(cursor) !== QUOTE) return decimal.putNumber(column, position, cursor.getText(passExpectedNumber(cursor, "a decimal")));

@@ -1,9 +1,9 @@
 /**
- * Maps a JSON Schema to its shape: an Iceberg column type, and a function that reads values into that column. Only types and annotations
- * matter. Constraints such as `required` and `minimum` are not checked.
+ * Maps a JSON Schema to an Iceberg column type, and to a function that reads values into that column. The two make up a `Shape`. Only types
+ * and annotations matter. Constraints such as `required` and `minimum` are not checked.
  *
- * A value's kind tells the branches of `oneOf` and `anyOf` apart. Branches of one kind share a column, so several objects become one
- * struct with the properties of all.
+ * The branches of `oneOf` and `anyOf` are told apart by the JSON type of the value, such as string or object. Branches of the same JSON
+ * type share a column, so several objects become one struct with the properties of all.
  */
 
 import { Budget } from "../../budget.ts";
@@ -44,7 +44,7 @@ class Mapping {
 
   shapeField(nodes: readonly SchemaNode[]): Shape {
     this.#scope.countField();
-    // Another part of `allOf` often adds only a constraint or a description.
+    // Schemas that do not restrict the type are ignored here. One part of an `allOf` often adds only a constraint or a description.
     const typed = nodes.filter((node) => (this.#getTypes(node) | NULL) !== ALL_TYPES);
     const types = typed.reduce((all, node) => all | this.#getTypes(node), 0);
     const kinds = KINDS.filter(([, mask]) => types & mask);
@@ -60,7 +60,9 @@ class Mapping {
     return this.#scope.tryNest({}, shapeBranches) ?? scalars.shapeJson();
   }
 
-  /** `types` are of one kind. */
+  /**
+   * Maps the schemas to a column for one JSON type. `types` is a bit mask within that type, such as integers and fractions for a number.
+   */
   #shapeKind(types: number, declaring: readonly SchemaNode[]): Shape {
     const nodes = this.#listApplying(declaring, types);
     const name = this.#findAnnotation(nodes, "title");
@@ -100,7 +102,7 @@ class Mapping {
   #shapeProperties(nodes: readonly SchemaNode[]): Shape {
     const declared = nodes.flatMap((node) => [...node.properties!]);
     this.#budget.spend(declared.length);
-    // Connect's converter does not keep the order of the fields, and notes it instead.
+    // Kafka Connect's converter does not write the properties in the order of its fields. It records that order in `connect.index`.
     const getIndex = (node: SchemaNode) => Number((this.#graph.sources.get(node)?.get("connect.index") as { text?: string })?.text) || 0;
     declared.sort(([, a], [, b]) => getIndex(a) - getIndex(b));
     const members = [...Map.groupBy(declared, ([name]) => name)]
@@ -141,8 +143,8 @@ class Mapping {
   }
 
   /**
-   * Returns an annotation only if all schemas that state a type agree on it. Otherwise one branch's annotation would change the values of
-   * another.
+   * Returns the value of an annotation such as `format`, but only if all schemas that state a type agree on it. Otherwise the annotation of
+   * one `oneOf` branch would change how the values of another are read.
    */
   #findAnnotation(nodes: readonly SchemaNode[], keyword: string): ExactJson | undefined {
     const stating = nodes.filter((node) => node.types !== ALL_TYPES || node.values !== undefined);

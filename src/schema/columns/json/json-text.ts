@@ -134,7 +134,7 @@ export function passString(cursor: Cursor): boolean {
   throw refuseSyntax("the closing quote of a string");
 }
 
-/** The cursor is at a quote. The result may have lone surrogates. */
+/** Reads the JSON string whose opening quote is at the cursor. The result may have lone surrogates. */
 export function readString(cursor: Cursor): string {
   const start = cursor.at;
   return passString(cursor) ? JSON.parse(cursor.getText(start)) : cursor.getText(start + 1, cursor.at - 1);

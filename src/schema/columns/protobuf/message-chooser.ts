@@ -10,7 +10,10 @@ const MAX_SHORT_BYTES = 4;
 
 export class MessageChooser {
   readonly #schema: LinkedSchema;
-  /** Caches the message types of short indexes that all clients count in the same way. */
+  /**
+   * Maps a record's Protobuf message indexes, packed into an integer, to the message type. Indexes that clients interpret differently are
+   * not cached.
+   */
   readonly #known = new Map<number, MessageType>();
 
   constructor(schema: LinkedSchema) {
@@ -20,7 +23,7 @@ export class MessageChooser {
   /** Moves the cursor past the indexes. Throws a SchemaError. */
   choose(cursor: Cursor): MessageType {
     const { bytes, at, end } = cursor;
-    // The first byte is twice the number of the indexes.
+    // The first byte is the number of message indexes as a zigzag varint, so it is twice that number.
     const length = at < end ? 1 + (bytes[at]! >> 1) : 1;
     let key = length <= Math.min(MAX_SHORT_BYTES, end - at) ? 0 : -1;
     for (let index = at; key >= 0 && index < at + length; index++) key = bytes[index]! < 0x80 ? 128 * key + bytes[index]! : -1;

@@ -11,7 +11,10 @@ import { Cursor } from "../cursor.ts";
 import { addToPath, NulledMark, type Shape } from "../shape.ts";
 import { enterBytes, readTag, skipField, toTag } from "./protobuf-wire.ts";
 
-/** How a message ends: with the record, after its length, or at this tag. */
+/**
+ * Where a Protobuf message ends. "root" is at the end of the record, and "length" is after its length prefix. A number is the tag that ends
+ * a group.
+ */
 export type Framing = "root" | "length" | number;
 
 interface Handler {
@@ -27,7 +30,7 @@ interface Handler {
 
 /** Tags below this number are looked up in an array. */
 const DENSE_TAGS = 1024;
-/** Read as any type, these bytes are its default. */
+/** Zero bytes decode as the default value of any Protobuf type, so absent fields are read from this array. */
 const ZEROS = new Uint8Array(8);
 const zeros = new Cursor();
 
@@ -41,13 +44,13 @@ export class FieldReader {
   readonly #framing: Framing;
   readonly #skipsOthers: boolean;
 
-  /** @param skipsOthers Unknown fields do not count as lost. */
+  /** With `skipsOthers`, unknown fields are skipped without marking the row as incomplete (`RowState.isPartial`). */
   constructor(framing: Framing, skipsOthers = false) {
     this.#framing = framing;
     this.#skipsOthers = skipsOthers;
   }
 
-  /** @param element For a repeated field, whose `shape` is then a list or a map. */
+  /** Registers the reader of a field. For a repeated field, `shape` is its list or map, and `element` reads one element. */
   add(field: Field, shape: Shape, element?: Shape): void {
     const { number, type } = field.proto;
     const rivals = field.oneof && this.#oneofs.getOrInsert(field.oneof, []);
@@ -60,7 +63,10 @@ export class FieldReader {
     else if (hasImplicitPresence(field) || isMapEntry(field.parent)) this.#defaulted.push(handler);
   }
 
-  /** @param isMerged The position has the message already, with its defaults. */
+  /**
+   * Reads one message into the columns at `position`. `isMerged` says that an earlier occurrence of the message was already read there, so
+   * its defaults are not added again.
+   */
   read(cursor: Cursor, state: RowState, position: number, isMerged: boolean): void {
     const framing = this.#framing;
     const end = framing === "length" ? enterBytes(cursor) : cursor.end;
@@ -91,7 +97,10 @@ export class FieldReader {
     }
   }
 
-  /** Protobuf's libraries also skip a known field with another wire type. Here it shows that the record has another schema. */
+  /**
+   * Skips an unknown field. A known field number with the wrong wire type is an error, although Protobuf's libraries would skip it. It
+   * shows that the record was written with another schema.
+   */
   #skip(cursor: Cursor, state: RowState, tag: number): void {
     const known = this.#names.get(tag >>> 3);
     if (known !== undefined) throw addToPath(new BadRecord(`The wire type ${tag & 7} does not fit the schema.`), known);

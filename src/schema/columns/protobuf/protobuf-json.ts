@@ -9,7 +9,10 @@ import { createShape, NulledMark, type Shape } from "../shape.ts";
 import type { Framing } from "./protobuf-fields.ts";
 import { passBytes, passGroup } from "./protobuf-wire.ts";
 
-/** Each merge decodes all earlier parts again. Each of their bytes counts as this number of bytes against the row's limit. */
+/**
+ * A message field that occurs again is merged by decoding all its occurrences again. Each of their bytes then counts as this many bytes
+ * against the limit for the size of the row.
+ */
 const MERGE_COST = 16;
 
 export function shapeJson(schema: LinkedSchema, message: MessageType, framing: Framing): Shape {

@@ -8,7 +8,7 @@ import { createShape, type Shape } from "../shape.ts";
 import { putTimestampText } from "../times.ts";
 import { passBytes } from "./protobuf-wire.ts";
 
-/** What Connect's converter notes in the option `(confluent.field_meta)`. */
+/** The parameters of a field's logical type, which Kafka Connect's Protobuf converter writes in the option `(confluent.field_meta)`. */
 export type Parameters = ReadonlyMap<string, string>;
 
 const readVarint = (cursor: Cursor) => cursor.readVarint();
@@ -87,7 +87,10 @@ function shapeInteger(type: Type, connectName: string | undefined): Shape {
   return createShape(UNSIGNED_LONG, (cursor, column: FixedColumn, position) => column.addWords(position, read(cursor), cursor.high, 0, 0));
 }
 
-/** A number without a name is written in digits. For a closed enum it is also an unknown field. */
+/**
+ * Reads an enum value into a string column, as its name. A number without a name is written in digits. In a closed enum such a number
+ * counts as an unknown field, so the row also keeps the raw record.
+ */
 function shapeEnum(type: EnumType): Shape {
   const names = new Map<number, Source>();
   return createShape("string", (cursor, column: BytesColumn, position) => {

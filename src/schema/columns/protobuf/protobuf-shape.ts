@@ -21,7 +21,7 @@ const UNTYPED = /^google\.protobuf\.(?:Struct|Value|ListValue)$/;
 const PARAMETERS_FIELD = "confluent.Meta.params";
 const NO_PARAMETERS: Parameters = new Map();
 
-/** The shape reads the bytes after the message indexes. */
+/** Maps a Protobuf message type to Iceberg columns and their reader. The reader expects the cursor after the record's message indexes. */
 export function createProtobufShape(schema: LinkedSchema, message: MessageType, scope: ShapeScope): Shape {
   return { ...new Mapping(schema, scope).shapeMessage(message, "root", NO_PARAMETERS), typeName: message.fullName };
 }
@@ -40,7 +40,8 @@ class Mapping {
     if (WRAPPER.test(fullName) && fields.length === 1 && fields[0]!.message === undefined && !isRepeated(fields[0]!)) {
       return shapeWrapper(fields[0]!, framing, parameters);
     }
-    // A list or a map cannot fall back to JSON on its own, so its message needs room for it.
+    // A repeated field cannot be stored as JSON text on its own. So if its list or map would exceed the nesting limit, the whole message is
+    // stored as JSON.
     const hasRoom = this.#scope.depth + 2 <= this.#scope.maxDepth || !fields.some(isRepeated);
     const isTyped = hasRoom && !UNTYPED.test(fullName) && fields.length > 0;
     const struct = isTyped ? this.#scope.tryNest(message, () => this.#shapeStruct(message, framing)) : undefined;
@@ -66,7 +67,7 @@ class Mapping {
       reader.add(field, shape);
       return shape;
     }
-    // The reader opens a list itself, because its elements may stand anywhere in the message.
+    // The list's own `read` does nothing. `FieldReader` opens the list and adds the elements, because they may be spread over the message.
     return this.#scope.tryNest({}, () => {
       const isMap = isMapEntry(field.message);
       const element = isMap ? this.#shapeEntry(field.message!) : this.#shapeValue(field);
@@ -76,12 +77,12 @@ class Mapping {
     })!;
   }
 
-  /** A map entry has no column of its own, and receives the map's column. */
+  /** Creates the reader of one map entry. An entry has no column of its own, so its `read` is called with the map's column. */
   #shapeEntry(entry: MessageType): Shape {
     const reader = new FieldReader("length");
     const members = [1, 2].map((number) => {
       const field = entry.fieldsByNumber.get(number)!;
-      // A key must never become null.
+      // The key is read without a logical type. Such a conversion can give null, and the key of a map must never be null.
       const shape = number === 1 ? shapeScalar(field, NO_PARAMETERS) : this.#shapeValue(field);
       reader.add(field, shape);
       return shape;
@@ -123,7 +124,10 @@ function getInteger(column: Column | undefined): number {
   return (column as FixedColumn).getFirstInteger();
 }
 
-/** A reference may declare another message under such a name. That one stays a struct. */
+/**
+ * Maps well-known messages, such as google.protobuf.Timestamp, to primitive columns. The fields are checked too, because a referenced
+ * schema may declare a different message under such a name. That message stays a struct.
+ */
 function toWellKnown(fullName: string, struct: Shape, parameters: Parameters): Shape {
   if (fullName === "google.protobuf.Timestamp" && hasFields(struct, "seconds:long", "nanos:int")) {
     return deriveShape("timestamptz", struct, (column: FixedColumn, position, fields) =>
@@ -146,7 +150,10 @@ function toWellKnown(fullName: string, struct: Shape, parameters: Parameters): S
   return /(?:^|\.)VariableScaleDecimal$/.test(fullName) ? toVariableDecimal(struct) : struct;
 }
 
-/** Each value has its own scale. Without the field's scale, it becomes a string. */
+/**
+ * Maps confluent.type.Decimal, in which each value carries its own scale. The column is a decimal if the field's parameters declare a
+ * scale, and otherwise a string.
+ */
 function shapeDecimal(struct: Shape, parameters: Parameters): Shape {
   const decimal = tryGetConnectDecimal(parameters);
   const declaredScale = Number(parameters.get("scale"));

@@ -37,7 +37,7 @@ function findMaxItems(checker: Checker, writer: Writer): number {
 
 function* checkItems(checker: Checker, writer: Writer, reader: SchemaNode, maxItems: number): Generator<Finding> {
   const [writerLength, readerLength] = [getTupleLength(writer), reader.prefixItems?.length ?? 0];
-  // The first index after both tuples stands for all further items.
+  // The loop ends with the first index beyond the `prefixItems` of both schemas. All further items have the same schemas as that one.
   for (let index = 0; index <= Math.max(writerLength, readerLength) && index < maxItems; index++) {
     const schema = reader.prefixItems?.[index] ?? reader.items;
     if (!schema) return;

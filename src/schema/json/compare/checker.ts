@@ -7,18 +7,19 @@ import type { Writer } from "./writer.ts";
 export interface Checker {
   readonly budget: Budget;
   /**
-   * Two of Confluent's rules accept a reader that rejects some of the writer's values: a required property with a default, and a `oneOf`
-   * whose branches overlap. The strict checker applies neither. It is for places where the result is negated, such as `not`.
+   * A checker that does not apply two lenient rules of Confluent's registry. Those rules accept a reader that rejects some of the writer's
+   * values, in the case of a required property with a default and of a `oneOf` whose branches overlap. Use this checker where its result is
+   * negated, as under `not`.
    */
   readonly strict: Checker;
-  /** Under the policy LENIENT, the writer's records are taken to lack a property that only the reader declares. */
+  /** Whether the writer's records are assumed to lack any property that only the reader declares. That is so under the policy LENIENT. */
   readonly allowsNewProperties: boolean;
   /** The result is empty if the reader accepts every value of the writer. */
   check(writer: Writer, reader: SchemaNode): readonly Finding[];
   fits(writer: Writer, reader: SchemaNode): boolean;
-  /** True if the writer has no value at all. False means unknown. */
+  /** Returns true if no value matches the writer's schemas. False only means that this was not proved. */
   isEmpty(writer: Writer): boolean;
-  /** True if no value of the writer matches the schema. False means unknown. */
+  /** Returns true if no value that the writer can write matches `schema`. False only means that this was not proved. */
   excludes(writer: Writer, schema: SchemaNode): boolean;
   isSame(a: SchemaNode, b: SchemaNode): boolean;
   createWriter(schemas: readonly SchemaNode[], pathIfNone?: string): Writer;

@@ -5,7 +5,10 @@ import type { Checker } from "./checker.ts";
 import { type Finding, report, reportKeyword } from "./finding.ts";
 import type { Writer } from "./writer.ts";
 
-/** One requirement of the reader. It can be checked against a whole writer or against each of its alternatives. */
+/**
+ * Checks one requirement of the reader's schema, such as an `anyOf`, and returns the mismatches. It can be called with the writer's whole
+ * schema, or with each branch of one of the writer's unions.
+ */
 export type Demand = (writer: Writer) => readonly Finding[];
 
 const TYPE_FILTERS: readonly SchemaNode[] = [...TYPES_BY_NAME]
@@ -15,7 +18,7 @@ const TYPE_FILTERS: readonly SchemaNode[] = [...TYPES_BY_NAME]
 export function demandUnion(checker: Checker, whole: Writer, reader: SchemaNode, keyword: "anyOf" | "oneOf"): Demand {
   const branches = reader[keyword]!;
   const mustBeExclusive = keyword === "oneOf" && needsExclusiveBranches(checker, whole, branches);
-  // Branches mostly keep their order, so a search starts where the last one ended.
+  // A new schema version usually keeps the order of its branches. So the search for a matching branch starts at the previous match.
   let lastMatch = 0;
   const demand: Demand = (writer) => {
     for (let step = 0; step < branches.length; step++) {
@@ -37,7 +40,11 @@ export function demandUnion(checker: Checker, whole: Writer, reader: SchemaNode,
   return demand;
 }
 
-/** Confluent's rule takes the first branch that fits, even if others overlap with it. It does not cover a change from anyOf to oneOf. */
+/**
+ * Whether each of the writer's values must be proved to match only one branch of the reader's `oneOf`. Normally not, because Confluent's
+ * registry accepts the first branch that fits even if others overlap with it. That leniency does not apply to a change from `anyOf` to
+ * `oneOf`, or in the strict checker.
+ */
 function needsExclusiveBranches(checker: Checker, writer: Writer, branches: readonly SchemaNode[]): boolean {
   const hasSameBranches = (own: readonly SchemaNode[]) =>
     own.length === branches.length && own.every((branch, index) => checker.isSame(branch, branches[index]!));
@@ -47,7 +54,10 @@ function needsExclusiveBranches(checker: Checker, writer: Writer, branches: read
   return unions.length === 0 && writer.choices.some(({ keyword, alternatives }) => keyword === "anyOf" && alternatives.length > 1);
 }
 
-/** Returns the branch that the author changed, if that is clear. Its findings say more than "no branch fits". */
+/**
+ * Returns the branch of the reader's union that corresponds to the writer's schema, if that is clear. The mismatches with that branch make
+ * a more helpful message than "no branch fits".
+ */
 function findMeantBranch(checker: Checker, writer: Writer, branches: readonly SchemaNode[]): SchemaNode | undefined {
   const sameTarget = branches.find((branch) => branch.references && followReferences(branch).path === writer.path);
   if (sameTarget || writer.choices.some(({ keyword }) => keyword !== "if")) return sameTarget;

@@ -1,6 +1,7 @@
 /**
- * Decides whether a reader's JSON Schema accepts every value of a writer's. What is not proved is rejected. This file has the order of the
- * checks, the splitting of the writer's unions, and the memory that ends recursion. The files beside it have the rules.
+ * Decides whether a reader's JSON Schema accepts every value of a writer's. A change counts as incompatible unless it is proved compatible.
+ * This file has the order of the checks, the splitting of the writer's unions, and the cache of results that ends recursion. The files
+ * beside it have the rules.
  */
 
 import { Budget } from "../../budget.ts";
@@ -24,7 +25,7 @@ const MAX_STEPS = 3_000_000;
  * any record is deep.
  */
 const MAX_OPEN_CHECKS = 1000;
-/** How many properties and unions deep `excludes` looks for a contradiction, such as two different tags. */
+/** How many levels of properties and unions `excludes` searches for a contradiction, such as two different constants for one property. */
 const EXCLUSION_DEPTH = 3;
 const TOO_COMPLEX = "The schemas are too complex to be compared. Use fewer nested unions and references, or the compatibility level NONE.";
 
@@ -48,7 +49,10 @@ interface Shared {
 
 interface Answer {
   findings: readonly Finding[];
-  /** An open check counts as passed when recursion leads back to it. It is then *assumed*. A *revoked* one must be repeated. */
+  /**
+   * "open" means that the check is in progress. If recursion leads back to it, it is taken to pass, and becomes "assumed". If an assumed
+   * check then fails, the checks that passed meanwhile become "revoked", and must be repeated.
+   */
   state: "open" | "assumed" | "done" | "revoked";
 }
 
@@ -85,7 +89,8 @@ class Comparison implements Checker {
     if (reader.types === ALL_TYPES && countKeywords(reader) === 0) return [];
     if (writer.nodes.some((node) => this.isSame(node, reader)) || this.isEmpty(writer)) return [];
     if (writer.nodes.length === 0 && writer.path !== "") {
-      // All places without a schema share one result. Otherwise a recursive reader would lead to ever new ones.
+      // The writer has no schema here, so it allows any value. All such places share one cached result. Otherwise a recursive reader's
+      // schema would lead to ever longer paths without end.
       return this.check(this.createWriter([], ""), reader).map((finding) => prefixWriterPath(finding, writer.path));
     }
     const key = `${shared.context.getId(reader)}:${writer.key}`;
@@ -100,7 +105,8 @@ class Comparison implements Checker {
     const passedBefore = shared.passed.length;
     answer.findings = this.#checkValues(writer, reader) ?? takeDistinct(this.#checkKeywords(writer, reader));
     if (answer.findings.length === 0) shared.passed.push(answer);
-    // The checks that passed meanwhile may rest on the wrong assumption.
+    // This check was assumed to pass, but has failed. The checks that passed meanwhile may rest on that assumption, so they must be
+    // repeated.
     else if (answer.state === "assumed") for (const other of shared.passed.splice(passedBefore)) other.state = "revoked";
     answer.state = "done";
     shared.openChecks--;
@@ -108,7 +114,8 @@ class Comparison implements Checker {
   }
 
   /**
-   * Tries each value of a writer that has few. Returns undefined if that does not decide, or if the keywords explain a rejection better.
+   * If the writer allows only a few values, as with an `enum`, checks each of them against the reader. Returns undefined if that gives no
+   * answer, or if comparing the keywords would explain the mismatch better.
    */
   #checkValues(writer: Writer, reader: SchemaNode): Finding[] | undefined {
     const { values } = writer;
@@ -139,7 +146,10 @@ class Comparison implements Checker {
     if (writer.types & reader.types & OBJECT) yield* checkObjects(this, writer, reader);
   }
 
-  /** A demand is met by the whole writer, or by every alternative of one of its unions. */
+  /**
+   * Checks one requirement of the reader. It is met if the writer's whole schema meets it, or if every branch of one of the writer's unions
+   * does.
+   */
   #meet(writer: Writer, demand: Demand, blamesAlternative: boolean): readonly Finding[] {
     this.budget.spend(5);
     const findings = demand(writer);

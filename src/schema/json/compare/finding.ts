@@ -18,7 +18,10 @@ interface Wording {
   readonly tighten: string;
 }
 
-/** Most findings come from trying a branch of a union and are dropped, so `word` runs late. It gets "the old schema" and "the new schema". */
+/**
+ * Creates a mismatch whose text is built lazily, because most mismatches come from trying a branch of a union and are dropped. `word`
+ * receives the names of the writer and the reader, which are "the old schema" and "the new schema" in the right order.
+ */
 export function report(writer: Located, reader: Located, word: (writerName: string, readerName: string) => Wording): Finding {
   return (direction) => {
     const isBackward = direction === "backward";
@@ -56,7 +59,10 @@ export function nameRule(keyword: string): string {
   return `${keyword.replace(/[A-Z]/g, "_$&").toUpperCase()}_MISMATCH`;
 }
 
-/** Returns the keyword that holds a subschema, as its author wrote it. Drafts differ in that. */
+/**
+ * Returns the keyword under which the subschema was written, such as `items` or `additionalItems`. The drafts use different keywords for
+ * the same thing.
+ */
 export function getKeyword(node: SchemaNode): string {
   return node.path.slice(node.path.lastIndexOf("/") + 1);
 }

@@ -53,7 +53,8 @@ function* checkContent(checker: Checker, writer: Writer, reader: SchemaNode, dec
 function* checkProperty(checker: Checker, writer: Writer, reader: SchemaNode, name: string, isDeclared: boolean): Generator<Finding> {
   const property = writer.getProperty(name);
   const { certain, possible } = findPropertySchemas(reader, name, checker.budget);
-  // If RE2 cannot run a pattern that both have, `checkPattern` covers the names that match it.
+  // RE2 cannot tell whether some patterns match this name. If the writer has the same pattern, `checkPattern` already compares the two
+  // schemas for it, so it is skipped here.
   const isCovered = (schema: SchemaNode) =>
     [...(reader.patternProperties ?? [])].some(([source, own]) => own.schema === schema && collectForPattern(writer, source).length > 0);
   for (const schema of [...certain, ...possible.filter((schema) => !isCovered(schema))]) {
@@ -121,7 +122,10 @@ function collectForPattern(writer: Writer, source: string): SchemaNode[] {
   return writer.collect("patternProperties").flatMap((patterns) => patterns.get(source)?.schema ?? []);
 }
 
-/** Whether one schema of the writer restricts its undeclared properties enough. Only the patterns that `mayOverlap` picks count. */
+/**
+ * Whether the writer's undeclared properties can have only values that `schema` accepts. Among the writer's `patternProperties`, only those
+ * for which `mayOverlap` returns true are considered.
+ */
 function restrictsUndeclared(checker: Checker, writer: Writer, schema: SchemaNode, mayOverlap: (pattern: Pattern) => boolean): boolean {
   const fits = (own: SchemaNode) => checker.fits(checker.createWriter([own]), schema);
   return (

@@ -3,7 +3,10 @@ import type { Budget } from "../../budget.ts";
 import type { Decimal } from "../decimal.ts";
 import { COUNT_KEYWORDS, followReferences, type SchemaNode } from "../schema-node.ts";
 
-/** `label` has all that is not a subschema. Two nodes with equal labels have corresponding children. */
+/**
+ * A schema node split for comparison. `label` is a number that stands for all its keywords except the contents of subschemas. Two nodes
+ * with equal labels have corresponding `children`.
+ */
 interface Outline {
   readonly label: number;
   readonly children: readonly SchemaNode[];

@@ -66,7 +66,10 @@ function showValues(values: readonly ExactJson[]): string {
   return listSome(values, MAX_SHOWN_VALUES, { show });
 }
 
-/** @param actual The writer's limit, if other keywords imply a tighter one. */
+/**
+ * Checks that the writer meets a count limit of the reader, such as `maxLength`. `actual` is the writer's limit, if its other keywords
+ * imply a tighter one than it declares.
+ */
 export function* checkLimit(writer: Writer, reader: SchemaNode, keyword: CountKeyword, actual?: number): Generator<Finding> {
   const limit = reader[keyword];
   if (limit === undefined) return;
@@ -95,7 +98,7 @@ function* checkPattern(writer: Writer, reader: SchemaNode): Generator<Finding> {
   }));
 }
 
-/** Returns the writer's tightest bound. Between integers, "more than 0" becomes "at least 1". */
+/** Returns the writer's tightest minimum or maximum. If the writer allows only integers, "more than 0" becomes "at least 1". */
 export function findBound(writer: Writer, keyword: "minimum" | "maximum"): Bound | undefined {
   const side = keyword === "minimum" ? 1 : -1;
   const bound = writer.collect(keyword).reduce<Bound | undefined>((a, b) => pickTighter(a, b, side), undefined);

@@ -1,7 +1,8 @@
 /**
  * For compatibility checks of JSON Schema: expresses `unevaluatedProperties` as `additionalProperties`, and `unevaluatedItems` as `items`.
- * What the branches of a union evaluate depends on the value. For a writer all branches count, and for a reader none does. Both err towards
- * a rejection.
+ *
+ * Which properties the branches of a union evaluate depends on the value. So for the writer's schema all branches count as evaluating, and
+ * for the reader's schema none does. Both choices can only make a compatible change look incompatible.
  */
 import type { Budget } from "../../budget.ts";
 import { ANYTHING, listBranches, listParts, type PatternProperty, type SchemaNode } from "../schema-node.ts";
@@ -9,7 +10,10 @@ import { ALL_TYPES } from "../values.ts";
 
 type Role = "writer" | "reader";
 
-/** Returns undefined if the keyword is absent or has nothing left to restrict. */
+/**
+ * Returns a schema that expresses the node's `unevaluatedProperties` as `additionalProperties`. Returns undefined if the node lacks that
+ * keyword, or if all properties are evaluated anyway.
+ */
 export function closeProperties(node: SchemaNode, role: Role, budget: Budget): SchemaNode | undefined {
   if (!node.unevaluatedProperties) return undefined;
   const properties = new Map<string, SchemaNode>();
@@ -34,7 +38,8 @@ export function closeTuple(node: SchemaNode, role: Role, budget: Budget): Schema
 }
 
 /**
- * Extracts the keywords whose evaluation depends on the value. If two schemas agree in them, the branches can be left out on both sides.
+ * Extracts the keywords that evaluate different properties or items for different values, such as `anyOf`. If the writer and the reader
+ * have the same such keywords, they can be ignored on both sides.
  */
 export function extractBranches(node: SchemaNode, budget: Budget): SchemaNode {
   const allOf: SchemaNode[] = [];

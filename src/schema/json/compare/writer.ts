@@ -1,6 +1,7 @@
 /**
- * For compatibility checks of JSON Schema: the values that a writer may have written at one place, which match all of several schemas.
- * Every result may overestimate them. That can reject a harmless change, but never accepts a harmful one.
+ * For compatibility checks of JSON Schema: a `Writer` is the set of values that the writer's schema allows at one place in a record. These
+ * values match all of several subschemas. Its methods may overestimate the set. That can reject a harmless change, but never accepts a
+ * harmful one.
  */
 
 import type { Budget } from "../../budget.ts";
@@ -11,13 +12,13 @@ import { ANYTHING, type CountKeyword, countKeywords, followReferences, listParts
 import { ALL_TYPES, BOOLEAN, extendPath, FRACTION, getType, NULL } from "../values.ts";
 import { closeProperties, closeTuple } from "./unevaluated.ts";
 
-/** Each value matches all schemas of at least one alternative. */
+/** A union in the writer's schema. Each value matches all schemas of at least one of its alternatives. */
 export interface Choice {
   readonly keyword: "anyOf" | "oneOf" | "if";
   readonly alternatives: readonly (readonly SchemaNode[])[];
 }
 
-/** What the writers of one comparison share. */
+/** The state that all `Writer` objects of one comparison share. */
 export class WriterContext {
   readonly budget: Budget;
   readonly #ids = new Map<object, number>();
@@ -58,7 +59,7 @@ export class Writer {
   readonly path: string;
   /** The schemas, including the parts of `allOf` and the targets of references. */
   readonly nodes: readonly SchemaNode[];
-  /** The unions that can still be split. */
+  /** The unions in these schemas. A check that fails for the whole writer may be retried for each alternative of one union. */
   readonly choices: readonly Choice[];
   readonly types: number;
   readonly #context: WriterContext;
@@ -91,7 +92,7 @@ export class Writer {
     return new Writer(context, schemas, first ? followReferences(first).path : pathIfNone);
   }
 
-  /** The key is equal for writers with the same schemas and choices. */
+  /** A cache key, which is equal for writers with the same schemas and unions. */
   get key(): string {
     const listIds = (things: readonly object[]) => things.map((thing) => this.#context.getId(thing)).sort((a, b) => a - b);
     this.#key ??= `${listIds(this.nodes)}|${listIds(this.choices)}`;
@@ -103,7 +104,10 @@ export class Writer {
     return new Writer(this.#context, schemas, this.path, this);
   }
 
-  /** The result has only the choices within the alternative. Splitting each choice by each other one would take exponential time. */
+  /**
+   * Returns the writer narrowed to one alternative of a union. The result keeps only the unions inside that alternative. Combining each
+   * union with every other one would take exponential time.
+   */
   choose(alternative: readonly SchemaNode[]): Writer {
     const path = alternative[0] === ANYTHING ? this.path : followReferences(alternative[0]!).path;
     return new Writer(this.#context, alternative, path, this, []);
@@ -115,7 +119,7 @@ export class Writer {
     return this.nodes.map((node) => node[keyword]).filter((value) => value !== undefined) as NonNullable<SchemaNode[Key]>[];
   }
 
-  /** All values, if they are few: those of an `enum`, or null and the booleans. */
+  /** All values that the writer allows, if they are few: those of an `enum`, or null and the booleans. Otherwise it is undefined. */
   get values(): readonly ExactJson[] | undefined {
     if (this.#values === undefined) {
       const listed = this.collect("values")[0]?.values() ?? (this.types & ~(NULL | BOOLEAN) ? undefined : [null, true, false]);

@@ -1,4 +1,7 @@
-/** The .proto files that clients import without registering them. Those outside google/protobuf/ lack their options here. */
+/**
+ * The .proto files that clients import without registering them. Weir's copies of those outside google/protobuf/ omit their `option`
+ * statements.
+ */
 import type { FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import * as wkt from "@bufbuild/protobuf/wkt";
 
@@ -22,13 +25,13 @@ const DESCRIPTORS = new Map(
   ].map(({ proto }) => [proto.name, proto]),
 );
 
-/** The fields are numbered from 1. */
+/** Builds the text of a message from comma-separated fields, which it numbers from 1. */
 function message(name: string, fields: string, rest = ""): string {
   const numbered = fields.split(", ").map((field, index) => `${field} = ${index + 1};`);
   return `message ${name} { ${numbered.join(" ")} ${rest} }`;
 }
 
-/** The values are numbered from 0. */
+/** Builds the text of an enum from space-separated values, which it numbers from 0. */
 function enumeration(name: string, values: string): string {
   const numbered = values.split(" ").map((value, index) => `${value} = ${index};`);
   return `enum ${name} { ${numbered.join(" ")} }`;
@@ -91,7 +94,10 @@ const TEXTS = new Map<string, string>([
 
 export const BUILT_IN_NAMES: readonly string[] = [...DESCRIPTORS.keys(), ...TEXTS.keys()];
 
-/** A descriptor is shared by all schemas. It is linked already, so linking it again changes nothing. */
+/**
+ * Returns the text or the descriptor of a built-in .proto file. A descriptor object is shared by all schemas. That is safe because it is
+ * already linked, so linking it again changes nothing.
+ */
 export function tryGetBuiltInFile(name: string): FileDescriptorProto | string | undefined {
   return TEXTS.has(name) ? `syntax = "proto3"; ${TEXTS.get(name)}` : DESCRIPTORS.get(name);
 }

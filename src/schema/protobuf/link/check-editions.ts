@@ -57,7 +57,10 @@ export function checkEditionRules(file: ProtoFile): void {
   }
 }
 
-/** Generated code drops the option that allows other names. A descriptor that needs it gets it back. */
+/**
+ * Sets `features.enforce_naming_style = STYLE_LEGACY` on a descriptor whose names break the style of edition 2024. The descriptors in
+ * generated code lack this option even if their source had it.
+ */
 export function excuseNamingStyle(file: ProtoFile): void {
   if (file.declarations.every((declaration) => findViolatedStyle(declaration) === undefined)) return;
   file.proto.options ??= create(FileOptionsSchema);

@@ -37,7 +37,10 @@ export function checkFile(file: ProtoFile): void {
   checkExtensions(file);
 }
 
-/** A file that breaks only the rules of this function can still be compared, and its records can be read. */
+/**
+ * Checks protoc's rules for reserved names and numbers, JSON names and enum values. They are separate from `checkFile`, because a file that
+ * breaks only these can still be compared, and its records can be read.
+ */
 export function checkNamesAndNumbers(file: ProtoFile): void {
   for (const declaration of file.declarations) {
     if (declaration.kind === "enum") checkEnum(declaration);
@@ -140,7 +143,10 @@ function checkField(field: Field): void {
   }
 }
 
-/** Other registries print a map as a message with `option map_entry = true`. protoc rejects such a text, but it is accepted here. */
+/**
+ * Checks that each message with `option map_entry = true` is the entry of exactly one map. protoc rejects that option in a text. It is
+ * accepted here, because other registries print maps that way.
+ */
 function checkMapEntries(scope: Scope): void {
   const entries = scope.messages.filter(isMapEntry);
   if (entries.length === 0) return;
@@ -193,7 +199,10 @@ function checkEnum(type: EnumType): void {
   }
 }
 
-/** Underscores do not count. A name that is only the prefix stays. */
+/**
+ * Removes the enum's name from the start of a value's name, ignoring underscores. A name that consists only of that prefix is returned
+ * unchanged.
+ */
 function removePrefix(name: string, prefix: string): string {
   let at = 0;
   for (const letter of prefix) {

@@ -17,7 +17,7 @@ import type { Symbols } from "./symbols.ts";
 
 /** The maximum length of a full name. Each declaration repeats the names of its parents, so a long name would multiply the memory. */
 const MAX_FULL_NAME_LENGTH = 1000;
-/** protoc's limits. */
+/** protoc's limits for the length of a package name, and for its number of dot-separated parts. */
 const MAX_PACKAGE_LENGTH = 511;
 const MAX_PACKAGE_PARTS = 101;
 
@@ -91,7 +91,8 @@ function declareMessage(proto: DescriptorProto, parent: Scope, symbols: Symbols)
     oneof.fields.push(field);
     if (!part.proto3Optional) field.oneof = oneof;
   }
-  // The oneofs are added after the fields, so that an error names a repeated field name and not the oneof that was made up for it.
+  // The oneofs are added to the symbol table after the fields. If two optional fields have the same name, the error then names that field,
+  // and not the synthetic oneof that was created for it.
   for (const oneof of message.oneofs) add(oneof, symbols);
   for (const part of proto.extensionRange) {
     const range = { kind: "range", proto: part, fullName: message.fullName, file: message.file, parent: message } as const;

@@ -24,18 +24,27 @@ export interface LinkedSchema {
   readonly symbols: Symbols;
   /** The text that was compiled. */
   readonly text: string;
-  /** The entries that `map<K, V>` has declared. The others were written as messages, or came in a descriptor. */
+  /**
+   * The map entry messages that the text declares implicitly, with `map<K, V>`. Other entries were written as explicit messages, or came in
+   * a descriptor.
+   */
   readonly shortMaps: ReadonlySet<DescriptorProto>;
-  /** Whether the message indexes of records count those entries. `../map-entries.ts` explains it. */
+  /** Whether the entries in `shortMaps` count when a record's message indexes are resolved. `../map-entries.ts` explains this. */
   readonly countsShortMaps: boolean;
-  /** The undefined or wrong options, by the part of the descriptor that they belong to. They exist only in the text. */
+  /**
+   * The options that are undefined or invalid, by the part of the descriptor that they belong to. The descriptor does not contain them, so
+   * they are kept here to be printed again.
+   */
   readonly flawedOptions: ReadonlyMap<object, readonly WrittenOption[]>;
 }
 
 export interface LinkOptions {
-  /** As in `SchemaSource`. */
+  /** Whether flaws that other registries accept are tolerated, such as an undefined option. See `SchemaSource.isLenient`. */
   readonly isLenient?: boolean;
-  /** False if the user has not seen the text. Errors then name declarations instead of lines. */
+  /**
+   * Whether errors give a line and a column. Set it to false for a generated text that the user has not seen. Errors then name the
+   * declaration.
+   */
   readonly hasPositions?: boolean;
 }
 
@@ -45,7 +54,7 @@ export function link(text: string, references: readonly ReferencedSchema[], opti
     throw new SchemaError(`The references of the schema have more than ${MAX_REFERENCED_BYTES} bytes together.`);
   }
   const linker = new Linker(references);
-  // A schema has no file name. Clients need one that differs from those of its imports.
+  // A registered schema has no file name, so it is called "default". Clients need a name that differs from those of its imports.
   let name = "default";
   while (references.some((reference) => reference.name === name)) name += "_";
   const { symbols, shortMaps, flawedOptions } = linker;
@@ -73,7 +82,8 @@ class Linker {
     const [proto, options] = [parsed?.proto ?? readDescriptor(text, origin), parsed?.options];
     for (const entry of parsed?.shortMaps ?? []) this.shortMaps.add(entry);
     proto.name = name;
-    // Clients do not register the files of `import option`.
+    // Clients do not register the files that a descriptor imports with `import option`. So the imports of those that are missing are
+    // dropped.
     if (isDescriptor) proto.optionDependency = proto.optionDependency.filter((other) => this.#tryGetSource(other) !== undefined);
     if (options !== undefined && this.#lacksMetaImport(proto, options)) proto.dependency.push(META_FILE);
     const file = this.#declare(proto, origin);
@@ -87,7 +97,10 @@ class Linker {
     return file;
   }
 
-  /** Kafka Connect's converter writes options such as (confluent.field_meta), and no import for them. */
+  /**
+   * Whether an import of confluent/meta.proto must be added. Kafka Connect's converter writes options such as (confluent.field_meta)
+   * without importing that file.
+   */
   #lacksMetaImport(proto: FileDescriptorProto, options: ReadonlyMap<object, readonly WrittenOption[]>): boolean {
     const isUsed = options.values().some((list) => list.some(({ name }) => META_OPTION.test(name[0]!.text)));
     const imports = [...proto.dependency, ...proto.optionDependency];

@@ -18,7 +18,7 @@ export class Ranges<Part> {
     return this.#spans.find((span, index) => index > 0 && span.first <= this.#spans[index - 1]!.last);
   }
 
-  /** The ranges must not overlap. */
+  /** Returns the `part` of the range that contains the number. The ranges must not overlap. */
   find(number: number): Part | undefined {
     let low = 0;
     let high = this.#spans.length;

@@ -100,7 +100,10 @@ function suggest(name: string, user: Declaration, symbols: Symbols): string {
   return `An inner scope hides it. Write ${show(`.${other.fullName}`)}.`;
 }
 
-/** Generated code drops the option that changes the default of edition 2024. So that default counts only if the file states it. */
+/**
+ * Whether a type may be used only in its own file. In edition 2024 nested types are local by default. That default is applied only if the
+ * file states it, because generated code drops the option that would change it.
+ */
 function isLocal(type: MessageType | EnumType): boolean {
   if (type.proto.visibility !== SymbolVisibility.VISIBILITY_UNSET) return type.proto.visibility === SymbolVisibility.VISIBILITY_LOCAL;
   const stated = getFeature(type, "defaultSymbolVisibility") ?? Visibility.EXPORT_ALL;

@@ -11,7 +11,10 @@ interface Package {
 
 export type Named = Declaration | Package;
 
-/** What a name is looked up for. A field's type skips names that are not types. An option also sees the files of `import option`. */
+/**
+ * What a name is looked up for. The lookup of a field's type skips names that are not types. The lookup of an option also searches the
+ * files that are imported with `import option`.
+ */
 export type Purpose = "type" | "option" | "other";
 
 /** The names of one schema and of all the files that it imports. */
@@ -69,7 +72,8 @@ export class Symbols {
   }
 
   /**
-   * protoc's rule: the innermost scope that has the first part of the name decides.
+   * Resolves a name by protoc's rule: the innermost scope that has the first part of the name decides.
+   *
    * @param from The full name of the declaration in which the name is written. The search begins in the scope around it.
    */
   find(name: string, from: string, file: ProtoFile, purpose: Purpose): Named | undefined {

@@ -25,7 +25,10 @@ import { enterMessage, isZero, setValue, type Value, type Values, writeValues } 
 const BOOLEANS = new Map(Object.entries({ true: 1n, false: 0n }));
 const BOOLEANS_IN_BRACES = new Map([...BOOLEANS, ...Object.entries({ True: 1n, t: 1n, False: 0n, f: 0n })]);
 
-/** @param flawed Takes the options that are undefined or wrong, which are rejected without it. */
+/**
+ * Evaluates the options of a file, and stores them in its descriptor. If `flawed` is given, undefined or invalid options are collected
+ * there. Otherwise they cause a SchemaError.
+ */
 export function interpretOptions(
   file: ProtoFile,
   written: ReadonlyMap<object, readonly WrittenOption[]>,
@@ -55,7 +58,7 @@ class Interpreter {
 
   apply(options: readonly WrittenOption[], flawed: Map<object, WrittenOption[]> | undefined): void {
     this.#isTolerant = flawed !== undefined;
-    // The file's own definitions of options have not been checked yet.
+    // The file's own definitions of custom options have not been checked yet, so the Protobuf library may throw when it encodes an option.
     translateErrors(
       () => {
         for (const option of options) {
@@ -96,7 +99,7 @@ class Interpreter {
     if (found?.kind !== "field" || (found.extendee ?? found.parent).fullName !== type.fullName) {
       throw this.#refuse(`${show(text)} is not an option or a field of ${show(type.fullName)}.`, offset);
     }
-    // The name may lead to an imported copy of descriptor.proto.
+    // The lookup may have found the field in an imported copy of descriptor.proto. The field of the same name in `type` is used instead.
     return found.extendee ? found : (type.fieldsByName.get(found.proto.name) ?? found);
   }
 
@@ -153,7 +156,8 @@ class Interpreter {
   }
 
   #refuse(problem: string, offset: number): SchemaError {
-    // Finding the line takes time linear in the text, and a stored text may have thousands of flawed options.
+    // If flawed options are tolerated, the error gets no line number. Finding the line takes time linear in the text, and a stored text may
+    // have thousands of flawed options.
     return this.#isTolerant ? new SchemaError(problem) : this.owner.file.origin.error(problem, offset, this.owner.fullName);
   }
 }

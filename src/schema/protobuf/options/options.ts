@@ -1,4 +1,6 @@
-/** The options of a Protobuf declaration. The descriptor is their only store. Custom ones are unknown fields there. */
+/**
+ * Reads and writes the options of a Protobuf declaration. They are stored only in its descriptor, where custom options are unknown fields.
+ */
 
 import { type DescMessage, fromBinary, type Message, toBinary } from "@bufbuild/protobuf";
 import * as wkt from "@bufbuild/protobuf/wkt";
@@ -23,7 +25,10 @@ const SCHEMAS: Record<Declaration["kind"], DescMessage> = {
   method: wkt.MethodOptionsSchema,
 };
 
-/** Standard options need no import, and a reference cannot redefine them. So they have symbols of their own. */
+/**
+ * A separate symbol table with only descriptor.proto, which defines the standard options. They need no import, and a reference cannot
+ * redefine them.
+ */
 const STANDARD = new Symbols();
 resolveFile(declareFile(wkt.file_google_protobuf_descriptor.proto, new Origin("descriptor.proto"), [], [], STANDARD), STANDARD);
 

@@ -27,7 +27,7 @@ export function printOptions(declaration: Declaration, symbols: Symbols, isDropp
   return new OptionPrinter(declaration, symbols).printStatements(values, "");
 }
 
-/** A single message that becomes empty is dropped too. */
+/** Removes the options for which `isDropped` returns true. A non-repeated message option that becomes empty by that is removed too. */
 function drop(values: Values, isDropped: (field: Field) => boolean): void {
   for (const [field, list] of values) {
     const inner = list.filter((value): value is Values => value instanceof Map && value.size > 0);
@@ -75,7 +75,7 @@ class OptionPrinter {
     this.#symbols = symbols;
   }
 
-  /** Features are printed one by one, as people write them. */
+  /** Prints each option as `name = value`. The option `features` is split into one statement for each feature, as people write it. */
   printStatements(values: Values, prefix: string): string[] {
     return listValues(values).flatMap(([field, list]) => {
       const name =
@@ -93,7 +93,7 @@ class OptionPrinter {
     if (value instanceof Map) return this.#printMessage(value, field.message!);
     const { type } = field.proto;
     if (value instanceof Uint8Array) return printBytes(value, type === Type.STRING);
-    // The integer -0 would lose its sign.
+    // Negative zero is printed as a float, because "-0" would be parsed as an integer and lose its sign.
     if (typeof value === "number") return Object.is(value, -0) ? "-0.0" : formatFloat(value, type);
     if (type === Type.BOOL) return String(value !== 0n);
     return this.#count(field.enum?.valuesByNumber.get(Number(value))?.proto.name ?? String(value));

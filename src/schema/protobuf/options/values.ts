@@ -17,7 +17,7 @@ import { getWireType } from "../wire-types.ts";
 
 /** An integer, a bool or an enum is a bigint, a float is a number, and a string is its bytes. */
 export type Value = bigint | number | Uint8Array | Values;
-/** A message. A field that is not repeated has one value. */
+/** The value of a message: the list of values of each field. The list of a field that is not repeated has one item. */
 export type Values = Map<Field, Value[]>;
 
 export type FindExtension = (extendee: MessageType, number: number) => Field | undefined;
@@ -95,7 +95,10 @@ function writeScalar(writer: BinaryWriter, type: Type, value: Value): void {
   else writer[wireType === WireType.Bit64 ? "fixed64" : "uint64"](BigInt.asUintN(64, value as bigint));
 }
 
-/** Unknown fields are dropped, because no text could set them. Throws an Error if the bytes are damaged. */
+/**
+ * Decodes the bytes of an options message. Unknown fields are dropped, because no .proto text could set them. Throws an Error if the bytes
+ * are damaged.
+ */
 export function readValues(bytes: Uint8Array, type: MessageType, find: FindExtension, values: Values = new Map(), depth = 1): Values {
   if (depth > MAX_DEPTH) throw new Error(`more than ${MAX_DEPTH} levels`);
   const reader = new BinaryReader(bytes);

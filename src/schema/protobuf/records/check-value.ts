@@ -22,12 +22,12 @@ interface Fields {
   readonly name: string;
   readonly byNumber: ReadonlyMap<number, WireField>;
   readonly required: readonly number[];
-  /** Where to look for extensions. */
+  /** The message type whose extensions may occur among these fields. It is undefined for a map's entry and for an unknown group. */
   readonly message: DescMessage | undefined;
 }
 
 export function makeProtobufCheck(schema: LinkedSchema): ValueCheck {
-  // Most values repeat the message indexes of the one before.
+  // The message indexes of the previous value, and the validators for them. Most values have the same indexes as the one before.
   let indexes = NO_BYTES;
   let walks: readonly Walk[] = [];
   return (bytes, start, end) => {

@@ -1,6 +1,6 @@
 /**
- * Validates the bytes of a Protobuf message before the library decodes it. The library trusts wire types and lengths, so it would show the
- * bytes of another schema as plausible values. It also has no limit for the size of the result, or for Any within Any.
+ * Validates the bytes of a Protobuf message before the library @bufbuild/protobuf decodes it. That library trusts wire types and lengths,
+ * so it would show the bytes of another schema as plausible values. It also has no limit for the size of the result, or for Any within Any.
  */
 import type { DescEnum, DescExtension, DescField, DescMessage, Registry } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
@@ -14,7 +14,7 @@ import { getWireType } from "../wire-types.ts";
 /** The maximum number of fields in all messages of a record. The library fills in every field of every message, set or not. */
 const MAX_PROPERTIES = 16_000_000;
 
-/** What the walk needs to know of a field. */
+/** What the validation of the wire format needs to know about a field. */
 export interface WireField {
   readonly name: string;
   readonly wireType: WireType;
@@ -68,7 +68,7 @@ class Walk {
     this.#registry = registry;
   }
 
-  /** @param group The field number, if the message ends with a tag. */
+  /** Validates one message. If it is encoded as a group, `group` is the field number in the tag that ends it. */
   checkMessage(message: DescMessage, reader: BinaryReader, depth: number, group?: number): void {
     if (depth > MAX_DEPTH) throw new SchemaError(`The record is nested more than ${MAX_DEPTH} levels deep.`);
     this.#properties += message.members.length;

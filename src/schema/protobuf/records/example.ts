@@ -10,7 +10,7 @@ export function makeExample(root: DescMessage): ExactJson {
   const open = new Set<DescMessage>();
   let valuesLeft = MAX_EXAMPLE_VALUES;
 
-  /** Returns undefined if the field is left out. */
+  /** Returns undefined if the example should omit the field, as for a message that contains itself. */
   const tryMakeMessage = (message: DescMessage): ExactJson | undefined => {
     if (isWrapperDesc(message)) return tryMakeItem(message.fields[0]);
     if (hasCustomJsonRepresentation(message)) return WELL_KNOWN[message.name];

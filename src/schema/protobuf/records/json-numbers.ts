@@ -12,12 +12,12 @@ const MAX_INTEGER_DIGITS = 20;
 
 type ConvertScalar = (type: ScalarType, json: ExactJson, path: string) => ExactJson;
 
-/** A float has the fewest digits that identify it: 0.1, not 0.10000000149011612. */
+/** Converts the library's JSON to exact JSON. A float gets the fewest digits that identify it: 0.1, not 0.10000000149011612. */
 export function fromLibrary(message: DescMessage, json: JsonValue, registry: Registry): ExactJson {
   return new Walk(registry, shortenFloat).convertMessage(message, toExact(json), message.name);
 }
 
-/** A 64-bit integer becomes a string, which the library reads exactly. */
+/** Converts exact JSON to the library's JSON. A 64-bit integer becomes a string, which the library reads exactly. */
 export function toLibrary(message: DescMessage, json: ExactJson, registry: Registry, dialect?: Dialect): JsonValue {
   return toPlain(
     new Walk(registry, dialect === "rest-proxy" ? prepareLeniently : prepareNumber).convertMessage(message, json, message.name),
@@ -35,7 +35,9 @@ class Walk {
     this.#convertScalar = convertScalar;
   }
 
-  /** A value of the wrong shape is left to the library, which rejects it. */
+  /**
+   * Converts the scalars in the JSON of a message. A value of the wrong JSON type is returned unchanged, and the library rejects it later.
+   */
   convertMessage(message: DescMessage, json: ExactJson, path: string): ExactJson {
     if (isWrapperDesc(message)) return this.#convertScalar(message.fields[0].scalar, json, path);
     if (!(json instanceof Map)) return json;
@@ -85,7 +87,10 @@ function shortenFloat(type: ScalarType, json: ExactJson): ExactJson {
   return isFloat ? new ExactNumber(showFloat(Number(json.text))) : json;
 }
 
-/** Java's parser takes any scalar for a string, and a boolean in quotes. */
+/**
+ * Converts a scalar as leniently as Java's Protobuf JSON parser does. It accepts a number or a boolean for a string, and a boolean in
+ * quotes.
+ */
 function prepareLeniently(type: ScalarType, json: ExactJson, path: string): ExactJson {
   if (type === ScalarType.STRING && json instanceof ExactNumber && Number.isFinite(Number(json.text))) return toJavaNumber(json.text);
   if (type === ScalarType.STRING && typeof json === "boolean") return String(json);

@@ -13,8 +13,8 @@ import { listCounted } from "../map-entries.ts";
 import { isMapEntry, MAX_NESTING, type MessageType, type ProtoFile, type Scope } from "../model.ts";
 
 /**
- * The first message is the one that the schema has at that position. The others are those meant by clients that count positions
- * differently.
+ * Reads the message indexes, and returns the message types that they may mean and the bytes after them. The first type is the one at that
+ * position by Weir's count. Any others are meant by clients that count map entries differently.
  */
 export function readMessageIndexes(schema: LinkedSchema, payload: Uint8Array): { messages: MessageType[]; rest: Uint8Array } {
   const reader = new BinaryReader(payload);

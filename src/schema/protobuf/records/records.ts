@@ -50,7 +50,10 @@ export function decodeRecord(schema: LinkedSchema, payload: Uint8Array, messageN
   return decodeMessage(schema, message, rest).text;
 }
 
-/** `rest` is what follows the message indexes. */
+/**
+ * Finds the message type of a payload. If its indexes may mean several types, it prefers one for which the bytes have no unknown fields.
+ * `rest` is what follows the message indexes.
+ */
 export function chooseMessage(schema: LinkedSchema, payload: Uint8Array): { message: MessageType; rest: Uint8Array } {
   const { messages, rest } = readMessageIndexes(schema, payload);
   const fitsExactly = (each: MessageType) => holds(() => countUnknownFields(schema, each, rest) === 0);
@@ -90,8 +93,9 @@ export function countUnknownFields(schema: LinkedSchema, message: MessageType, b
 }
 
 /**
- * For bytes without message indexes. A newer version of the message has more fields, so unknown fields pass. But much other data also
- * parses as a message with unknown fields. Throws a SchemaError if the bytes are more likely such data.
+ * Checks bytes without message indexes against a message type that the user has chosen. Unknown fields are allowed, because a newer version
+ * of the message has more fields. But much unrelated data also parses as a message with unknown fields. Throws a SchemaError if the bytes
+ * are more likely such data.
  */
 export function checkChosenMessage(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): void {
   const walk = (each: MessageType) => useLibrary(schema, each, (type, registry) => checkWire(type, bytes, registry));
@@ -105,13 +109,19 @@ export function checkChosenMessage(schema: LinkedSchema, message: MessageType, b
   if (longer !== undefined) throw reject(`It fits ${show(longer.fullName)}. Choose that message, or a version that has the field.`);
 }
 
-/** The tags of the fields 1 to 3, small numbers and short lengths are control characters. So hardly any message lacks those. */
+/**
+ * Whether the bytes are one line of UTF-8 text without control characters. A real Protobuf message hardly ever is. The tags of the fields 1
+ * to 3, small numbers and short lengths are all control characters.
+ */
 function isTextLine(bytes: Uint8Array): boolean {
   const end = bytes.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d) + 1;
   return bytes.subarray(0, end).every((byte) => byte >= 0x20) && isUtf8(bytes);
 }
 
-/** Returns the other messages of the file that repeat all of its fields, as a value repeats those of its key. */
+/**
+ * Returns the other messages of the file that have all fields of `message` and more. For example, the message of a record's value often
+ * repeats the fields of its key.
+ */
 function listLongerMessages(schema: LinkedSchema, message: MessageType): readonly MessageType[] {
   const repeats = (other: MessageType) =>
     other.fields.length > message.fields.length &&
@@ -119,7 +129,7 @@ function listLongerMessages(schema: LinkedSchema, message: MessageType): readonl
   return longerMessages.getOrInsertComputed(message, () => listMessages(schema.file).filter(repeats));
 }
 
-/** Also returns false if the bytes are not such a message. */
+/** Returns the result of `check`, or false if it throws a SchemaError because the bytes are invalid. */
 function holds(check: () => boolean): boolean {
   try {
     return check();
@@ -156,7 +166,8 @@ export function useLibrary<Result>(
     (cause) => {
       if (!cause.includes("call stack"))
         return new SchemaError(`The record does not fit the schema: ${clip(cause.replace(/\s+/g, " ").replace(/\.$/, ""), 300)}.`);
-      // The library prepares all reachable types by recursion. It would keep the half-prepared ones, and then skip their fields.
+      // The library has overflowed the stack while it prepared all reachable types by recursion. Its registry is discarded, because it
+      // would keep the half-prepared types and then skip their fields.
       registries.delete(schema);
       return new SchemaError("The record cannot be converted, because the chain of its message types is too long.");
     },
@@ -169,7 +180,10 @@ function buildRegistry({ symbols }: LinkedSchema): Registry {
   return createRegistry(WELL_KNOWN, registry);
 }
 
-/** The library stores a_b and aB in the same property, and lets one field's JSON name hide another field's own name. */
+/**
+ * Gives each field a unique property name in the library's objects. Otherwise the library would store a_b and aB in the same property, and
+ * one field's JSON name could hide another field's own name.
+ */
 function separateNames(message: DescMessage): void {
   const names = new Set(message.fields.map(({ name }) => name));
   for (const [index, oneof] of message.oneofs.entries()) Object.assign(oneof, { localName: `oneof${index}` });

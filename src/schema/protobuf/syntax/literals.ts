@@ -35,7 +35,10 @@ export function escapeBytes(bytes: Uint8Array): string {
     .replace(/[^ -~]|["'\\]/g, (byte) => SHORT_ESCAPES.get(byte) ?? `\\${byte.charCodeAt(0).toString(8).padStart(3, "0")}`);
 }
 
-/** Letters of any script stay readable. The ranges are fixed, because Unicode's categories change with the runtime. */
+/**
+ * Returns the text as a quoted .proto string. Letters of any script stay unescaped. The unescaped characters are fixed ranges, because
+ * Unicode's categories change with the version of the runtime.
+ */
 export function quote(text: string): string {
   const escaped = text.replace(/[^ -~\u00a0-\u2027\u202f-\u2065\u206a-\ufefe\uff00-\uffff]|["\\]/g, (letter) =>
     escapeBytes(Buffer.from(letter)),

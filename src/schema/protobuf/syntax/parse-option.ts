@@ -1,4 +1,7 @@
-/** Parses a Protobuf option. Its meaning depends on types that may be declared later, so `../options/interpret.ts` finds it. */
+/**
+ * Parses the syntax of a Protobuf option. Its meaning depends on types that may be declared later, so `../options/interpret.ts` evaluates
+ * it afterwards.
+ */
 import { MAX_DEPTH } from "../../limits.ts";
 import type { Tokens } from "./tokens.ts";
 

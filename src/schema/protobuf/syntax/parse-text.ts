@@ -31,7 +31,7 @@ export interface ParsedText {
   readonly proto: FileDescriptorProto;
   /** The options, by the part of the descriptor that they belong to. */
   readonly options: ReadonlyMap<object, readonly WrittenOption[]>;
-  /** The entries that `map<K, V>` has declared. */
+  /** The map entry messages that were declared implicitly, with `map<K, V>`. */
   readonly shortMaps: ReadonlySet<DescriptorProto>;
 }
 
@@ -184,7 +184,8 @@ class Parser {
     const taken = new Set([...message.field, ...message.oneofDecl].map(({ name }) => name));
     for (const field of message.field.filter(({ proto3Optional }) => proto3Optional)) {
       let name = field.name.startsWith("_") ? field.name : `_${field.name}`;
-      // Fields with equal names are rejected later. Until then, they must not make these names grow without bound.
+      // Prepends X until the name of the synthetic oneof is unique. The length is capped, because many fields with the same name would make
+      // it grow without bound. Such fields are rejected later.
       while (taken.has(name) && name.length < field.name.length + 100) name = `X${name}`;
       taken.add(name);
       field.oneofIndex = message.oneofDecl.length;
@@ -311,7 +312,7 @@ class Parser {
     this.#tokens.expect(";");
   }
 
-  /** A message's range excludes its end. */
+  /** Parses a range of field numbers, such as `5 to 9`. In a message's descriptor the end is exclusive, so `end` becomes 10. */
   #parseRange<Range extends { start: number; end: number }>(range: Range): Range {
     const tokens = this.#tokens;
     this.#mark(range).start = tokens.readInteger("a field number", 0, MAX_INT32 - 1);

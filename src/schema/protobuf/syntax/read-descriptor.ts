@@ -1,4 +1,6 @@
-/** Reads a FileDescriptorProto in base64, and rejects shapes that no text could have. The checks in `../link/` do the rest. */
+/**
+ * Reads a FileDescriptorProto in base64, and rejects structures that no .proto text could produce. The checks in `../link/` do the rest.
+ */
 
 import { clearField, fromBinary } from "@bufbuild/protobuf";
 import {
@@ -14,7 +16,7 @@ import { isSet, Label, MAX_NESTING } from "../model.ts";
 import { type Origin, show } from "../origin.ts";
 import { isIdentifier } from "./tokens.ts";
 
-/** No .proto file looks like this, because each statement has a semicolon or braces. */
+/** Whether a schema is base64 and not .proto text. A .proto text never matches, because each statement has a semicolon or braces. */
 export function isBase64(text: string): boolean {
   return /^[A-Za-z0-9+/]+={0,2}$/.test(text.trim());
 }
@@ -41,14 +43,14 @@ function checkMessage(message: DescriptorProto, depth: number, origin: Origin): 
   if (depth > MAX_NESTING) {
     throw origin.error(`Messages are nested more than ${MAX_NESTING} levels deep.`);
   }
-  // Some generators write this default, which no text may state.
+  // Some generators write `map_entry = false`, the default. It is removed, because a .proto text must not state it.
   if (message.options?.mapEntry === false) clearField(message.options, MessageOptionsSchema.field.mapEntry);
   for (const field of message.field) checkField(field, message, origin);
   for (const extension of message.extension) checkField(extension, undefined, origin);
   for (const nested of message.nestedType) checkMessage(nested, depth + 1, origin);
 }
 
-/** @param message Undefined for an extension. */
+/** Validates the descriptor of a field. `message` is the message that declares the field, or undefined for an extension. */
 function checkField(field: FieldDescriptorProto, message: DescriptorProto | undefined, origin: Origin): void {
   const refuse = (problem: string) => origin.error(`The field ${show(field.name)} ${problem}.`);
   if (!isSet(field, "label")) field.label = Label.OPTIONAL;
