@@ -12,7 +12,10 @@ export class AppendHold {
     if (!isHeld) for (const resume of this.#waiters) resume();
   }
 
-  /** Calls `next` when the hold ends, in the order of arrival. Rejects with `signal.reason`. */
+  /**
+   * Calls `next` once appends to the WAL are allowed again. Waiting callers are resumed in the order of their arrival. Rejects with
+   * `signal.reason` if the signal aborts first.
+   */
   after<Value>(signal: AbortSignal | undefined, next: () => Promise<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();

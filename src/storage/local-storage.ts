@@ -1,6 +1,7 @@
 /**
- * Implements `Storage` for one broker: joins its WAL, uploader, block cache and readers, and opens partition logs on what the WAL
- * recovered. The WAL alone decides when bytes are durable. The metadata log alone decides what objects hold (`ports.ts`).
+ * Implements `Storage` for one broker. It connects the broker's WAL, uploader, block cache and readers, and opens partition logs with the
+ * records that were recovered from the WAL. Only the WAL decides when records are durable. Only the metadata log decides which records a
+ * segment object holds (`ports.ts`).
  */
 
 import { assert } from "../base/assert.ts";
@@ -48,20 +49,23 @@ import type { DamageReport, RecoveredEntry, Wal } from "./wal/wal.ts";
 
 export interface LocalStorageOptions {
   readonly wal: Wal;
-  /** From `openWal`, in LSN order. */
+  /** The entries that `openWal` has recovered from the WAL, in the order in which they were written. */
   readonly recovered: readonly RecoveredEntry[];
-  /** From `openWal`; undefined: the WAL is whole. */
+  /** The unreadable parts of the WAL that `openWal` has found. It is undefined if the WAL is undamaged. */
   readonly damage?: DamageReport | undefined;
-  /** All streams that were this broker's when the WAL was opened; asked for only when it is damaged. */
+  /** Lists all partitions that this broker led when the WAL was opened. It is called only if the WAL is damaged. */
   readonly listStreams: () => Iterable<StreamId>;
-  /** What the metadata log holds for this WAL; undefined: nothing yet. */
+  /** The position up to which this WAL is uploaded, according to the metadata log. It is undefined if the log has no position yet. */
   readonly committedPosition: WalPosition | undefined;
   readonly store: ObjectStore;
   readonly commits: ObjectCommitPort;
   readonly ranges: CommittedRangesPort;
   readonly makeObjectKey: MakeObjectKey;
   readonly isBatchCompressed: IsBatchCompressed;
-  /** The one that `store` uses. Default: storage has the network for itself. */
+  /**
+   * The scheduler of network bandwidth that the object store client `store` uses too. By default, storage assumes that nothing else uses
+   * the network.
+   */
   readonly bandwidth?: Bandwidth;
   readonly clock: Clock;
   readonly random: Random;
@@ -73,21 +77,39 @@ export interface LocalStorageOptions {
   readonly blockCacheBytes: number;
   readonly catchUpMemoryBytes: number;
   readonly uploadSizeBytes: number;
-  /** Objects are cut before they have that size, where that costs little: a takeover waits for what is not uploaded. Default false. */
+  /**
+   * If true, an upload begins before `uploadSizeBytes` have accumulated, as long as that costs little. This shortens a failover, which must
+   * first upload what is only in the WAL. The default is false.
+   */
   readonly keepsTailShort?: boolean;
-  /** Within it a cut waits beyond that size, until its ranges are large. Default: it never waits. */
+  /**
+   * The limits within which an upload may be delayed beyond `uploadSizeBytes`, so that each partition gets a larger offset range in it. By
+   * default, uploads are never delayed.
+   */
   readonly cutRoom?: CutRoom | undefined;
-  /** Somebody waits for every upload, so one is divided only if that is faster. Default false. */
+  /**
+   * True if somebody waits for every upload. An upload is then split into several objects only if that makes it faster. The default is
+   * false.
+   */
   readonly isUrgent?: boolean;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;
-  /** Compression yields when these processors are scarce. Default: it never does. */
+  /**
+   * The source of CPU usage figures. If it is set, uploads compress less or not at all while CPU time is scarce. By default they always
+   * compress.
+   */
   readonly yieldsTo?: ProcessorTimes | undefined;
-  /** For tests: memory of uploads that is used again is filled with poison first. */
+  /**
+   * If true, the pooled memory of uploads is overwritten with a marker pattern before it is reused. Tests set this to detect a use after
+   * release.
+   */
   readonly poisonReleased?: boolean;
-  /** Default 4. */
+  /** The most uploads of segment objects that may run at once. The default is 4. */
   readonly maxParallelUploads?: number;
-  /** References to committed batches kept for reads from ring and device; default 1,000,000 (52 bytes each). */
+  /**
+   * The most uploaded batches whose location in the WAL is remembered, so that consumers can still read them from memory or from the
+   * device. Each takes 52 bytes. The default is 1,000,000.
+   */
   readonly maxRetainedBatches?: number;
 }
 
@@ -98,7 +120,7 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly hold = new AppendHold();
   readonly admission: Admission;
   readonly #uploadsFailed = Promise.withResolvers<string>();
-  /** Resolves with the reason if uploads stop for good. Only a new start can continue them. */
+  /** Resolves with the reason if uploads have failed permanently. Only a restart of the broker resumes them. */
   readonly whenUploadsFailed = this.#uploadsFailed.promise;
   readonly #lasting: Omit<LocalStorageOptions, "damage" | "recovered" | "listStreams">;
   readonly #wal: Wal;
@@ -116,17 +138,17 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly #writer: ObjectWriter;
   readonly #compression: CompressionBudget;
   readonly #uploader: Uploader;
-  /** Private memory by purpose: each is 0 when nothing is under way. */
+  /** The memory budgets of reads and uploads, one for each purpose. None of them is in use while no read or upload is running. */
   readonly #sliceBudget: MemoryBudget;
   readonly #largeSliceBudget: MemoryBudget;
   readonly #loadBudget: MemoryBudget;
   readonly #largeLoadBudget: MemoryBudget;
   readonly #fetchBudget: MemoryBudget;
   readonly #uploadBudget: MemoryBudget;
-  /** Used by merging and log compaction. */
+  /** The pool of buffers that merging and log compaction use. */
   readonly #rewriteBuffers: BufferPool;
   readonly #open = new Map<StreamKey, LocalStream>();
-  /** Open streams, and closed ones whose tail is not in objects yet. */
+  /** The state of each open partition, and of each closed partition that still has records which are not uploaded. */
   readonly #logs = new Map<StreamKey, StreamLog>();
   readonly #releaseListeners: ((streams: readonly Stream[]) => void)[] = [];
   #backgroundFlushCount = 0;
@@ -136,7 +158,8 @@ export class LocalStorage implements Storage, MovableStorage {
     const { wal, metrics, bandwidth = new Bandwidth(options.clock) } = options;
     this.#wal = wal;
     this.#ranges = options.ranges;
-    // Whoever keeps all options would keep what recovery found, long after its streams have taken it.
+    // The options that describe the WAL's recovery are not stored with the others. Otherwise the recovered entries would stay in memory
+    // long after their partitions were opened.
     const { damage: _damage, recovered: _recovered, listStreams: _listStreams, ...lasting } = options;
     this.#lasting = lasting;
     [this.#damageHold, this.#recovered] = holdRecovered(options);
@@ -150,7 +173,8 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
     this.#rewriteBuffers = new BufferPool({
       clock: options.clock,
-      // The jobs keep the memory for the blocks of one object.
+      // This pool keeps one object's worth less memory than a merge may use, because the background jobs keep the memory for one object's
+      // blocks themselves.
       retainedBytes: (OUTPUT_MEMORY_SHARE - 1) * options.uploadSizeBytes,
       idleMs: REWRITE_MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
@@ -181,12 +205,13 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#retry = new EndlessRetry(clock, random, logger, {
       failing: "upload.waiting",
       working: "upload.resumed",
-      // An attempt whose outcome is not known is everyday life, and so is a second one.
+      // Failed uploads are logged only from the third attempt on, because it is normal for one or two attempts to end without a response.
       fromAttempt: 3,
     });
     this.#walRetry = new EndlessRetry(clock, random, logger, { failing: "wal.unreadable", working: "wal.readable" });
     this.#writer = new ObjectWriter({ ...lasting, retry: this.#retry });
-    // A cut that has waited is compressed in one burst.
+    // An upload that was delayed is larger than usual, and is compressed all at once. The CPU budget for compression must allow for that
+    // burst.
     const burstBytes = Math.max(options.uploadSizeBytes, (options.cutRoom?.maxBytes ?? 0) / 2);
     this.#compression = new CompressionBudget({ ...lasting, uploadSizeBytes: burstBytes });
     this.#uploader = new Uploader({
@@ -254,17 +279,22 @@ export class LocalStorage implements Storage, MovableStorage {
     };
   }
 
-  /** The trouble (of the store, the metadata log, or the device at reading) that uploads are waiting out at present. */
+  /**
+   * The error because of which uploads are currently being retried, if any. It comes from the object store, from the metadata log, or from
+   * reading the WAL device.
+   */
   get storeTrouble(): Trouble | undefined {
     return this.#retry.trouble ?? this.#walRetry.trouble;
   }
 
-  /** Streams that are not opened because the WAL is damaged where records of theirs may have lain. */
+  /** The number of partitions that are kept offline because a damaged part of the WAL may have held some of their records. */
   get heldStreamCount(): number {
     return this.#damageHold.size;
   }
 
-  /** M12: bytes of private memory held by reads and uploads; 0 when every slice was released and no upload is under way. */
+  /**
+   * The memory that reads and uploads currently hold. It must be 0 when all read results are released and no upload is running (rule M12).
+   */
   get heldBytes(): number {
     const budgets = [
       this.#sliceBudget,
@@ -313,12 +343,16 @@ export class LocalStorage implements Storage, MovableStorage {
     return stream;
   }
 
-  /** A stream that was closed and still has a tail goes on with it, under the same leader epoch. */
+  /**
+   * Returns the state of a partition that was closed while some of its records were not uploaded yet. If the partition is opened again
+   * under the same leader epoch, it continues with those records. Returns undefined if there is no such state to continue with.
+   */
   #reopenLog(key: StreamKey, options: OpenStreamOptions): StreamLog | undefined {
     const log = this.#logs.get(key);
     if (log === undefined) return undefined;
     if (options.leaderEpoch > log.leaderEpoch) {
-      // Only a fenced process has a tail that the next owner has not committed.
+      // A partition gets a new leader epoch only after all its records are uploaded. So if this process still has newer records of the old
+      // epoch, it has been fenced.
       if (options.committedEndOffset < log.writtenEndOffset) throw streamNotSettled(key, options, log.nextOffset, log.leaderEpoch);
       this.#forget(log);
       return undefined;
@@ -346,8 +380,9 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /**
-   * The caller has found that the stream is not this broker's: what the WAL holds of it, or has lost, need not be kept. Unless the metadata
-   * log says that it still depends on this WAL: then it is kept for the next start.
+   * Drops what WAL recovery has found for a partition, including a possible loss of records. The caller has found that this broker no
+   * longer leads the partition. If the metadata log still assigns the partition to this WAL, nothing is dropped, and the records are kept
+   * for the next start.
    */
   dropRecovered(id: StreamId): void {
     if (this.#ranges.getOwner(id)?.walId === this.#wal.walId) return;
@@ -359,7 +394,7 @@ export class LocalStorage implements Storage, MovableStorage {
     return this.#recovered.isWaiting(id);
   }
 
-  /** Nothing of these streams lies in the WAL alone. */
+  /** Returns whether all records of these partitions are uploaded and recorded in the metadata log, so that none exists only in the WAL. */
   isAllCommitted(ids: readonly StreamId[]): boolean {
     return ids.every((id) => !this.isRecovering(id) && this.#logs.get(streamKey(id))?.isCommitted !== false);
   }
@@ -371,7 +406,8 @@ export class LocalStorage implements Storage, MovableStorage {
   getCutOffset(id: StreamId): number {
     const key = streamKey(id);
     const log = this.#logs.get(key);
-    // The controller compares this offset with the committed end. It cannot know of records above the offset.
+    // During a leader change, the controller compares the returned offset with the end of the partition's uploaded records. It cannot know
+    // about records above that offset, so every record must already be part of an upload.
     assert(log?.isDirty !== true && !this.isRecovering(id), "a partition is handed over with records that are in no upload", key);
     return log?.cutOffset ?? this.#ranges.getCommittedEnd(id);
   }
@@ -386,7 +422,7 @@ export class LocalStorage implements Storage, MovableStorage {
     const log = this.#logs.get(key);
     assert(!this.#recovered.isWaiting(id), `the recovered tail of ${key} was opened before it moved`);
     this.#recovered.drop(id);
-    // The stream may have come back already, and have started over.
+    // The partition may already have moved back to this broker, and have been opened under a new leader epoch. It must then stay open.
     if (log === undefined || log.leaderEpoch !== leaderEpoch) return;
     assert(log.isCommitted, `all of ${key} is committed when it has another owner`);
     this.closeStream(id);
@@ -452,12 +488,12 @@ export class LocalStorage implements Storage, MovableStorage {
     return this.#objects.findBorder(id, offset);
   }
 
-  /** The size of the objects that uploads have committed since the start. */
+  /** The total size of the objects that this broker has uploaded and recorded in the metadata log since it started. */
   get uploadedBytes(): number {
     return this.#uploader.committedBytes;
   }
 
-  /** Those who rewrite objects have the memory that uploads have as well. */
+  /** Creates the component that merges small segment objects. Merging and log compaction share their memory budget with uploads. */
   createMerger(replacements: ObjectReplacementPort, limiter: RateLimiter): Merger {
     return new Merger({ ...this.#rewriting, ranges: this.#ranges, cache: this.#cache, replacements, limiter });
   }
@@ -466,7 +502,10 @@ export class LocalStorage implements Storage, MovableStorage {
     return new Rewriter({ ...this.#rewriting, replacements, limiter });
   }
 
-  /** The one listener is shown each segment object that uploads, merging and log compaction write. */
+  /**
+   * Sets the listener that is called for each segment object that an upload, a merge or log compaction writes. There can be only one
+   * listener.
+   */
   onObjectWritten(listener: WrittenListener): void {
     this.#writer.onWritten(listener);
   }
@@ -485,13 +524,19 @@ export class LocalStorage implements Storage, MovableStorage {
     await this.#uploader.flush(signal);
   }
 
-  /** As `flushToObjects`, for background work. Producers do not pause for it. */
+  /**
+   * Uploads everything that was appended so far, like `flushToObjects`. It is meant for background work, so producers are not slowed down
+   * to speed up this upload.
+   */
   async flushInBackground(signal: AbortSignal): Promise<void> {
     this.#backgroundFlushCount += 1;
     await this.#uploader.flush(signal).finally(() => this.#backgroundFlushCount--);
   }
 
-  /** Everything was uploaded, in part by `flushStreams`: the next start need not scan it again. */
+  /**
+   * Records in the metadata log how far the WAL is uploaded, so that the next start need not scan that part. Call it after everything was
+   * uploaded, if some partitions were uploaded separately by `flushStreams`.
+   */
   async commitPosition(): Promise<void> {
     await this.#uploader.commitPosition();
   }

@@ -1,7 +1,9 @@
-/** The interfaces through which storage reads and commits the cluster's metadata. `metadata/` implements them. */
+/**
+ * The interfaces through which storage reads the cluster's metadata, and records its segment objects there. `metadata/` implements them.
+ */
 import type { StreamId, WalPosition } from "./types.ts";
 
-/** The consecutive offsets [baseOffset, endOffset) of one stream in one segment object. */
+/** Says that the consecutive offsets [baseOffset, endOffset) of one partition are stored in the segment object `objectKey`. */
 export interface CommittedRange {
   readonly objectKey: string;
   readonly baseOffset: number;
@@ -10,29 +12,32 @@ export interface CommittedRange {
   /** The size of the range's batches before Weir's own compression. */
   readonly sizeBytes: number;
   /**
-   * Set if this stream began as a copy of another one, and the object stores the batches under that stream's id. The range may then end
-   * inside a block, at a batch boundary.
+   * This is set if the partition was cloned from another one, and the object stores the batches under that source partition's id. The range
+   * may then end inside a block, at a batch boundary.
    */
   readonly storedAs?: StreamId;
   /**
-   * The size of the whole object. It is set for a range in a page, because `CommittedRangesPort.getObjectBytes` knows only the image's
-   * objects.
+   * The size of the whole segment object. It is set if the range was read from an index object in the bucket (a page), because
+   * `CommittedRangesPort.getObjectBytes` knows only the objects whose metadata is in memory.
    */
   readonly objectBytes?: number;
-  /** Set if the object is a page. A page has no blocks, and lists the ranges that make up this one (`CommittedRangesPort.readPage`). */
+  /**
+   * This is set if the object is an index object (a page). A page holds no records. It lists the smaller offset ranges that make up this
+   * one, and their objects (`CommittedRangesPort.readPage`).
+   */
   readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean; readonly storedBytes?: number };
 }
 
 export interface CheckpointPlace {
   readonly objectKey: string;
   /**
-   * The offset at which the checkpoint was taken. A restated checkpoint keeps this offset, and has its real end in its content
-   * (`maintenance/reclaiming/restating.ts`).
+   * The offset at which the producer state checkpoint was taken. If the checkpoint's content is rewritten later, this offset stays the
+   * same, and the real end offset is stored in the content (`maintenance/reclaiming/restating.ts`).
    */
   readonly endOffset: number;
-  /** See `CommittedRange.storedAs`. */
+  /** This is set if the partition was cloned from another one, and the object stores the checkpoint under that source partition's id. */
   readonly storedAs?: StreamId;
-  /** Set together with `storedAs`. Both streams have the same records below this offset. */
+  /** The offset below which a cloned partition has the same records as its source, `storedAs`. It is set together with `storedAs`. */
   readonly sharedEnd?: number;
 }
 
@@ -43,7 +48,7 @@ export interface CommitRange {
   readonly endOffset: number;
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
-  /** True if the object has a checkpoint of this stream that was taken at `endOffset`. */
+  /** True if the object also has a checkpoint of the partition's producer state, taken at `endOffset`. */
   readonly hasCheckpoint: boolean;
 }
 
@@ -51,22 +56,30 @@ export interface ObjectCommit {
   readonly objectKey: string;
   readonly objectSizeBytes: number;
   readonly walId: string;
-  /** After this commit, all WAL entries below this position are in objects, or belong to streams that were deleted or have moved. */
+  /**
+   * The position up to which the WAL is uploaded once this object is recorded in the metadata log. Every WAL entry below it is then in an
+   * object, or belongs to a partition that was deleted or has moved.
+   */
   readonly walCommitted: WalPosition;
   readonly ranges: readonly CommitRange[];
 }
 
-/** A part of a stream that was copied into a new object. */
+/** An offset range of a partition that merging or log compaction has copied into a new object. */
 export interface Replacement {
   readonly stream: StreamId;
-  /** Both offsets are boundaries of committed ranges. They are equal if only the checkpoint was copied. */
+  /**
+   * The first offset that was copied. It and `endOffset` must be boundaries of existing ranges in the metadata. The two are equal if only
+   * the producer state checkpoint was copied.
+   */
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
   /** The objects that hold [baseOffset, endOffset) at present, in offset order. */
   readonly objectKeys: readonly string[];
-  /** The object whose checkpoint was copied as well. */
+  /**
+   * The key of the old object from which the partition's producer state checkpoint was copied. It is undefined if no checkpoint was copied.
+   */
   readonly checkpointKey: string | undefined;
 }
 
@@ -79,80 +92,99 @@ export interface ObjectReplacement {
 }
 
 export interface RangeCompaction {
-  /** The topic's own `cleanup.policy`, as the compaction run saw it. If the setting has changed since, nothing is replaced. */
+  /**
+   * The `cleanup.policy` that was set on the topic when the compaction run began, or undefined if none was set. If the setting has changed
+   * since, the controller rejects the result.
+   */
   readonly policy: string | undefined;
-  /** The new compacted end. Below this offset, no record supersedes another one. If it is undefined, the compacted end does not change. */
+  /**
+   * The new offset up to which the partition is compacted. Below it, no record is superseded by another one. If this is undefined, the
+   * stored offset does not change.
+   */
   readonly endOffset: number | undefined;
   /**
-   * The lowest offset at which a fork may end. A fork that ended earlier would lack records, because the records that superseded them lie
-   * after its end, or are committed after it.
+   * The lowest offset at which a clone of the partition may end from now on. A clone that ended earlier would lack keys: compaction has
+   * removed their old records, and the newer records, or the commits of their transactions, lie beyond the clone's end.
    */
   readonly forkLimit: number;
 }
 
 /** A segment object as the metadata log knows it. */
 export interface ObjectSummary {
-  /** Objects are numbered in the order of their commits. */
+  /** The object's number. Objects are numbered in the order in which the metadata log records them. */
   readonly number: number;
   readonly sizeBytes: number;
-  /** The number of ranges and checkpoints in the object, over all streams. */
+  /** The number of offset ranges and producer state checkpoints in the object that are still in use, over all partitions. */
   readonly references: number;
 }
 
 export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffObject"> {
-  /** False if the cluster's format level does not support replacements yet. */
+  /** Whether objects may be replaced by merging or log compaction. It is false if the cluster format is too old for that. */
   readonly canReplace: boolean;
   /** Returns undefined if the metadata log does not know the object. */
   describeObject(objectKey: string): ObjectSummary | undefined;
   /** Returns the offset up to which the log is compacted, or 0 if it was never compacted. */
   getCompactedEnd(stream: StreamId): number;
-  /** Returns for each replacement whether it was applied. The ranges of a rejected replacement stay in their old objects. */
+  /**
+   * Asks the controller to point offset ranges at a new object that merging or log compaction has written. Returns for each partition
+   * whether that was done. The ranges of a rejected partition stay in their old objects.
+   */
   replaceRanges(replacement: ObjectReplacement): Promise<readonly boolean[]>;
 }
 
 /** The WAL and leader epoch of the partition's leader. */
 export interface StreamOwner {
-  /** This WAL has the acknowledged records above the committed end. */
+  /** The id of the WAL that has the partition's acknowledged records which are not uploaded yet. */
   readonly walId: string;
   readonly leaderEpoch: number;
 }
 
 /**
- * The result of committing one range.
+ * The controller's decision about one partition's offset range in an uploaded object.
  *
- * - "accepted": the topic id and the leader epoch are current, and the base offset equals the committed end.
- * - "gone": the topic was deleted, or the partition has another leader epoch. A new epoch begins only when all records of the previous one
- *   are committed.
+ * - "accepted": The topic id and the leader epoch are current, and the range begins where the partition's uploaded records end.
+ * - "gone": The topic was deleted, or the partition has another leader epoch. A new epoch begins only when all records of the previous one
+ *   are uploaded.
  */
 export type RangeOutcome = "accepted" | "gone";
 
 export interface ObjectCommitPort {
   /**
-   * Returns an outcome for each range, once the commit is certainly in the metadata log. Transient errors of the object store are retried.
+   * Records an uploaded object in the metadata log. Resolves with an outcome for each offset range, once the entry is certainly in the log.
+   * Transient errors of the object store are retried.
    *
-   * Calls must be made in LSN order. The calls of one event-loop iteration are decided in that order. Later calls must wait for their
-   * results.
+   * Objects must be submitted in WAL order. Calls that are made in the same event-loop iteration are decided in the order of the calls. A
+   * call in a later iteration must wait for the results of the earlier ones.
    */
   commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]>;
-  /** Declares that the writer will never commit this object, so that it may be deleted. This is best effort. */
+  /**
+   * Declares that the writer will never record this uploaded object in the metadata log, so that it may be deleted. This is best effort.
+   */
   writeOffObject(objectKey: string): Promise<void>;
 }
 
 export interface CommittedRangesPort {
-  /** The newest slot of the metadata log that the results reflect. */
+  /** The number of the newest metadata log entry that this interface's results reflect. */
   readonly imageSlot?: number;
-  /** Returns the committed range that contains `offset`, or else the first one above it, or else undefined. The range may be a page. */
+  /**
+   * Returns the uploaded offset range that contains `offset`, or else the first one above it, or else undefined. The result may point to an
+   * index object that lists smaller ranges (`CommittedRange.page`).
+   */
   findRange(stream: StreamId, offset: number): CommittedRange | undefined;
-  /** All committed ranges in offset order, as the image has them. Some may be pages. */
+  /**
+   * Returns all uploaded offset ranges of a partition that are in the in-memory metadata, in offset order. Some may point to index objects
+   * that list smaller ranges (`CommittedRange.page`).
+   */
   getRanges(stream: StreamId): readonly CommittedRange[];
   /**
-   * Reads the ranges that a page of the stream lists. Some of them may be pages too. Returns undefined if the page is not in the bucket, or
-   * if the stream was deleted. Rejects with a Trouble if the page cannot be read.
+   * Reads a page, which is an index object in the bucket that lists old offset ranges of a partition. Some of the listed ranges may point
+   * to further pages. Returns undefined if the page is not in the bucket, or if the partition was deleted. Rejects with a Trouble if the
+   * page cannot be read.
    */
   readPage(stream: StreamId, range: CommittedRange): Promise<readonly CommittedRange[] | undefined>;
   /**
-   * Works like `readPage`, but returns undefined if the page is not in memory. If `offset` is given, the result needs to contain only the
-   * first range that ends above it.
+   * Returns the offset ranges that an index object (a page) lists, or undefined if the page is not cached in memory. If `offset` is given,
+   * the result may contain only the first range that ends above it.
    */
   getCachedPage(stream: StreamId, range: CommittedRange, offset?: number): readonly CommittedRange[] | undefined;
   /**
@@ -162,18 +194,18 @@ export interface CommittedRangesPort {
   getRangesToken?(stream: StreamId): object | undefined;
   /** Returns the size of a segment object. The size is unknown if this method is missing or returns undefined. */
   getObjectBytes?(objectKey: string): number | undefined;
-  /** Returns whether the object contains more than one range and its checkpoint. That is unknown if this method is missing. */
+  /** Returns whether a segment object is known to hold data of several partitions. If this method is missing, that is unknown. */
   isShared?(objectKey: string): boolean;
   getCommittedEnd(stream: StreamId): number;
-  /** Returns undefined if the stream was deleted. */
+  /** Returns the WAL id and the leader epoch of the partition's leader, or undefined if the partition was deleted. */
   getOwner(stream: StreamId): StreamOwner | undefined;
-  /** Returns the location of the stream's newest checkpoint. */
+  /** Returns the location of the partition's newest producer state checkpoint, or undefined if it has none. */
   getCheckpoint(stream: StreamId): CheckpointPlace | undefined;
-  /** Returns the offset up to which the stream is a copy of another one, or undefined if the stream began empty. */
+  /** Returns the offset at which the partition was cloned from another one, or undefined if it is not a clone. */
   getForkedEnd(stream: StreamId): number | undefined;
   /**
-   * Returns the offset up to which the newest checkpoint describes this stream, or 0 if there is no checkpoint. A fork starts with the
-   * checkpoint of another stream, which may have been taken above this offset.
+   * Returns the offset up to which the partition's newest producer state checkpoint is valid, or 0 if there is no checkpoint. A cloned
+   * partition starts with its source's checkpoint, which may have been taken at a higher offset than the one returned.
    */
   getStateEnd(stream: StreamId): number;
 }

@@ -9,95 +9,129 @@ export interface OpenStreamOptions {
   readonly leaderEpoch: number;
   readonly committedEndOffset: number;
   readonly logStartOffset: number;
-  /** Log compaction may have been below: committed batches there are read from objects alone. Default: 0. */
+  /**
+   * The offset up to which log compaction may have removed records. Uploaded batches below it are read only from segment objects, and never
+   * from the WAL. The default is 0.
+   */
   readonly compactedEndOffset?: number;
   readonly checkpointSource: CheckpointSource;
 }
 
 export interface StorageState {
   /**
-   * "serving" | "wal-full": appends wait for uploads | "device-failing": writes are being repeated, or nothing can be read | "failed":
-   * fenced, nothing is released any more.
+   * The state of the broker's storage:
+   * - "serving": Storage works normally.
+   * - "wal-full": Appends wait until uploads free space in the WAL.
+   * - "device-failing": Writes to the WAL device are being retried, or the device cannot be read.
+   * - "failed": Storage has stopped for good, for example because the broker is fenced. No more appends are acknowledged.
    */
   readonly kind: "serving" | "wal-full" | "device-failing" | "failed";
   readonly reason?: string;
 }
 
-/** One sequential reader of a stream that another broker owns. */
+/** Reads the uploaded records of a partition that another broker leads, for one sequential consumer. */
 export interface RangeReader {
-  /** Reads only from `ranges`, which that owner has named, in offset order. Rejects as `Stream.read` does. */
+  /**
+   * Reads batches from `fromOffset` on. It reads only from `ranges`, which the partition's leader has supplied and which must be in offset
+   * order. Rejects with the same errors as `Stream.read`.
+   */
   read(ranges: readonly CommittedRange[], fromOffset: number, limits: ReadLimits): Promise<RecordsSlice>;
 }
 
 export interface Storage {
   readonly state: StorageState;
 
-  /** Space in ring and WAL, or undefined if there is none. `sender` is any object for the client, whom `flow/admission.ts` must admit too. */
+  /**
+   * Reserves space for an append in the WAL and in its memory buffer. Returns undefined if there is no space now. `sender` is any object
+   * that identifies the client. If it is given, admission control (`flow/admission.ts`) must accept that client's append too.
+   */
   tryReserve(bytes: number, batches: number, sender?: object): Reservation | undefined;
   /**
-   * Waits, first come first served. Rejects when `signal` aborts or storage has failed. A request larger than could ever fit rejects with
-   * Trouble "batch-too-large".
+   * Reserves space for an append, and waits until there is some. Callers are served in the order of their arrival. Rejects if `signal`
+   * aborts or storage has failed. A request that could never fit is rejected with the Trouble "batch-too-large".
    */
   reserve(bytes: number, batches: number, signal?: AbortSignal, sender?: object): Promise<Reservation>;
   readonly admission: Pick<Admission, "mustBackgroundWait" | "throttle" | "silentMs" | "waitedMs"> & {
     readonly catchUp: Pick<CatchUpShare, "findLimit" | "noteResponse">;
   };
 
-  /** Opens a stream; what the WAL scan recovered of it above `committedEndOffset` is in it. One at a time per stream. */
+  /**
+   * Opens a partition's log. It includes the records above `committedEndOffset` that were recovered from the WAL. A partition must not be
+   * open twice at the same time.
+   */
   openStream(id: StreamId, options: OpenStreamOptions): Stream;
   closeStream(id: StreamId): void;
 
   /**
-   * Streams that the recovery scan found data of (above their committed end), for opening them first; and those that a damaged WAL holds
-   * back, whose `openStream` throws Trouble "stream-damaged".
+   * Lists the partitions for which WAL recovery has found records that are not uploaded yet, so that they can be opened first. It also
+   * lists the partitions that may have lost records in a damaged WAL. For those, `openStream` throws the Trouble "stream-damaged".
    */
   getRecoveredStreams(): readonly StreamId[];
 
   /**
-   * Resolves when everything appended so far is durable and released (strictly in LSN order). Rejects with a Trouble when storage has
-   * failed.
+   * Resolves when everything that was appended so far is durable and may be acknowledged. Appends reach that state strictly in WAL order.
+   * Rejects with a Trouble if storage has failed.
    */
   whenDurable(): Promise<void>;
 
-  /** Called after each release, with the streams whose `durableEndOffset` rose, before any `whenDurable` of that commit resolves. */
+  /**
+   * Calls `listener` whenever WAL writes have become durable, with the partitions whose `durableEndOffset` has risen. The call comes before
+   * any `whenDurable` promise for those writes resolves.
+   */
   onReleased(listener: (streams: readonly Stream[]) => void): void;
 
-  /** How many reads of segment objects the bucket has answered. It stands still while the bucket is silent. */
+  /** How many reads of segment objects the bucket has answered. The count does not rise while the bucket is unresponsive. */
   readonly answeredReadCount: number;
 
-  /** The checkpoint of a stream from its object; undefined when there is none. */
+  /** Reads a partition's newest producer state checkpoint from its segment object. Returns undefined if the partition has none. */
   readCheckpoint(id: StreamId): Promise<Uint8Array | undefined>;
 
   /**
-   * The border of batches at `offset`, else the last one below it, in what is committed of any stream, whoever owns it. Rejects with a
-   * Trouble when the batch cannot be read.
+   * Returns `offset` if it is a boundary between two uploaded batches, and otherwise the last such boundary below it. This broker need not
+   * lead the partition. Rejects with a Trouble if the batch cannot be read.
    */
   findBorder(id: StreamId, offset: number): Promise<number>;
 
-  /** It holds nothing, and needs no closing. */
+  /**
+   * Returns a reader for the uploaded records of a partition that another broker leads. The reader holds no resources, and need not be
+   * closed.
+   */
   openRanges(id: StreamId): RangeReader;
 
-  /** Committed batches below `endOffset` are read from objects from now on, where they may be fewer. */
+  /**
+   * Notes that the partition is compacted up to `endOffset`. From now on, uploaded batches below that offset are read from segment objects,
+   * because the WAL may still have records that compaction has removed.
+   */
   noteCompacted(id: StreamId, endOffset: number): void;
 
-  /** Uploads and commits everything appended so far (drain). */
+  /** Uploads everything that was appended so far, and records the uploads in the metadata log. */
   flushToObjects(signal?: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
-/** What moving streams to another owner needs besides. */
+/** The further storage operations that are needed to move partitions to another leader. */
 export interface MovableStorage extends Pick<Storage, "flushToObjects"> {
-  /** The WAL holds data of the stream that recovery found, or may have lost some, and the stream was not opened since. */
+  /**
+   * Returns whether WAL recovery has found records of the partition that are not uploaded, or a possible loss of records, and the partition
+   * has not been opened since.
+   */
   isRecovering(id: StreamId): boolean;
-  /** Bytes of these streams that are not committed: 0 when nothing of them lies in the WAL alone. */
+  /**
+   * Returns the size of these partitions' records that are not yet uploaded and recorded in the metadata log. It is 0 if no record exists
+   * only in the WAL.
+   */
   getWaitingBytes(ids: readonly StreamId[]): number;
   /**
-   * Uploads and commits everything of these streams, with their checkpoints, whose appends have ended. `onCommitting` runs in the iteration
-   * in which the last of it is given to the metadata log; not at all when all of it was given before.
+   * Uploads all records of these partitions with their producer state checkpoints, and records the uploads in the metadata log. Appends to
+   * the partitions must have stopped. `onCommitting` is called in the event-loop iteration in which the last object is submitted to the
+   * metadata log. It is not called if everything was submitted earlier.
    */
   flushStreams(ids: readonly StreamId[], onCommitting: () => void, signal: AbortSignal): Promise<void>;
-  /** Offset up to which the stream is committed once all uploads that have begun are. */
+  /** Returns the offset at which the partition's uploaded records will end once all running uploads have finished. */
   getCutOffset(id: StreamId): number;
-  /** The metadata log has another owner for the stream: what was kept of it under `leaderEpoch` is dropped. */
+  /**
+   * Drops the state that was kept for a partition under `leaderEpoch`. Call it once the metadata log shows another leader for the
+   * partition.
+   */
   endStream(id: StreamId, leaderEpoch: number): void;
 }

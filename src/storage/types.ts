@@ -1,10 +1,11 @@
 /**
- * The basic types of storage. A *stream* is one partition log, and a *batch* is bytes that cover a run of offsets. Offsets and LSNs
- * (positions in the WAL) are numbers asserted below 2^53. Timestamps are numbers too, range-checked where clients choose them.
+ * The basic types of storage. A *stream* is one partition log. To storage, a *batch* is opaque bytes that cover consecutive offsets.
+ * Offsets and LSNs (positions in the WAL) are JavaScript numbers, which are asserted to be below 2^53. Timestamps are numbers too, and
+ * their range is checked where they come from clients.
  */
 import type { ByteSource } from "../base/byte-source.ts";
 
-/** Topic ids are Kafka's 22-character base64url UUIDs everywhere in memory. */
+/** Identifies a partition. In memory, a topic id is always Kafka's UUID as 22 characters of base64url. */
 export interface StreamId {
   readonly topicId: string;
   readonly partition: number;
@@ -16,68 +17,84 @@ export function streamKey(id: StreamId): StreamKey {
   return `${id.topicId}-${id.partition}` as StreamKey;
 }
 
-/** A position in a WAL's endless address space, in blocks of 4 KiB. */
+/** A log sequence number, which is a position in a WAL in blocks of 4 KiB. It keeps growing when the WAL wraps around on its device. */
 export type Lsn = number & { readonly __brand: "Lsn" };
 
-/** Where the chain of commits goes on: everything below is in segment objects that the metadata log names. */
+/**
+ * A position between two WAL writes (commits), with what is needed to verify the write that follows. The metadata log stores such a
+ * position to say that all records below it are uploaded.
+ */
 export interface WalPosition {
   readonly lsn: Lsn;
-  /** Checksum of the commit that ends at `lsn` (0 for a blank WAL): what the next commit names as its predecessor. */
+  /**
+   * The checksum of the WAL write that ends at `lsn`, or 0 for a blank WAL. The next write stores this value, which chains the writes
+   * together.
+   */
   readonly predecessorChecksum: number;
-  /** Epoch of that commit; the chain's epochs never fall. */
+  /** The WAL epoch of the write that ends at `lsn`. Later writes never have a lower epoch. */
   readonly walEpoch: number;
 }
 
 export interface AppendInput {
-  /** Offsets that the batch covers, both ends included. */
+  /** The batch's first offset. The batch covers all offsets from this one up to and including `lastOffset`. */
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
-  /** Leader epoch under which it is appended. */
+  /** The leader epoch under which the batch is appended. */
   readonly leaderEpoch: number;
-  /** The batch is source[start, end); copied before the call returns. */
+  /** The buffer that holds the batch, at [start, end). The bytes are copied before `append` returns. */
   readonly source: Uint8Array;
   readonly start: number;
   readonly end: number;
 }
 
-/** A claim on room in ring and WAL. `release` gives back what was not used; exactly once. */
+/** Reserved space for appends in the WAL and in its memory buffer. `release` returns the unused space, and must be called exactly once. */
 export interface Reservation {
   readonly bytes: number;
   release(): void;
 }
 
-/** Bytes of consecutive whole batches of one stream, in offset order. */
+/** The bytes of consecutive, whole record batches of one partition, in offset order. */
 export interface RecordsSlice extends ByteSource {
   readonly firstOffset: number;
-  /** Offset after the last batch in it. */
+  /** The offset that follows the last batch of this slice. */
   readonly nextOffset: number;
 }
 
 export interface ReadLimits {
-  /** Batches at or above it are not returned (high watermark or last stable offset). A batch that contains it is not returned. */
+  /**
+   * The offset at which the read stops, such as the high watermark or the last stable offset. Only batches that lie entirely below it are
+   * returned.
+   */
   readonly endOffset: number;
-  /** Stop before going over; the first batch is whole even above it when `atLeastOneBatch`. */
+  /** The most bytes that the read returns. If `atLeastOneBatch` is true, the first batch is returned even if it is larger. */
   readonly maxBytes: number;
   readonly atLeastOneBatch: boolean;
   /**
-   * Batches of this size have no content and only cover offsets. They lie in objects only. The slice leaves them out, and they do not count
-   * against the limits. A slice without bytes has the end of those that were left out as its `nextOffset`.
+   * The size of an empty batch, which has no records and only covers offsets. Such batches exist only in segment objects. The read leaves
+   * them out, and they do not count against the limits. If a read finds only empty batches, its result has no bytes, and its `nextOffset`
+   * is their end.
    */
   readonly emptyBatchBytes?: number | undefined;
-  /** The reader will go on to `endOffset`, so objects are read ahead from its first read on. */
+  /** True if the reader will continue up to `endOffset`. Segment objects are then prefetched from its first read on. */
   readonly isScan?: boolean;
-  /** The number of streams that the reader reads in rotation, announcing its reads. These streams share its read-ahead. */
+  /**
+   * The number of partitions that the consumer reads in turn, with `Stream.announceRead` before each read. These partitions share the
+   * consumer's read-ahead space.
+   */
   readonly streamsInRotation?: number | undefined;
 }
 
 /**
- * The state of a read's first batch. "ready": it needs no request to the object store. "coming": that is under way. "failed": it was
- * asked for ahead, and could not be read or has left the cache.
+ * Says whether the first batch of a read is available without waiting for the object store.
+ * - "ready": It needs no request to the object store.
+ * - "coming": The request for it is in flight.
+ * - "failed": It was prefetched, but the request failed or the data has since been evicted from the cache.
+ * - "absent": It has not been requested.
  */
 export type Readiness = "ready" | "coming" | "failed" | "absent";
 
-/** A private copy of consecutive whole batches. */
+/** The result of a read for monitoring. It is a copy of consecutive, whole record batches that belongs to the caller. */
 export interface Glance {
   readonly bytes: Uint8Array;
   readonly nextOffset: number;
@@ -85,69 +102,90 @@ export interface Glance {
 
 export interface TimeEstimate {
   readonly maxTimestampMs: number;
-  /** The size of the batch, if the time is that of one batch. */
+  /** The size of the batch that `maxTimestampMs` belongs to. It is absent if the timestamp is that of a whole block or offset range. */
   readonly batchBytes?: number;
 }
 
-/** One partition log, open for its owner. Made by `Storage.openStream`. */
+/** One partition log, opened by its leader with `Storage.openStream`. */
 export interface Stream {
   readonly id: StreamId;
-  /** Offset the next append gets; rises at append. */
+  /** The offset that the next appended batch gets. It rises at the append, before the batch is durable. */
   readonly nextOffset: number;
-  /** Everything below is durable and released; rises strictly in LSN order. */
+  /** All records below this offset are durable and may be acknowledged. It rises strictly in the order of the WAL's writes. */
   readonly durableEndOffset: number;
-  /** Everything below is in segment objects that the metadata log names. */
+  /** All records below this offset are in segment objects that the metadata log has recorded. */
   readonly committedEndOffset: number;
-  /** First offset still held in ring or WAL device (Kafka's local log start). */
+  /**
+   * The first offset that can still be read from the WAL's memory buffer or its device. It corresponds to Kafka's local log start offset.
+   */
   readonly localStartOffset: number;
 
   /**
-   * Copies a batch into the ring. Synchronous; the caller holds a Reservation that covers it. `baseOffset` must equal `nextOffset`.
-   * Durable later: see `Storage.whenDurable`.
+   * Appends a batch by copying it synchronously into the WAL's memory buffer. `reservation` must cover the batch, and its `baseOffset` must
+   * equal `nextOffset`. The batch becomes durable later (`Storage.whenDurable`).
    */
   append(input: AppendInput, reservation: Reservation): void;
 
   /**
-   * Synchronous read from the ring from the batch that contains `fromOffset`; undefined when the first batch is not in the ring ("needs
-   * `read`"). Empty slice: nothing below the limit.
+   * Reads synchronously from the WAL's memory buffer, starting with the batch that contains `fromOffset`. Returns undefined if that batch
+   * is not in the buffer, and the caller must then use `read`. Returns an empty slice if there is no batch within the limits.
    */
   tryRead(fromOffset: number, limits: ReadLimits): RecordsSlice | undefined;
   /**
-   * As tryRead, from ring, WAL device, block cache or object store; waits for the catch-up budget, a bounded time. Rejects with a Trouble
-   * ("catch-up-busy", retryable, when slices held elsewhere leave no memory), or with `signal.reason`.
+   * Reads batches, starting with the one that contains `fromOffset`. They come from the WAL's memory buffer, its device, the block cache or
+   * the bucket. A read of older records waits a limited time for memory. If other responses hold all of it, the call rejects with the
+   * retryable Trouble "catch-up-busy". It may also reject with another Trouble, or with `signal.reason`.
    */
   read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice>;
-  /** Such a `read` will follow soon. If it needs objects and there is room, their blocks are fetched now. Never fails. */
+  /**
+   * Announces that a `read` with these arguments will follow soon. If that read needs segment objects and the cache has space, their blocks
+   * are prefetched now. The call never fails.
+   */
   announceRead(fromOffset: number, limits: ReadLimits): void;
-  /** Knows only of blocks that were announced or read ahead for this offset. */
+  /**
+   * Returns whether a read at `fromOffset` would have to wait for the object store. It considers only blocks that were prefetched for a
+   * read at this offset.
+   */
   getReadiness(fromOffset: number): Readiness;
-  /** As `read`, without an effect on the caches and the read-ahead of consumers. It may pass `maxBytes`. `endOffset` must be durable. */
+  /**
+   * Reads batches for monitoring, without disturbing the caches and the read-ahead of consumers. The result may exceed `limits.maxBytes`.
+   * All records below `limits.endOffset` must be durable.
+   */
   glance(fromOffset: number, limits: ReadLimits): Promise<Glance>;
-  /** The greatest timestamp of the batch, block or range at the offset, whichever is known in memory. */
+  /**
+   * Estimates the timestamp of the record at `offset` without any I/O. The result is the greatest timestamp of the batch, block or stored
+   * offset range that contains it, whichever is known in memory.
+   */
   estimateTime(offset: number): TimeEstimate | undefined;
 
   /**
-   * Offset range of the batches that may hold the first record with timestamp >= `timestampMs` at or above `fromOffset`: the base offset of
-   * the first batch whose max timestamp reaches it; undefined when none. At most two ranged reads of the object store.
+   * Returns the base offset of the first batch whose maximum timestamp is at least `timestampMs`, or undefined if there is none. Only
+   * batches between `fromOffset` and `endOffset` are searched. It usually takes at most two ranged reads from the object store.
    */
   findBatchByTimestamp(timestampMs: number, fromOffset: number, endOffset: number): Promise<number | undefined>;
   /** Base offset of the batch with the greatest max timestamp (the earliest such), for ListOffsets MAX_TIMESTAMP. */
   findMaxTimestampBatch(fromOffset: number, endOffset: number): Promise<{ baseOffset: number; maxTimestampMs: number } | undefined>;
 
-  /** Forgets what lies below (after DeleteRecords or retention are recorded in the metadata log). */
+  /**
+   * Raises the log start offset, and forgets the batches below it. Call it after the metadata log has recorded the effect of DeleteRecords
+   * or retention.
+   */
   trimTo(logStartOffset: number): void;
 }
 
 /**
- * What a stream's owner saves beside its data (producer state, leader-epoch chain). Storage asks at a cut, synchronously, so the state
- * is exactly the one after the last appended batch.
+ * Supplies the state that a partition's leader saves with its uploaded records, namely the producer state and the history of leader epochs.
+ * Storage asks for it synchronously when an upload begins, so it is exactly the state after the last appended batch.
  */
 export interface CheckpointSource {
-  /** The checkpoint if enough has changed since the last one that was taken, else undefined. `force`: on close and drain. */
+  /**
+   * Returns a new checkpoint if enough has changed since the last one, and otherwise undefined. `force` is set when the partition is closed
+   * or the broker is drained.
+   */
   takeCheckpoint(force: boolean): Uint8Array | undefined;
 }
 
-/** Converts a position as the metadata log has it. */
+/** Converts a WAL position from the plain numbers that the metadata log stores to the type `WalPosition`. */
 export function toWalPosition({ lsn, predecessorChecksum, walEpoch }: Record<keyof WalPosition, number>): WalPosition {
   return { lsn: lsn as Lsn, predecessorChecksum, walEpoch };
 }

@@ -1,14 +1,17 @@
 /**
- * The LRU cache of record blocks read from the bucket, in two lists. *Kept* blocks may still be wanted. *Passed* blocks were read to their
- * end by a sequential consumer. That list is small, so that a scan reuses a few buffers and does not flush the cache. A passed block that
- * is requested again becomes a kept one.
+ * The LRU cache of record blocks that were read from the bucket. It has two lists. *Kept* blocks may still be needed. *Passed* blocks were
+ * read to their end by a sequential consumer. The list of passed blocks is small, so that a scan reuses a few buffers and does not flush
+ * the cache. A passed block that is requested again becomes a kept one.
  *
- * Invariant: the cache holds each block in it once (`held-block.ts`), and releases it when it falls out.
+ * Blocks are reference-counted (`held-block.ts`). The cache owns one reference to each of its blocks, and releases it on eviction.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { HeldBlock } from "./held-block.ts";
 
-/** The limit for passed blocks: what readers that follow each other closely share. */
+/**
+ * The most memory for cached blocks that a sequential consumer has already read to their end. They stay for a short while, so that another
+ * consumer that follows closely can use them too.
+ */
 const PASSED_MAX_BYTES = 8 * 1024 * 1024;
 
 interface CachedBlock {
@@ -39,25 +42,29 @@ export class BlockCache {
     return this.#kept.has(key) || this.#passed.has(key);
   }
 
-  /** The cache still owns the block. A caller must retain it before it yields to the event loop. */
+  /**
+   * Returns a cached block without adding a reference to it. The caller must call `retain` on the block before it yields to the event loop,
+   * because the block may be evicted then.
+   */
   get(key: string): HeldBlock | undefined {
     const kept = this.#kept.get(key);
     if (kept !== undefined) return kept.held;
     const passed = this.#passed.take(key);
     if (passed === undefined) return undefined;
-    // Handed to the caller before it can fall out again.
+    // A block that a consumer had already read to its end is requested again, so it moves back to the main list. If that list evicts it at
+    // once, its memory is released and it must not be returned.
     const { held } = passed;
     this.#kept.set(key, passed, held.sizeBytes);
     return this.#kept.has(key) ? held : undefined;
   }
 
-  /** Takes over one hold of `held`. */
+  /** Adds a block to the cache. The cache takes over one of the caller's references to `held`. */
   set(key: string, held: HeldBlock): void {
     this.#passed.delete(key);
     this.#kept.set(key, { held, wasPassed: false }, held.sizeBytes);
   }
 
-  /** A sequential reader has gone on behind the block. */
+  /** Notes that a sequential consumer has read this block to its end. The block moves to a small list from which it is soon evicted. */
   notePassed(key: string): void {
     const cached = this.#kept.peek(key);
     if (cached === undefined || cached.wasPassed) return;

@@ -1,4 +1,7 @@
-/** Counts the reads that the bucket has answered. A slow bucket raises the count, and a silent or failing one does not. */
+/**
+ * Counts the reads that the bucket has answered. The count keeps rising while the bucket is only slow, and stops rising if the bucket fails
+ * or does not respond.
+ */
 import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore/store-decorator.ts";
 
 export class CountedReads extends StoreDecorator {

@@ -1,8 +1,9 @@
 /**
- * A reference-counted block of records in memory. The cache and each reader hold a reference. After the last, the memory is reused.
+ * A reference-counted block of records in memory. The cache and each reader hold a reference. When the last reference is released, the
+ * memory returns to a pool and is reused.
  *
- * Invariant: whoever holds it releases it exactly once, and looks at neither the block nor a view of its bytes after that. A holder that
- * never releases costs garbage, not damage: the memory then goes to the collector and not back to the pool.
+ * Each reference must be released exactly once. After that, its holder must not use the block or any view of its bytes. A reference that is
+ * never released corrupts nothing: the memory is then garbage-collected instead of returning to the pool.
  */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
@@ -14,7 +15,7 @@ export class HeldBlock {
   readonly #pool: BufferPool;
   #holders: number;
 
-  /** `memory` came from `pool` and is what `block` lies in. */
+  /** `memory` is the buffer from `pool` that contains `block`. `holders` is the initial reference count. */
   constructor(block: DataBlock, memory: Uint8Array, pool: BufferPool, holders: number) {
     assert(holders > 0, "a block is made for somebody");
     this.block = block;
@@ -23,12 +24,12 @@ export class HeldBlock {
     this.#holders = holders;
   }
 
-  /** What it keeps from others, beside its directory of batches. */
+  /** The memory that this block of records occupies: its whole buffer, plus 4 bytes for the position of each batch. */
   get sizeBytes(): number {
     return this.#memory.length + 4 * this.block.batchCount;
   }
 
-  /** For one more holder; only while somebody holds it. */
+  /** Adds a reference to this block. It may be called only while at least one other reference exists. */
   retain(): this {
     assert(this.#holders > 0, "a released block is nobody's to hand on");
     this.#holders += 1;

@@ -1,9 +1,10 @@
 /**
- * A limit on the memory of reads. Each claim is an object that returns its bytes once, also in parts. Claims are granted in order, and one
- * that is larger than the whole budget passes alone (`base/byte-budget.ts`).
+ * Limits the memory that reads may use. A caller acquires a number of bytes as a lease, and returns them all at once or in parts. Leases
+ * are granted in the order of the requests. A request that is larger than the whole budget is granted when no other lease is held
+ * (`base/byte-budget.ts`).
  *
- * Whoever waits here while holding another lease of the same budget can wait for ever: such a caller uses `tryAcquire`, or a signal with a
- * deadline.
+ * A caller that waits for a lease while it holds another one of the same budget can deadlock. Such a caller must use `tryAcquire`, or pass
+ * a signal with a deadline.
  */
 import { assert } from "../../base/assert.ts";
 import { ByteBudget } from "../../base/byte-budget.ts";
@@ -11,9 +12,9 @@ import { abortableWait } from "../../base/waits/abortable-wait.ts";
 
 export interface MemoryLease {
   readonly bytes: number;
-  /** Gives a part back; never grows. */
+  /** Reduces this lease to `bytes`, and returns the rest to the memory budget. It does nothing if the lease is not larger than `bytes`. */
   shrinkTo(bytes: number): void;
-  /** Exactly once. */
+  /** Returns all bytes of this lease to the memory budget. It must be called exactly once. */
   release(): void;
 }
 
@@ -27,7 +28,7 @@ export class MemoryBudget {
   get capacityBytes(): number {
     return this.#budget.capacityBytes;
   }
-  /** 0 when nothing is held. */
+  /** The total size of the leases that are currently held. */
   get usedBytes(): number {
     return this.#budget.usedBytes;
   }
@@ -36,7 +37,7 @@ export class MemoryBudget {
     return this.#budget.tryClaim(bytes) ? new Lease(this.#budget, bytes) : undefined;
   }
 
-  /** Rejects with `signal.reason` when aborted first. */
+  /** Waits until the budget has `bytes` free, and returns a lease for them. Rejects with `signal.reason` if the signal aborts first. */
   async acquire(bytes: number, signal?: AbortSignal): Promise<MemoryLease> {
     signal?.throwIfAborted();
     if (!this.#budget.tryClaim(bytes)) await this.#wait(bytes, signal);

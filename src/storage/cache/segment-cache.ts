@@ -1,10 +1,13 @@
 /**
- * Checked blocks and indexes of segment objects in private memory, with one request at a time for the same thing. Stored bytes are charged
- * to the fetch budget until their blocks are in the cache. Blocks that are being decompressed have a part of the cache's capacity. So no
- * number of readers can hold more than budget + cache, and a request that waits for the store holds only what it asked for.
+ * Reads the blocks and indexes of segment objects from the bucket, verifies them, and caches them in memory. Concurrent readers of the same
+ * block or index share one request.
  *
- * Blocks, and the stored bytes that they are made of, lie in memory that is used again (`base/buffer-pool.ts`): who is given a block
- * releases it (`held-block.ts`). A caller's abort never ends a fetch that others share: callers stop waiting, the fetch goes on.
+ * Downloaded bytes count against `fetchBudget` until their blocks are in the cache. Blocks that are being decompressed count against a
+ * reserved part of the cache's capacity. So memory use stays within the budget plus the cache, however many readers there are. A request
+ * that waits for the bucket holds only the memory for the bytes that it asked for.
+ *
+ * Blocks and downloaded bytes are in pooled memory (`base/buffer-pool.ts`), so a caller must release each block that it receives
+ * (`held-block.ts`). If a caller aborts, it only stops waiting. The request continues, because other callers may share it.
  */
 import { assert } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
@@ -21,19 +24,28 @@ import { HeldBlock } from "./held-block.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { SmallObjects } from "./small-objects.ts";
 
-/** Stored bytes that one ranged GET asks for at most, unless one block alone is larger. */
+/** The most bytes that one ranged GET requests. A single block that is larger is still fetched with one GET. */
 export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
-/** Memory that lies free between uses: of stored ranges, of blocks; and how long. */
+/**
+ * The most unused memory that the pool of download buffers keeps for reuse. The next two constants are the same limit for the pool of
+ * decompressed blocks, and the idle time after which both pools free their memory.
+ */
 const RETAINED_RANGE_BYTES = 2 * FETCH_MAX_BYTES;
 const RETAINED_BLOCK_BYTES = 16 * 1024 * 1024;
 const MEMORY_IDLE_MS = 2_000;
-/** Checkpoints of an object that come with one request. Where they are larger, each is read by itself. */
+/**
+ * A segment object stores the producer state checkpoints of its partitions next to each other. If their total size is at most this, one GET
+ * fetches them all. Otherwise each checkpoint is fetched separately.
+ */
 const CHECKPOINTS_READ_BYTES = 256 * 1024;
 const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
-/** The limit for blocks that are being decompressed. */
+/** The most memory for record blocks that are being decompressed at the same time. */
 const OPENING_MAX_BYTES = 16 * 1024 * 1024;
 const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
-/** Read-ahead pauses at this number of requests in flight. The S3 client sends 192 at a time, and uploads must not queue behind reads. */
+/**
+ * Read-ahead pauses while this many GET requests are in flight. The S3 client sends at most 192 requests at a time, and uploads must not
+ * queue behind reads.
+ */
 const READ_AHEAD_REQUESTS = 128;
 
 export interface SegmentCacheOptions extends IndexSource {
@@ -41,20 +53,23 @@ export interface SegmentCacheOptions extends IndexSource {
   readonly clock: Clock;
   readonly capacityBytes: number;
   readonly fetchBudget: MemoryBudget;
-  /** For tests and the simulator: memory that is used again is filled with poison first. */
+  /**
+   * If true, pooled memory is overwritten with a marker pattern before it is reused. Tests and the simulator set this to detect a use after
+   * release.
+   */
   readonly poisonReleased?: boolean;
 }
 
-/** A block that is on its way. */
+/** A block of records that is being downloaded or decompressed. */
 interface BlockFlight {
   readonly block: Promise<HeldBlock | undefined>;
-  /** How many have been promised the block: each gets a hold of its own. */
+  /** The number of readers that wait for this block. Each of them gets its own reference to the block. */
   waiters: number;
 }
 
-/** Stored bytes of consecutive blocks. */
+/** The downloaded bytes of consecutive blocks of a segment object, before decompression. */
 interface FetchedRange {
-  /** Where it begins in the object. */
+  /** The byte position in the segment object at which `bytes` begins. */
   readonly position: number;
   readonly bytes: Uint8Array;
   readonly release: () => void;
@@ -62,7 +77,10 @@ interface FetchedRange {
 
 export class SegmentCache {
   readonly #options: SegmentCacheOptions;
-  /** Its holders wait for nothing but a processor, so one may wait for it with a lease of the fetch budget. */
+  /**
+   * Limits the memory of blocks that are being decompressed. Its leases are held only during CPU work. So a caller can wait for this budget
+   * while it holds a lease of the fetch budget, without the risk of a deadlock.
+   */
   readonly #openingBudget: MemoryBudget;
   readonly #rangeBuffers: BufferPool;
   readonly #blockBuffers: BufferPool;
@@ -70,7 +88,7 @@ export class SegmentCache {
   readonly #indexes: LruCache<SegmentIndex>;
   readonly #smallObjects: SmallObjects;
   readonly #blockFlights = new Map<string, BlockFlight>();
-  /** All checkpoints of an object, by its key. */
+  /** Maps the key of a segment object to the bytes of all producer state checkpoints that the object stores. */
   readonly #checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
   readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
   readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
@@ -94,13 +112,19 @@ export class SegmentCache {
     return this.#blocks.usedBytes + this.#indexes.usedBytes + this.#checkpoints.usedBytes + this.#smallObjects.usedBytes;
   }
 
-  /** There is room to fetch what nobody waits for yet. */
+  /**
+   * Whether blocks may be prefetched now. That is so while at most half of the memory for downloads is in use, and fewer than
+   * READ_AHEAD_REQUESTS requests are in flight.
+   */
   get canReadAhead(): boolean {
     const hasMemory = this.#options.fetchBudget.usedBytes * 2 <= this.#options.fetchBudget.capacityBytes;
     return hasMemory && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
   }
 
-  /** Raw bytes of unread blocks that the cache can keep. A block's memory is rounded up, and other readers need room too. */
+  /**
+   * How many uncompressed bytes of prefetched blocks the cache can keep. This is only two thirds of its capacity, because each block's
+   * memory is rounded up, and because other readers need space too.
+   */
   get readAheadBytes(): number {
     return Math.floor((2 * this.#blocks.keptCapacityBytes) / 3);
   }
@@ -108,16 +132,19 @@ export class SegmentCache {
   peekIndex(objectKey: string): SegmentIndex | undefined {
     return this.#indexes.get(objectKey);
   }
-  /** A block that is at hand; the caller releases it. */
+  /** Returns a block if it is in the cache, and otherwise undefined. The caller must release the block. */
   takeBlock(objectKey: string, blockNumber: number): HeldBlock | undefined {
     return this.#blocks.get(blockKey(objectKey, blockNumber))?.retain();
   }
-  /** A sequential reader has read the block to its end: it is not worth much memory, unless somebody asks for it again. */
+  /** Notes that a sequential consumer has read the block to its end. The cache evicts it early, unless somebody requests it again. */
   notePassed(objectKey: string, blockNumber: number): void {
     this.#blocks.notePassed(blockKey(objectKey, blockNumber));
   }
 
-  /** Undefined: there is no such object. One ranged read; of a small object it brings `stream`'s blocks along. */
+  /**
+   * Returns the index of a segment object, or undefined if the object does not exist. On a cache miss, the end of the object is fetched
+   * with a ranged GET. If that returns the whole of a small object, the blocks of the partition `stream` are cached too.
+   */
   getIndex(objectKey: string, stream: StreamId, objectBytes?: number): Promise<SegmentIndex | undefined> {
     const cached = this.#indexes.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
@@ -127,7 +154,8 @@ export class SegmentCache {
   }
 
   async #fetchIndex(objectKey: string, stream: StreamId, objectBytes: number | undefined): Promise<SegmentIndex | undefined> {
-    // The object of one large range has a small index, and the rest of a long tail would be read for nothing.
+    // A large object with the records of only one partition has a small index. So fewer bytes are fetched from its end than usual, because
+    // the rest would be wasted.
     const isShort = this.#options.ranges?.isShared?.(objectKey) === false && (objectBytes ?? 0) > SEGMENT_TAIL_BYTES;
     const lease = await this.#options.fetchBudget.acquire(SEGMENT_TAIL_BYTES);
     try {
@@ -143,7 +171,10 @@ export class SegmentCache {
     }
   }
 
-  /** Checkpoints lie just before the index. Where they came with it, a new owner opens its partitions with one request. */
+  /**
+   * Caches an object's producer state checkpoints if they were fetched together with its index, which they directly precede. A new leader
+   * can then open all partitions of the object with that one request.
+   */
   #adoptCheckpoints({ objectKey, checkpointsPosition, position }: SegmentIndex, tail: Uint8Array, tailPosition: number): void {
     if (checkpointsPosition < tailPosition || checkpointsPosition === position) return;
     const bytes = new Uint8Array(tail.subarray(checkpointsPosition - tailPosition, position - tailPosition));
@@ -151,7 +182,8 @@ export class SegmentCache {
   }
 
   /**
-   * The whole object came with its tail: keep what the asker will want next. A damaged block is found again, and named, by who reads it.
+   * Caches the blocks of the partition `stream` after a request for an object's index has returned the whole object. The reader will need
+   * them next. A damaged block is ignored here, because the reader that needs it fetches it again and reports the error.
    */
   async #adoptBlocks(index: SegmentIndex, stream: StreamId, object: Uint8Array): Promise<void> {
     const entry = index.findStream(stream);
@@ -168,8 +200,9 @@ export class SegmentCache {
   }
 
   /**
-   * Block `number` of the object, for the caller to release; undefined: there is no such object any more. The same ranged GET brings the
-   * blocks up to `throughNumber` of the same stream along, as far as they are not at hand.
+   * Returns the block with the given `number` of a segment object, or undefined if the object no longer exists. The caller must release the
+   * block. On a cache miss, the same ranged GET also fetches the partition's following blocks up to `throughNumber`. It stops before a
+   * block that is already cached or being fetched.
    */
   async getBlock(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): Promise<HeldBlock | undefined> {
     const cached = this.takeBlock(index.objectKey, number);
@@ -182,8 +215,8 @@ export class SegmentCache {
   }
 
   /**
-   * Asks for block `number` and those up to `throughNumber` that one GET brings along, if nobody has; returns the number after the last
-   * one.
+   * Prefetches block `number` of a segment object, unless it is already cached or being fetched. The same GET fetches as many of the
+   * following blocks up to `throughNumber` as fit. Returns the number of the first block that this call did not cover.
    */
   prefetchBlocks(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
     return this.isNear(index.objectKey, number) ? number + 1 : this.#startFetch(index, stream, number, throughNumber);
@@ -195,12 +228,15 @@ export class SegmentCache {
     return this.#blockFlights.has(key) ? "coming" : "absent";
   }
 
-  /** At hand or on its way. */
+  /** Returns whether a block is in the cache or is being fetched. */
   isNear(objectKey: string, number: number): boolean {
     return this.getReadiness(objectKey, number) !== "absent";
   }
 
-  /** One GET for `number` and the blocks behind it up to `throughNumber`, until one that is near; returns the number after the last one. */
+  /**
+   * Starts one GET for block `number` and the following blocks up to `throughNumber`. It stops at the size limit, and before a block that
+   * is cached or being fetched. Returns the number of the first block that was not requested.
+   */
   #startFetch(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
     const entries = [index.getBlock(number)];
     let storedBytes = entries[0]?.storedBytes ?? 0;
@@ -255,7 +291,10 @@ export class SegmentCache {
     return { position: 0, bytes, release: () => lease.release() };
   }
 
-  /** Settles once the block is in the cache, and held for each of those who wait for it. */
+  /**
+   * Decompresses one block of a downloaded byte range. The promise resolves once the block is in the cache and has one reference for each
+   * waiting reader.
+   */
   #startFlight(
     index: SegmentIndex,
     stream: StreamId,
@@ -278,12 +317,13 @@ export class SegmentCache {
     };
     const flight: BlockFlight = { block: start(), waiters: 0 };
     this.#blockFlights.set(key, flight);
-    // Read-ahead may leave a failure to nobody; who wants the block meets it again.
+    // Nobody may be waiting for a prefetched block, so its failure must not become an unhandled rejection. A reader that needs the block
+    // later requests it again, and gets the error then.
     flight.block.catch(() => undefined);
     return flight.block;
   }
 
-  /** Held once, for the cache. */
+  /** Verifies and decompresses a downloaded block. The result has one reference, which is meant for the cache. */
   async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
     const lease = await this.#openingBudget.acquire(entry.rawBytes);
     const memory = this.#blockBuffers.take(entry.rawBytes);
@@ -299,7 +339,10 @@ export class SegmentCache {
     }
   }
 
-  /** The checkpoint of a stream that `index` names; undefined: the object is gone. */
+  /**
+   * Reads one partition's producer state checkpoint from a segment object. Returns undefined if the object has no checkpoint for the
+   * partition, or no longer exists.
+   */
   async readCheckpoint(index: SegmentIndex, entry: StreamEntry): Promise<Uint8Array | undefined> {
     const checkpoint = entry.checkpoint;
     if (checkpoint === undefined) return undefined;
@@ -320,7 +363,10 @@ export class SegmentCache {
     return bytes;
   }
 
-  /** A broker that takes over opens all partitions of an object at once: one request brings their checkpoints. */
+  /**
+   * Fetches all producer state checkpoints of a segment object with one request, and caches them. A broker that takes over partitions opens
+   * all partitions of an object at about the same time.
+   */
   #getCheckpoints(objectKey: string, range: { readonly start: number; readonly end: number }): Promise<Uint8Array | undefined> {
     const cached = this.#checkpoints.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
@@ -331,7 +377,10 @@ export class SegmentCache {
     });
   }
 
-  /** After a 404: nothing about the object is to be believed. */
+  /**
+   * Drops the cached index, checkpoints and downloaded bytes of a segment object. It is called after a GET has found that the object no
+   * longer exists.
+   */
   forget(objectKey: string): void {
     this.#indexes.delete(objectKey);
     this.#smallObjects.forget(objectKey);

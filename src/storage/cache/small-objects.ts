@@ -2,8 +2,8 @@
  * Reads a small segment object of many partitions with one GET. After a leader change, consumers need a few kilobytes of each partition
  * from the old leader's last objects. One request for each block would be hundreds of requests for one megabyte.
  *
- * An object is read whole when a second stream of it is wanted, so a reader of one partition never pays for the others. The bytes are not
- * checked here.
+ * An object is read whole only when a second partition of it is requested, so a consumer of one partition never downloads the others. The
+ * checksums of the blocks are not verified here.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -12,9 +12,14 @@ import { type StreamId, type StreamKey, streamKey } from "../types.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 
 const OBJECT_MAX_BYTES = 8 * 1024 * 1024;
-/** With fewer, requests for single blocks are few too. */
+/**
+ * The fewest partitions that a segment object must have to be read whole. With fewer partitions, reading each block separately takes few
+ * requests anyway.
+ */
 const MIN_STREAMS = 8;
-/** The cache has room for at least this number of the largest objects that it accepts. */
+/**
+ * The cache of whole objects must have space for at least this many of them. So an object larger than half of the cache is not read whole.
+ */
 const MIN_OBJECTS = 2;
 const REMEMBERED_OBJECTS = 256;
 
@@ -22,10 +27,11 @@ export class SmallObjects {
   readonly #store: ObjectStore;
   readonly #fetchBudget: MemoryBudget;
   readonly #maxBytes: number;
-  /** All blocks of an object, from its first byte on. */
+  /** Maps the key of a segment object to its bytes, from the start of the object up to its index. */
   readonly #objects: LruCache<Promise<Uint8Array | undefined>>;
   /**
-   * By object key: the stream that was read first. Null: the object was read whole once, which is not repeated when it has left the cache.
+   * Maps the key of a segment object to the first partition that was read from it. The value is null once the object has been read whole.
+   * Such an object is not read whole again after it is evicted from the cache.
    */
   readonly #firstStreams = new LruCache<StreamKey | null>(REMEMBERED_OBJECTS);
 
@@ -40,7 +46,11 @@ export class SmallObjects {
     return this.#objects.usedBytes;
   }
 
-  /** Undefined: the caller reads the blocks of `stream` by itself. Resolves with undefined when the object is gone. */
+  /**
+   * Returns the bytes of a whole segment object, if the object is small and more than one of its partitions is being read. Otherwise it
+   * returns undefined, and the caller must fetch the blocks of `stream` itself. The promise resolves with undefined if the object no longer
+   * exists.
+   */
   tryRead(index: SegmentIndex, stream: StreamId): Promise<Uint8Array | undefined> | undefined {
     const { objectKey } = index;
     if (index.streamCount < MIN_STREAMS || index.position > this.#maxBytes) return undefined;
@@ -56,7 +66,7 @@ export class SmallObjects {
     return bytes;
   }
 
-  /** The object is gone, or a block of it was damaged on its way. */
+  /** Drops an object from the cache. It is called if the object no longer exists, or if one of its downloaded blocks is damaged. */
   forget(objectKey: string): void {
     this.#objects.delete(objectKey);
   }

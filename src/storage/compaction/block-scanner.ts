@@ -1,8 +1,8 @@
 /**
  * Reads a partition's uploaded records from the bucket in offset order, for log compaction. It bypasses the consumers' caches.
  *
- * Reads are started ahead of what is looked at. A partition of many has a small range in each object, and one request after the other would
- * take longer than its records took to arrive.
+ * Several GET requests run ahead of the block that is being processed. If a broker has many partitions, each has only a small range in each
+ * object. Reading those ranges one request at a time would be slower than the producers write.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
@@ -19,18 +19,20 @@ export interface BlockScannerOptions extends IndexSource {
 }
 
 export interface RangeBlock extends StoredBlock {
-  /** The end of its range. The block may have batches behind it. */
+  /**
+   * The end offset of the partition's range in this object. The block may also contain batches beyond this offset, which must be ignored.
+   */
   readonly endOffset: number;
 }
 
 export interface ScannedBlock {
   readonly range: CommittedRange;
   readonly block: RangeBlock;
-  /** The range ends with it. */
+  /** True if this is the last block of the offset range `range`. */
   readonly isLast: boolean;
 }
 
-/** Blocks that one request asks for. */
+/** One GET request, for consecutive blocks of a segment object. */
 interface BlockRead {
   readonly range: CommittedRange;
   readonly index: SegmentIndex;
@@ -38,16 +40,18 @@ interface BlockRead {
   readonly sizeBytes: number;
   readonly isLast: boolean;
   readonly stored: Promise<Uint8Array>;
-  /** Pooled memory. The store may read into it. */
+  /** A buffer from the pool, into which the object store client may write the response. */
   readonly memory: Uint8Array;
 }
 
-/** Stored bytes that one GET asks for at most, unless a block alone is larger. */
+/** The most bytes that one GET requests. A single block that is larger is still fetched with one GET. */
 const READ_BYTES = 4 * 1024 * 1024;
 const READS_AHEAD = 16;
-/** Memory of a scan, about: the request that is looked at and what is read ahead. */
+/** The approximate memory that one scan of a partition needs, for the response that is being processed and for the read-ahead. */
 export const SCAN_BYTES = 2 * READ_BYTES;
-/** Indexes are small, and each serves all partitions that have records in the object. */
+/**
+ * The size of the cache of segment object indexes. Indexes are small, and each one serves all partitions that have records in its object.
+ */
 const INDEX_CACHE_BYTES = 4 * 1024 * 1024;
 
 export class BlockScanner {
@@ -58,7 +62,10 @@ export class BlockScanner {
     this.#options = options;
   }
 
-  /** A block is valid until the next one is asked for. Rejects with a Trouble: the store's, "segment-missing" or "segment-damaged". */
+  /**
+   * Yields the blocks of a partition's offset ranges in order. A block's bytes are valid only until the next block is requested. Rejects
+   * with an error of the object store, or with the Trouble "segment-missing" or "segment-damaged".
+   */
   async *scan(stream: StreamId, ranges: readonly CommittedRange[], signal: AbortSignal): AsyncGenerator<ScannedBlock> {
     const { buffers } = this.#options;
     for await (const { range, index, entries, isLast, stored, memory } of this.#readAhead(stream, ranges, signal)) {
@@ -78,7 +85,7 @@ export class BlockScanner {
     const ahead: BlockRead[] = [];
     let aheadBytes = 0;
     for (let isEnd = false; ; ) {
-      // One more than the one that is looked at next, however large they are.
+      // At least two GET requests are started, however large they are. So one is always in flight while the other's response is processed.
       while (!isEnd && (ahead.length < 2 || (aheadBytes < READ_BYTES && ahead.length < READS_AHEAD))) {
         const { value, done } = await begun.next();
         isEnd = done === true;
@@ -105,7 +112,8 @@ export class BlockScanner {
         const end = entries.at(-1)!.position + entries.at(-1)!.storedBytes;
         const memory = this.#options.buffers.take(end - start);
         const stored = this.#read(stream, range.objectKey, { start, end }, { signal, into: memory.subarray(0, end - start) });
-        // A caller that gets there receives the failure. Nobody does when the scan has ended before.
+        // The scan may end before it awaits this prefetch, so a failure must not become an unhandled rejection. If the scan does await it,
+        // the error is thrown there.
         stored.catch(() => undefined);
         yield { range, index, entries, sizeBytes: end - start, isLast: blocks.length === 0, stored, memory };
       }

@@ -1,4 +1,4 @@
-/** The part of log compaction that filters record batches off the event loop. A subclass decides what becomes of each batch. */
+/** The part of log compaction that filters record batches off the event loop. A subclass decides which records of each batch are kept. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
@@ -26,24 +26,33 @@ export interface NewBatch {
 }
 
 export interface BatchRules {
-  /** What is left of a batch; undefined: nothing. The batch is valid during the call, and the result until the next one. */
+  /**
+   * Returns the batch without the records that compaction removes, or undefined if no record is left. `batch` is valid only during the
+   * call, and the result only until the next call.
+   */
   readonly compact: (batch: Uint8Array) => NewBatch | undefined;
-  /** What stands for a batch whose offsets must stay covered, in memory of its own. */
+  /**
+   * Returns an empty batch with the same offsets as `batch`, in newly allocated memory. It replaces a removed batch whose offsets must stay
+   * covered.
+   */
   readonly empty: (batch: Uint8Array) => NewBatch;
 }
 
-/** The state of the object that is being made. */
+/** The state of the new segment object that log compaction is building. */
 export interface RewriteProgress {
-  /** The size of its closed blocks. */
+  /** The stored size of the blocks that are already complete in the new object. */
   readonly storedBytes: number;
   readonly payloadBytes: number;
-  /** It differs from its ranges by more than batches without content, which each run would find again at the end of a range. */
+  /**
+   * True if compaction has changed or removed a batch, so that the new object differs from the old data. Removing a batch that was already
+   * empty does not count. Every range may end with such a batch, and would otherwise be rewritten by every compaction run.
+   */
   readonly isChanged: boolean;
 }
 
 export interface RewrittenObject {
   readonly bytes: Uint8Array;
-  /** The size of its batches. */
+  /** The total size of the record batches in the new object, before Weir's own compression. */
   readonly sizeBytes: number;
   readonly maxTimestampMs: number | undefined;
 }
@@ -60,28 +69,31 @@ export abstract class RewriteJob extends ScanJob {
     this.#object = new NewObject(this.#options);
   }
 
-  /** For `add`. */
+  /** Returns the functions with which `add` compacts each batch. */
   protected abstract getRules(): BatchRules;
 
-  /** Adds what is left of the block to the object. Rejects as `scan` does. */
+  /**
+   * Compacts the batches of one stored block, and adds the remaining ones to the new object. Rejects with the Trouble "segment-damaged" if
+   * the block is damaged.
+   */
   async add(stored: RangeBlock): Promise<RewriteProgress> {
     await this.withBlock(stored, (block, batchCount) => this.#object.add(stored, block, batchCount, this.getRules()));
     return this.#object.progress;
   }
 
-  /** Nothing more is added. Returns the memory that `write` needs. */
+  /** Completes the new object, after which no block may be added. Returns how many bytes of memory `write` needs for it. */
   seal(): Promise<number> {
     return this.#object.seal();
   }
 
-  /** Writes the object to the start of `memory`, and begins the next one. */
+  /** Writes the completed segment object to the start of `memory`, and begins a new, empty object. */
   async write(memory: Uint8Array): Promise<RewrittenObject> {
     const written = await this.#object.write(memory);
     this.discard();
     return written;
   }
 
-  /** Begins the next object. */
+  /** Drops the segment object that is being built, and begins a new, empty one. */
   discard(): void {
     this.#object.free();
     this.#object = new NewObject(this.#options);
@@ -96,10 +108,16 @@ class NewObject {
   readonly #options: ObjectOptions;
   readonly #blocks: RepackedBlock[] = [];
   #pending: RepackedBatch[] = [];
-  /** Pooled memory. It has copies of the pending batches, because their blocks do not stay. */
+  /**
+   * A pooled buffer with copies of the batches that wait to be packed into the next block. They are copied because the memory of the blocks
+   * that they came from is reused.
+   */
   #staging: Uint8Array | undefined;
   #pendingBytes = 0;
-  /** What stands for the last batch that was added, if nothing is left of it. */
+  /**
+   * An empty batch in place of the last batch that was added, if compaction has removed all its records. It is written if the object ends
+   * here, so that the object's offsets have no gap at the end.
+   */
   #removed: RepackedBatch | undefined;
   #leaderEpoch = 0;
   #isCompressed = false;
@@ -160,7 +178,7 @@ class NewObject {
     return { bytes: writer.finish(), sizeBytes: this.#payloadBytes, maxTimestampMs: this.#maxTimestampMs };
   }
 
-  /** It is not used any more. */
+  /** Returns the memory of this unfinished segment object to the pool. The object must not be used afterwards. */
   free(): void {
     const memories = [this.#staging, ...this.#blocks.map(({ memory }) => memory)];
     for (const memory of memories) if (memory !== undefined) this.#options.buffers.give(memory);

@@ -1,10 +1,11 @@
 /**
- * The I/O of log compaction: reads a partition's uploaded records, writes new objects with the remaining batches, and commits them to the
- * metadata log. The caller's job decides what becomes of a batch (`rewrite-job.ts`).
+ * The I/O of log compaction. It reads a partition's uploaded records, writes new objects with the remaining batches, and records those
+ * objects in the metadata log. The caller's job decides which records are kept (`rewrite-job.ts`).
  *
- * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log rejects ends the run.
- * Later ranges were compacted on the assumption that this one is replaced. The last batch of a new range stays, if need be without content,
- * so that no range ends with a gap.
+ * The partition's offset ranges are replaced in offset order, each time that a new object is full. The run ends at the first object that
+ * the controller rejects, because later ranges were compacted on the assumption that this one is replaced.
+ *
+ * The last batch of a new range is always kept, if necessary as an empty batch, so that no range ends with a gap in its offsets.
  */
 
 import type { RunningJob } from "../../base/jobs.ts";
@@ -19,7 +20,9 @@ import { BlockScanner, type BlockScannerOptions, SCAN_BYTES } from "./block-scan
 import type { RewriteJob, RewriteProgress } from "./rewrite-job.ts";
 import type { ScanJob } from "./scan-job.ts";
 
-/** Blocks are read ahead, so they arrive in bursts. */
+/**
+ * The burst that the rate limiter allows log compaction, in milliseconds at the full rate. Blocks are read ahead, so they arrive in bursts.
+ */
 const CREDIT_MS = 1_000;
 
 export interface RewriterOptions extends BlockScannerOptions {
@@ -27,36 +30,45 @@ export interface RewriterOptions extends BlockScannerOptions {
   readonly writer: ObjectWriter;
   readonly zstdLevel: number;
   readonly objectBytes: number;
-  /** Shared with uploads. */
+  /** The memory budget, which log compaction shares with uploads. */
   readonly budget: MemoryBudget;
   /** Limits the rate of the bytes that are read and written. Shared with merging. */
   readonly limiter: RateLimiter;
 }
 
 export interface RewriteRules {
-  /** What becomes one range. */
+  /** The limits on the size and the time span of each new offset range. */
   readonly limits: RangeLimits;
-  /** A range that would stay the same is left where it is, except the last one. Default: all ranges are rewritten. */
+  /**
+   * If true, an offset range in which compaction changes nothing stays in its old object, unless it is the last range of the run. By
+   * default all ranges are rewritten.
+   */
   readonly keepsUnchanged?: boolean;
-  /** Ranges inside a page cannot be replaced. This pages in [baseOffset, endOffset), and rejects with a Trouble. */
+  /**
+   * Loads the metadata of the offsets [baseOffset, endOffset) into memory, if it was moved to an index object in the bucket (a page).
+   * Offset ranges cannot be replaced while they are listed in a page. Rejects with a Trouble.
+   */
   readonly uncover?: (baseOffset: number, endOffset: number) => Promise<void>;
-  /** False: nothing more is replaced. */
+  /** Returns whether this compaction run should continue. Once it returns false, no more offset ranges are replaced. */
   readonly isWanted: () => boolean;
-  /** The metadata log is about to receive a new object. */
+  /** Is called just before a new object is submitted to the controller to replace old offset ranges. */
   readonly onReplacing: () => void;
 }
 
 export interface RewriteResult {
-  /** False: something has changed meanwhile, so that the metadata log has rejected an object or no more are wanted. */
+  /** False if the compaction run has ended early, because the controller rejected a new object or because `isWanted` returned false. */
   readonly isComplete: boolean;
   readonly readBytes: number;
   readonly writtenBytes: number;
   readonly objectCount: number;
-  /** Memory that was held for the new objects. */
+  /** The memory that this compaction run reserved for reading the old objects and building the new ones. */
   readonly bufferBytes: number;
 }
 
-/** Memory of an output: its blocks, and the object that they are copied into. */
+/**
+ * How many copies of a new object's data are in memory at once. One is in the separate blocks, and one in the object that they are copied
+ * into.
+ */
 const COPIES = 2;
 
 export class Rewriter {
@@ -68,12 +80,15 @@ export class Rewriter {
     this.#scanner = new BlockScanner(options);
   }
 
-  /** For the input of a job. */
+  /** The zstd level with which a compaction job should compress its new blocks. */
   get zstdLevel(): number {
     return this.#options.zstdLevel;
   }
 
-  /** Has the job visit every batch of the ranges, in order, until it wants no more. Returns how many ranges it has visited whole. */
+  /**
+   * Passes every record batch of `ranges` to the job, in offset order, until the job ends the scan. Returns how many of the ranges were
+   * read completely.
+   */
   async scan(stream: StreamId, ranges: readonly CommittedRange[], job: RunningJob<ScanJob>, signal: AbortSignal): Promise<number> {
     const lease = await this.#options.budget.acquire(SCAN_BYTES, signal);
     let whole = 0;
@@ -89,7 +104,10 @@ export class Rewriter {
     }
   }
 
-  /** `compaction` is committed with the last object. Rejects with a Trouble, or with `signal.reason`. */
+  /**
+   * Compacts a partition's offset ranges into new objects, and records each object in the metadata log. `compaction` says how far the
+   * partition is compacted after the last object. Rejects with a Trouble, or with `signal.reason`.
+   */
   async rewrite(
     stream: StreamId,
     ranges: readonly CommittedRange[],
@@ -99,7 +117,7 @@ export class Rewriter {
     signal: AbortSignal,
   ): Promise<RewriteResult> {
     const { budget, objectBytes, buffers } = this.#options;
-    // Small partitions leave the memory to uploads.
+    // A small partition reserves only as much memory as its size requires, which leaves the rest of the shared budget to uploads.
     const logBytes = ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
     const bufferBytes = SCAN_BYTES + COPIES * Math.min(objectBytes, logBytes);
     const lease = await budget.acquire(bufferBytes, signal);
@@ -132,7 +150,8 @@ export class Rewriter {
         buffers.give(memory);
         total.writtenBytes += objectSizeBytes;
         total.objectCount += 1;
-        // Writing may have waited for the store for long. The object may hold the records of a topic that was deleted meanwhile.
+        // The upload of the new object may have taken long, and the topic may have been deleted meanwhile. If the compaction is no longer
+        // wanted, the object is marked for deletion.
         if (!rules.isWanted()) {
           await this.#options.replacements.writeOffObject(objectKey);
           return { ...total, isComplete: false };
@@ -146,7 +165,8 @@ export class Rewriter {
           objectKeys: output.ranges.map((old) => old.objectKey),
           checkpointKey: undefined,
         };
-        // Each object counts: a long run may never reach its end, because merges replace its last ranges or its broker restarts.
+        // The compacted end offset is advanced with every new object, not only with the last. A long run may never finish, because merging
+        // replaces its last ranges or because the broker restarts.
         const told = next === undefined ? compaction : { ...compaction, endOffset: range.endOffset };
         const request = { objectKey, objectSizeBytes, replacements: [replacement], compaction: told };
         rules.onReplacing();
@@ -165,24 +185,27 @@ export class Rewriter {
   }
 }
 
-/** The ranges of the object that the job is making. */
+/** Tracks the old offset ranges that go into the new object which the compaction job is building. */
 class Output {
   readonly ranges: CommittedRange[] = [];
   readonly span = new RangeSpan();
   progress: RewriteProgress = { storedBytes: 0, payloadBytes: 0, isChanged: false };
   #readBytes = 0;
 
-  /** All of the range is in it. */
+  /** Notes that all blocks of `range` have been added to the new object. */
   take(range: CommittedRange): void {
     this.ranges.push(range);
     this.span.add(range);
     this.#readBytes += range.sizeBytes;
   }
 
-  /** Whether `next` may go into the same object, when about as much is left of it as of those before it. */
+  /**
+   * Returns whether the offset range `next` may go into the same new object. The estimate assumes that compaction shrinks it by the same
+   * factor as the earlier ranges.
+   */
   hasRoom(next: CommittedRange, { limits, keepsUnchanged }: RewriteRules, objectBytes: number): boolean {
     const { storedBytes, payloadBytes } = this.progress;
-    // The next range may need no rewrite.
+    // The new object is already large, so it is closed here. The next range may then turn out to be unchanged, and need not be rewritten.
     if (keepsUnchanged === true && payloadBytes >= findLargeBytes(objectBytes)) return false;
     const leftShare = storedBytes / Math.max(this.#readBytes, 1);
     return storedBytes + leftShare * next.sizeBytes <= objectBytes && this.span.hasRoom(next, limits);

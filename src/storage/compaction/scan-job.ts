@@ -1,4 +1,7 @@
-/** Passes the record batches of stored blocks to a subclass, off the event loop. Log compaction reads keys in this way. */
+/**
+ * Decompresses blocks from segment objects and passes their record batches to a subclass, off the event loop. Log compaction uses this to
+ * read the records' keys.
+ */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { BlockJobs, JobSteps } from "../../base/jobs.ts";
@@ -23,10 +26,13 @@ export abstract class ScanJob implements JobSteps {
     this.#tools = tools;
   }
 
-  /** False: no more batches are wanted. The bytes are valid during the call. */
+  /** Is called for each record batch. Returns false to end the scan. `batch` is valid only during the call. */
   protected abstract visit(batch: Uint8Array): boolean;
 
-  /** False: `visit` has ended the scan. Rejects with the Trouble "segment-damaged". */
+  /**
+   * Calls `visit` for each batch of a block. Returns false if `visit` has ended the scan. Rejects with the Trouble "segment-damaged" if the
+   * block is damaged.
+   */
   scan(stored: RangeBlock): Promise<boolean> {
     return this.withBlock(stored, async (block, batchCount) => {
       const slices = new TimeSlices(this.#tools.clock, "log compaction");
@@ -40,7 +46,10 @@ export abstract class ScanJob implements JobSteps {
 
   close(): void {}
 
-  /** `batchCount`: the first batches of the block. The others lie behind its range. */
+  /**
+   * Decompresses a block, and calls `use` with it. Only the first `batchCount` batches belong to the partition's offset range. Any others
+   * lie beyond the range's end, and must be ignored.
+   */
   protected async withBlock<Result>(stored: RangeBlock, use: (block: DataBlock, batchCount: number) => Promise<Result>): Promise<Result> {
     const { jobs, buffers } = this.#tools;
     const { entry, endOffset } = stored;

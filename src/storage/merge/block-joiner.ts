@@ -1,8 +1,10 @@
 /**
- * Joins several blocks of record batches into one, when small segment objects are merged. The batches do not change. What Weir had
- * compressed is compressed again. So is what an upload left uncompressed for lack of CPU time, if there is time now.
+ * Joins several blocks of record batches into one, when small segment objects are merged. The batches do not change. If Weir had compressed
+ * an input block, the joined block is compressed too. Blocks that an upload left uncompressed for lack of CPU time are compressed if there
+ * is CPU time now.
  *
- * Records outside the wanted offsets are left out. These lie below the log start, or behind the end of what a fork has of its source.
+ * Records outside the requested offsets are left out. They are either below the log start offset, or beyond the offset at which a cloned
+ * topic was cloned from its source.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -16,7 +18,7 @@ import type { StreamId } from "../types.ts";
 import { isYieldedKey } from "../upload/object-keys.ts";
 import type { PlannedJoin } from "./merge-plan.ts";
 
-/** The batch without its records below `offset`. It still covers the same offsets. */
+/** A function that returns a record batch without its records below `offset`. The result still covers the same offsets as the original. */
 export type TrimBatch = (batch: Uint8Array, offset: number) => Uint8Array;
 
 export interface BlockJoinerOptions extends RepackOptions {
@@ -25,13 +27,13 @@ export interface BlockJoinerOptions extends RepackOptions {
   readonly crc32c: Crc32c;
 }
 
-/** Only its records in [fromOffset, endOffset) are wanted. */
+/** An input block for a merge. Only its records in [fromOffset, endOffset) are copied. */
 export interface JoinSource extends StoredBlock {
   readonly fromOffset: number;
   readonly endOffset: number;
 }
 
-/** A block cannot be read as its object's index says. */
+/** The error for an input block of a merge that is damaged, or that does not match the index of its segment object. */
 export class DamagedSource extends Error {
   override readonly name = "DamagedSource";
   readonly objectKey: string;
@@ -42,14 +44,15 @@ export class DamagedSource extends Error {
   }
 }
 
-/** Whether the join may stay uncompressed only because an upload had no processor time for it. */
+/** Returns whether these input blocks of a merge may be uncompressed only because their upload was short of CPU time. */
 export function hasYielded(join: PlannedJoin): boolean {
   return join.every(({ entry }) => entry.codec !== CODEC_ZSTD) && join.some(({ index }) => isYieldedKey(index.objectKey));
 }
 
 /**
- * Checks every block that it takes, and rejects with DamagedSource. `isOwed`: the join has yielded, and is compressed now. Undefined: its
- * only block is copied as it is.
+ * Joins the blocks `join` of one partition into a new block. Returns undefined if there is only one block and it can be copied unchanged.
+ * `isOwed` says that an upload left the blocks uncompressed for lack of CPU time, and that they should be compressed now. Every input block
+ * is verified, and a damaged one makes the call reject with DamagedSource.
  */
 export async function joinBlocks(
   stream: StreamId,
@@ -87,12 +90,16 @@ export async function joinBlocks(
   return await joined;
 }
 
-/** Adds the wanted batches to `batches`. */
+/**
+ * Adds the block's record batches in [fromOffset, endOffset) to `batches`. A batch that begins below `fromOffset` loses its earlier
+ * records.
+ */
 function takeBatches(block: DataBlock, { fromOffset, endOffset }: JoinSource, trimBatch: TrimBatch, batches: RepackedBatch[]): void {
   for (let at = block.findBatch(fromOffset); at < block.batchCount && block.baseOffset(at) < endOffset; at += 1) {
     const whole = block.bytes.subarray(block.batchStart(at), block.batchStart(at + 1));
     const bytes = block.baseOffset(at) < fromOffset ? trimBatch(whole, fromOffset) : whole;
-    // The directory has a trimmed batch begin at `fromOffset`. So the index alone shows that no earlier record is left.
+    // If a batch has lost its records below `fromOffset`, the new block lists it as beginning at `fromOffset`. So the object's index alone
+    // shows that no earlier record is left.
     const baseOffset = Math.max(block.baseOffset(at), fromOffset);
     batches.push({ bytes, baseOffset, lastOffset: block.lastOffset(at), maxTimestampMs: block.maxTimestampMs(at) });
   }

@@ -1,6 +1,7 @@
 /**
- * The parts of segment objects that merging could not read, and skips. A part is tried again after a minute, because the damage may have
- * happened on the way here. After a second failure it is tried a day after the first, because an operator may have restored the object.
+ * Remembers the parts of segment objects that merging could not read, so that it skips them. A part is tried again after a minute, because
+ * it may only have been corrupted in transit. If it fails again, it is tried a day after the first failure, because an operator may have
+ * restored the object by then.
  */
 import type { Clock } from "../../base/clock.ts";
 
@@ -22,7 +23,7 @@ export class DamagedParts {
     this.#clock = clock;
   }
 
-  /** Those of the last day. */
+  /** The number of damaged parts of segment objects that were found within the last day. */
   get count(): number {
     return [...this.#objects.values()].reduce((sum, { parts }) => sum + parts.size, 0);
   }
@@ -31,7 +32,7 @@ export class DamagedParts {
     return this.#objects.get(objectKey)?.skipped;
   }
 
-  /** Returns whether the damage is new. */
+  /** Records that a part of a segment object is damaged. Returns true if that was not known yet. */
   add(objectKey: string, part: string): boolean {
     const object = this.#objects.get(objectKey) ?? {
       foundMs: this.#clock.monotonicMs(),
@@ -46,7 +47,10 @@ export class DamagedParts {
     return isNew;
   }
 
-  /** Call it only between passes, because a pass relies on what is skipped. */
+  /**
+   * Makes damaged parts that are due for another attempt available to merging again. Call it only between merge runs, because a run relies
+   * on the set of skipped parts not shrinking.
+   */
   review(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [objectKey, object] of this.#objects) {

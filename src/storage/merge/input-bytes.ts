@@ -14,30 +14,37 @@ interface Piece {
   readonly start: number;
   end: number;
   bytes: Uint8Array | undefined;
-  /** Pooled memory. */
+  /** The pooled buffer that contains `bytes`. Small downloads use no pooled buffer. */
   memory?: Uint8Array;
 }
 
-/** The largest gap between needed bytes that is read along with them. That is cheaper than another request. */
+/**
+ * If two needed byte ranges of an object are at most this far apart, one GET fetches both with the gap between them. That is cheaper than
+ * another request.
+ */
 const GAP_BYTES = 64 * 1024;
-/** The limit of all gaps that are read, as a share of the needed bytes. The gaps take memory too. */
+/**
+ * A GET may also fetch unneeded bytes between two needed ranges. Their total is limited to this share of the needed bytes, because they
+ * take memory too.
+ */
 const WASTE_SHARE = 1 / 4;
 /**
- * An output needs a piece of each of hundreds of uploads, so the store's latency bounds a pass. More reads at once take no more memory.
- * They grow with the rate that merging is allowed, and leave half of the store's connections to uploads and consumers.
+ * Merging runs one parallel GET for each this many bytes a second of its rate limit. A merged object needs a piece of each of hundreds of
+ * uploaded objects, so the store's latency limits the speed. More parallel reads take no more memory. The maximum leaves half of the
+ * connections to the store for uploads and consumers.
  */
 const BYTES_PER_SECOND_PER_READ = 16 * 1024 * 1024;
 const MIN_PARALLEL_READS = 4;
 const MAX_PARALLEL_READS = 96;
 
-/** `bytesPerSecond`: the limit of merging. */
+/** Returns how many GET requests a merge may have in flight. `bytesPerSecond` is the rate limit of merging. */
 export function countParallelReads(bytesPerSecond: number): number {
   return Math.min(Math.max(Math.floor(bytesPerSecond / BYTES_PER_SECOND_PER_READ), MIN_PARALLEL_READS), MAX_PARALLEL_READS);
 }
 
 export class InputBytes {
   readonly #pieces: ReadonlyMap<string, readonly Piece[]>;
-  /** Keys of objects that are not in the store. */
+  /** The keys of the merge's input objects that were not found in the bucket. */
   readonly missing: ReadonlySet<string>;
 
   private constructor(pieces: ReadonlyMap<string, readonly Piece[]>, missing: ReadonlySet<string>) {
@@ -45,7 +52,10 @@ export class InputBytes {
     this.missing = missing;
   }
 
-  /** `bytesPerSecond`: the limit of merging. Rejects with a store Trouble. */
+  /**
+   * Downloads all input blocks that `runs` need. `bytesPerSecond` is the rate limit of merging, which decides how many requests run in
+   * parallel. Rejects if the object store fails.
+   */
   static async read(
     { store, buffers }: { readonly store: ObjectStore; readonly buffers: BufferPool },
     runs: readonly PlannedRun[],
@@ -76,7 +86,7 @@ export class InputBytes {
     return new InputBytes(pieces, missing);
   }
 
-  /** Nobody reads a block of it after this. */
+  /** Returns the memory of the downloaded blocks to the pool. No block may be read afterwards. */
   giveBack(buffers: BufferPool): void {
     for (const { memory } of [...this.#pieces.values()].flat()) if (memory !== undefined) buffers.give(memory);
   }

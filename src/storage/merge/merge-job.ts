@@ -12,7 +12,7 @@ export interface MergeTools extends Omit<BlockJoinerOptions, "zstdLevel"> {
   readonly clock: Clock;
 }
 
-/** A block that the job keeps. */
+/** Describes a block that a merge job has built from several input blocks. Its bytes stay in the job until the new object is written. */
 export interface JoinedBlock {
   readonly number: number;
   readonly storedBytes: number;
@@ -22,12 +22,12 @@ export interface JoinedBlock {
 
 export type JoinResult =
   | { readonly kind: "joined"; readonly block: JoinedBlock }
-  /** Its only block is whole, and is copied as it is. */
+  /** There was only one input block, and all of it is needed. The caller copies it to the new object unchanged. */
   | { readonly kind: "copied" }
   | { readonly kind: "damaged"; readonly objectKey: string; readonly message: string };
 
 export interface WrittenSection extends Omit<StreamSection, "blocks"> {
-  /** A number is that of a `JoinedBlock`. */
+  /** The partition's blocks in the new object. Each is either a block to copy, or the `number` of a `JoinedBlock` that the job has kept. */
   readonly blocks: readonly (FinishedBlock | number)[];
 }
 
@@ -39,7 +39,10 @@ export class MergeJob implements JobSteps {
     this.#options = { ...tools, zstdLevel };
   }
 
-  /** As `joinBlocks`. */
+  /**
+   * Joins input blocks of one partition into a new block (`joinBlocks`), and keeps it for `write`. Damage is returned as a result, not
+   * thrown.
+   */
   async join(input: { readonly stream: StreamId; readonly sources: readonly JoinSource[]; readonly isOwed: boolean }): Promise<JoinResult> {
     try {
       const joined = await joinBlocks(input.stream, input.sources, input.isOwed, this.#options);
@@ -52,7 +55,7 @@ export class MergeJob implements JobSteps {
     }
   }
 
-  /** Returns the object, at the start of `memory`. */
+  /** Writes the merged segment object to the start of `memory`, and returns a view of it. */
   async write({ sections, memory }: { readonly sections: readonly WrittenSection[]; readonly memory: Uint8Array }): Promise<Uint8Array> {
     const { crc32c, buffers, clock } = this.#options;
     const slices = new TimeSlices(clock, "merging");
@@ -79,5 +82,5 @@ export class MergeJob implements JobSteps {
   }
 }
 
-/** Its input is the level of zstd. */
+/** The kind of background job that builds a merged segment object. The job's input is the zstd compression level. */
 export const MERGE_JOB: JobKind<number, MergeJob, MergeTools> = { name: "merge", begin: (level, tools) => new MergeJob(level, tools) };

@@ -8,20 +8,22 @@ import { type FinishedBlock, segmentBytes } from "../segment/segment-writer.ts";
 import type { JoinedBlock, MergeJob, WrittenSection } from "./merge-job.ts";
 import type { MergeRun, PlannedRun } from "./merge-plan.ts";
 
-/** One that is copied from its input, or one that the job keeps. */
+/**
+ * A block of a merged segment object. It is either copied unchanged from an input object, or was built by the merge job and is kept there.
+ */
 export type OutputBlock = FinishedBlock | JoinedBlock;
 
 export interface Section {
   readonly run: PlannedRun;
   readonly blocks: readonly OutputBlock[];
   readonly checkpoint: Uint8Array | undefined;
-  /** Some blocks still wait for their compression. */
+  /** True if an upload left some of these blocks uncompressed for lack of CPU time, and this merge did not compress them either. */
   readonly hasYielded: boolean;
 }
 
 export interface Output {
   readonly bytes: Uint8Array;
-  /** The pool's buffer that `bytes` lie in. */
+  /** The pooled buffer that contains `bytes`. */
   readonly memory: Uint8Array;
   readonly replacements: readonly Replacement[];
   readonly hasYielded: boolean;

@@ -1,9 +1,10 @@
 /**
- * Plans a merge of small segment objects: which offset ranges of a partition become one, and which share an output object. Pure: it reads
- * the metadata and the objects' indexes, and no records.
+ * Plans a merge of small segment objects. It decides which offset ranges of a partition become one range, and which ranges share an output
+ * object. The code has no side effects. It uses only the metadata and the objects' indexes, and reads no records.
  *
- * Uploads make an object for all partitions every few seconds, so that a partition has a small range in each. A merge copies an hour of
- * them at once, partition by partition, so that a partition has one range an hour. `tier-plan.ts` chooses which of those are merged again.
+ * A broker uploads one object for all its partitions every few seconds, so a partition has a small range in each. A merge copies an hour of
+ * those objects at once, partition by partition, so that a partition has one range for each hour. `tier-plan.ts` chooses which of those
+ * ranges are merged again.
  */
 import { assert } from "../../base/assert.ts";
 import type { CommittedRange } from "../ports.ts";
@@ -13,22 +14,34 @@ import { compareStreams, indexBytes } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
 import { isMergedKey } from "../upload/object-keys.ts";
 
-/** What one range of a stream may span, so that retention stays fine enough. */
+/**
+ * The largest time span and size of one stored offset range. Retention deletes a range only as a whole, so these limits keep it precise
+ * enough.
+ */
 export interface RangeLimits {
   readonly maxSpanMs: number;
   readonly maxBytes: number;
 }
 
 export interface MergeLimits extends RangeLimits {
-  /** No range reaches over this offset: what log compaction has seen stays apart from what it has not. */
+  /**
+   * The offset up to which the partition is compacted. No merged range may cross it, so that compacted and uncompacted records stay in
+   * separate ranges.
+   */
   readonly border: number;
 }
 
-/** Consecutive ranges of a stream that become one. Without ranges, the checkpoint moves alone. */
+/**
+ * Consecutive offset ranges of a partition that a merge turns into one range. If `ranges` is empty, only the partition's producer state
+ * checkpoint is copied.
+ */
 export interface MergeRun {
   readonly stream: StreamId;
   readonly ranges: readonly CommittedRange[];
-  /** The newest checkpoint lies in an object that is merged, and moves as well. */
+  /**
+   * This is set if the partition's newest producer state checkpoint is in one of the merged objects. It is then copied to the new object
+   * too.
+   */
   readonly checkpoint: { readonly objectKey: string; readonly endOffset: number } | undefined;
 }
 
@@ -40,46 +53,49 @@ export interface SourceBlock {
   readonly endOffset: number;
 }
 
-/** Blocks that become one; a single one is copied as it is. */
+/** Input blocks that a merge joins into one block. If there is only one, it is normally copied unchanged. */
 export type PlannedJoin = readonly SourceBlock[];
 
 export interface PlannedRun extends MergeRun {
   readonly joins: readonly PlannedJoin[];
   readonly storedBytes: number;
-  /** Retention deletes it within a few merge intervals. It shares objects only with other such runs, so that these objects die whole. */
+  /**
+   * True if retention will delete these records within a few merge intervals. They share an object only with other such records, so that
+   * the whole object can be deleted soon.
+   */
   readonly isShortLived?: boolean;
-  /** It gets an object of its own. */
+  /** True if the merged range gets a segment object of its own, which it shares with no other partition. */
   readonly isAlone?: boolean;
 }
 
 export interface RunSizes {
   readonly objectBytes: number;
-  /** A run is divided each time that its stored bytes reach this size. It is at most `objectBytes`. */
+  /** The stored size at which a merged offset range is ended and a new one begins. It is at most `objectBytes`. */
   readonly pieceBytes: number;
   readonly largeBytes: number;
 }
 
 /**
- * What ranges span that are to become one. Each costs the same, however many there are: a log that was never merged has hundreds of
- * thousands.
+ * Tracks the total size and the time span of the offset ranges that are to be merged into one. Adding a range takes constant time. That
+ * matters because a partition that was never merged can have hundreds of thousands of ranges.
  */
 export class RangeSpan {
   #sizeBytes = 0;
   #oldestMs = Number.POSITIVE_INFINITY;
   #newestMs = Number.NEGATIVE_INFINITY;
 
-  /** The greatest of the ranges' greatest timestamps. */
+  /** The newest record timestamp in all offset ranges that were added. */
   get newestMs(): number {
     return this.#newestMs;
   }
 
-  /** Whether all of them are still within the limits with `range`. */
+  /** Returns whether the total size and the time span would stay within `limits` if the given offset range were added. */
   hasRoom({ maxTimestampMs, sizeBytes }: CommittedRange, limits: RangeLimits, beginMs = maxTimestampMs): boolean {
     const spanMs = Math.max(this.#newestMs, maxTimestampMs) - Math.min(this.#oldestMs, maxTimestampMs, beginMs);
     return this.#sizeBytes + sizeBytes <= limits.maxBytes && spanMs <= limits.maxSpanMs;
   }
 
-  /** `beginMs`: no record of the range is older. */
+  /** Adds an offset range. `beginMs` is a lower bound for the timestamps of its records. */
   add({ maxTimestampMs, sizeBytes }: CommittedRange, beginMs = maxTimestampMs): void {
     this.#sizeBytes += sizeBytes;
     this.#oldestMs = Math.min(this.#oldestMs, maxTimestampMs, beginMs);
@@ -87,7 +103,9 @@ export class RangeSpan {
   }
 }
 
-/** Runs of consecutive `ranges` that `isInput` accepts, each within the limits. */
+/**
+ * Groups the offset ranges that `isInput` accepts into lists of consecutive ranges. Each list can be merged into one range within `limits`.
+ */
 export function findRuns(
   ranges: readonly CommittedRange[],
   isInput: (range: CommittedRange) => boolean,
@@ -107,7 +125,8 @@ export function findRuns(
       continue;
     }
     const last = run.at(-1);
-    // Only the newest timestamp of a range is known. A merged range may reach back to the range before it.
+    // The metadata has only the newest timestamp of each offset range. A range that was merged before can span a long time, so its oldest
+    // record is assumed to be as old as the newest one of the preceding range.
     const beginMs = isMergedKey(range.objectKey) ? (ranges[at - 1]?.maxTimestampMs ?? Number.NEGATIVE_INFINITY) : range.maxTimestampMs;
     const isNext = last?.endOffset === range.baseOffset && range.baseOffset !== limits.border;
     if (!isNext || !span.hasRoom(range, limits, beginMs)) close();
@@ -119,17 +138,24 @@ export function findRuns(
 }
 
 /**
- * Memory of a pass, in units of `objectBytes`: a pack's inputs, what was read for nothing, and twice the objects. These are there with
- * their joined blocks at first, and with the store's copy later.
+ * The memory that a merge needs, as a multiple of the target object size (`objectBytes`). One share is for the input blocks, and a quarter
+ * for unneeded bytes that are downloaded with them. Two shares are for the new objects, which are in memory twice: first with their
+ * separate blocks, and later with the object store client's copy.
  */
 export const OUTPUT_MEMORY_SHARE = 3.25;
-/** Blocks that are not joined are in memory twice, so that a run of them can be this much larger than `objectBytes`. */
+/**
+ * The largest merged offset range, as a multiple of the target object size (`objectBytes`). Blocks that are copied unchanged are in memory
+ * only twice, so a range of such blocks may use half of the merge's memory.
+ */
 export const MAX_RUN_SHARE = OUTPUT_MEMORY_SHARE / 2;
 const MAX_BLOCKS = Math.floor((INDEX_MAX_BYTES - indexBytes(1, 0)) / BLOCK_ENTRY_BYTES);
 
 /**
- * The blocks of a run from `keepFrom` on, small ones joined: less to ask for and to decompress, and a smaller index. A large run is divided
- * between ranges. Its rest is not left small if memory allows, because that would be copied again.
+ * Plans the blocks for merging consecutive offset ranges of a partition. Records below `keepFrom` are left out. Small blocks are joined,
+ * which means fewer requests, fewer decompressions and a smaller index.
+ *
+ * A large merge is split into several results, at the boundaries of the input ranges. If memory allows, no small remainder is split off,
+ * because it would have to be merged again later.
  */
 export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentIndex, sizes: RunSizes, keepFrom: number): PlannedRun[] {
   const planned: PlannedRun[] = [];
@@ -147,7 +173,7 @@ export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentI
     const isFull = joins.storedBytes >= sizes.pieceBytes && restBytes >= sizes.largeBytes;
     if (blocks.length === 0 || isFull || !joins.hasRoom(blocks, sizes.objectBytes)) close(undefined);
     restBytes -= range.sizeBytes;
-    // A range without blocks lies below the log start. It is released, not copied.
+    // An offset range without blocks to copy lies entirely below the log start offset. It is left for retention to drop.
     if (blocks.length === 0) continue;
     ranges.push(range);
     for (const block of blocks) joins.add(block);
@@ -187,17 +213,26 @@ class Joins {
   }
 }
 
-/** A small block is likely to be joined with others, which takes a third copy. */
+/**
+ * Returns the memory that a merge needs for an input block. Every block is in memory twice. A small block is likely to be joined with
+ * others, which takes a third copy.
+ */
 function memoryOf({ entry }: SourceBlock): number {
   return entry.storedBytes * (entry.rawBytes <= BLOCK_TARGET_BYTES / 2 ? 3 : 2);
 }
 
-/** Packs that are planned at once: one for the first runs of several streams, one for their second runs, and so on. */
+/**
+ * An object can hold only one range of each partition. So a merge fills this many groups of ranges (packs) side by side: one with the first
+ * range of each partition, one with the second, and so on.
+ */
 const PACK_COUNT = 4;
 
 /**
- * Runs in the order in which an object holds them -> packs of up to about `objectBytes`, each of which is read at once. One larger run is a
- * pack by itself. An object has one section for each stream, so a pack has only one run of a stream that is not alone.
+ * Groups the planned ranges of a merge into *packs* of up to about `objectBytes`. The input of a pack is downloaded at once. `runs` must be
+ * in the order in which an object stores partitions. A single larger range is a pack by itself.
+ *
+ * An object has only one section for each partition. So a pack has at most one range of a partition, apart from ranges that get an object
+ * of their own.
  */
 export async function* packRuns(
   runs: Iterable<PlannedRun> | AsyncIterable<PlannedRun>,
@@ -224,7 +259,10 @@ export async function* packRuns(
   for (const pack of packs) if (pack.runs.length > 0) yield pack.runs;
 }
 
-/** The runs of each object that a pack becomes. Those that share objects are divided at `pieceBytes`. */
+/**
+ * Divides the planned ranges that a merge has downloaded together among new objects. Returns the ranges of each object. Where ranges share
+ * an object, a new object begins after `pieceBytes`.
+ */
 export function dividePack(runs: readonly PlannedRun[], pieceBytes: number): PlannedRun[][] {
   const objects: PlannedRun[][] = [];
   let shared: PlannedRun[] | undefined;
@@ -265,7 +303,10 @@ class Pack {
   }
 }
 
-/** Blocks of a stream that lie in the range: an object may hold others, which were never committed. */
+/**
+ * Lists the partition's blocks in a segment object that belong to `range`, from the offset `keepFrom` on. The object may hold further
+ * blocks of the partition that the metadata log never accepted.
+ */
 function blocksOf(index: SegmentIndex, stream: StreamId, range: CommittedRange, keepFrom: number): SourceBlock[] {
   const { endOffset } = range;
   const fromOffset = Math.max(range.baseOffset, keepFrom);

@@ -1,14 +1,15 @@
 /**
  * Merges small segment objects in the bucket into larger ones. One *pass* copies the records of its partitions from many objects into few,
- * and commits the new locations to the metadata log.
+ * and records the new locations in the metadata log.
  *
- * No record of a log is removed: batches are copied byte for byte. Each stream of an object is judged by itself when it is committed, so
- * that a pass may run beside uploads, retention, deleted topics and other brokers' passes. What a crash leaves behind is an object that
- * nobody names.
+ * No record of a log is removed, and batches are copied byte for byte. The controller accepts or rejects each partition of a new object
+ * separately. So a pass can run at the same time as uploads, retention, topic deletions and other brokers' passes. A crash leaves at most
+ * an object that the metadata does not refer to.
  *
- * A large range, and a small one between large ones, gets an object of its own. A page counts as a large range, and is never an input.
+ * A large offset range gets an object of its own, and so does a small range between large ones. Old ranges whose metadata was moved to the
+ * bucket (a page) count as one large range, and are never merged.
  *
- * A damaged block stays where it is, and so does the rest of its range; the pass goes on without it.
+ * A damaged block stays in its old object, and so does the rest of its range. The pass continues without that range.
  */
 
 import type { BufferPool } from "../../base/buffer-pool.ts";
@@ -65,9 +66,9 @@ export interface MergerOptions {
   readonly compression: Pick<CompressionBudget, "hasRoom">;
   /** The approximate size of a merged object. */
   readonly objectBytes: number;
-  /** Shared with uploads. */
+  /** The memory budget, which merging shares with uploads. */
   readonly budget: MemoryBudget;
-  /** Shared with log compaction. */
+  /** The pool of buffers, which merging shares with log compaction. */
   readonly buffers: BufferPool;
   /** Limits the rate of the bytes that are read and written. Shared with log compaction. */
   readonly limiter: RateLimiter;
@@ -75,13 +76,16 @@ export interface MergerOptions {
 
 export interface MergeStream extends MergeLimits {
   readonly stream: StreamId;
-  /** Records below it are not copied. Nobody reads them any more. Default: all are copied. */
+  /** The partition's records below this offset are not copied, because nobody reads them any more. By default all records are copied. */
   readonly keepFrom?: number;
-  /** Only these runs are merged, and only where that saves ranges or gives one its own object. Default: everything in the inputs. */
+  /**
+   * The lists of consecutive offset ranges to merge. A list is merged only if that reduces the number of ranges, or gives a range an object
+   * of its own. By default, all of the partition's ranges in the input objects are merged.
+   */
   readonly runs?: readonly (readonly CommittedRange[])[];
 }
 
-/** New content for the newest checkpoint of a stream. */
+/** New content for the newest producer state checkpoint of a partition. `place` says where the old content is stored. */
 export interface RestatedCheckpoint {
   readonly stream: StreamId;
   readonly place: CheckpointPlace;
@@ -102,25 +106,32 @@ interface OffsetSpan {
 interface Pass {
   readonly indexes: ReadonlyMap<string, SegmentIndex>;
   readonly signal: AbortSignal;
-  /** Blocks that uploads left uncompressed are compressed, even if processors become scarce. */
+  /** If true, this merge compresses the blocks that uploads left uncompressed, even if CPU time is scarce. */
   readonly mustCompress: boolean;
   readonly sizes: RunSizes;
-  /** Bounds the objects that are being built or written. */
+  /** Limits the total size of the merged objects that are being built or uploaded at the same time. */
   readonly window: MemoryBudget;
-  /** The commits of the newest packs. */
+  /** The most recent requests of this merge to record new objects in the metadata log. They may still be pending. */
   readonly commits: Promise<void>[];
   outputCount: number;
   outputBytes: number;
 }
 
-/** Objects whose ranges are this large on average gain nothing. */
+/**
+ * An object is merged only if its offset ranges are smaller, on average, than this share of the target object size. Merging larger ranges
+ * gains nothing.
+ */
 const SMALL_SHARE = 1 / 4;
-/** Indexes also list what nobody refers to any more. A pass takes no more inputs when that has used this share of `objectBytes`. */
+/**
+ * The memory for index entries that nothing refers to any more, as a share of the target object size (`objectBytes`). A merge keeps the
+ * whole index of each input object in memory, and takes no more inputs once this extra allowance is used up.
+ */
 const DEAD_INDEX_SHARE = 1 / 4;
 const MAX_INDEXES_AT_ONCE = 16;
 /**
- * S3 takes about 90 MB/s in one request. Above this limit of merging, a pack is therefore written as several objects side by side. These
- * still have one and a half times the size of a large range.
+ * The highest rate limit of merging at which merged objects have their full size. S3 accepts about 90 MB/s in one request. So at a higher
+ * rate, the data is written as several smaller objects in parallel. Each of them is still at least 1.5 times the size from which an offset
+ * range counts as large.
  */
 const WHOLE_OBJECTS_BYTES_PER_SECOND = 300 * 1024 * 1024;
 const MIN_PIECE_SHARE = 3 / 16;
@@ -129,13 +140,19 @@ const WHOLE_OBJECT = "*";
 
 export class Merger {
   readonly #options: MergerOptions;
-  /** A part is that of a stream, or WHOLE_OBJECT. */
+  /** The damaged parts of segment objects, which merging skips. A part is named by its partition, or by WHOLE_OBJECT. */
   readonly #damaged: DamagedParts;
-  /** By the token of a stream's ranges, so that unchanged streams are not walked again. */
+  /**
+   * Caches, for each partition, the keys of the unmerged objects in which it has small offset ranges. The cache key is a token that changes
+   * with the partition's ranges, so unchanged partitions are not scanned again.
+   */
   readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
-  /** By the same token: the offsets from the stream's first large range to its last one. */
+  /**
+   * Caches, for each partition, the offsets from the start of its first large range to the end of its last one. The cache key is a token
+   * that changes with the partition's ranges.
+   */
   readonly #largeSpans = new WeakMap<object, OffsetSpan>();
-  /** By object, as far as indexes were read: whether it holds several streams. */
+  /** Maps an object's key to whether the object holds several partitions. It has only the objects whose index was read. */
   readonly #isShared = new Map<string, boolean>();
   readonly #mergedObjects: Counter;
   readonly #mergedBytes: Counter;
@@ -166,31 +183,32 @@ export class Merger {
   }
 
   /**
-   * Whether merging is done with the range. It is large, or it lies between large ones and is alone in its object. A large range may still
-   * share its object, and is then copied once.
+   * Returns whether an offset range needs no more merging. That is so if it is large, or if it lies between large ranges and is alone in
+   * its object. A large range that still shares its object is copied once more, to an object of its own.
    */
   isFinal(stream: StreamId, range: CommittedRange): boolean {
     if (this.isLarge(range)) return true;
     const { objectKey } = range;
     if (!this.isEnclosed(stream, range) || this.isPending(range)) return false;
-    // Forks add references, so the index is the better witness.
+    // Whether the object holds several partitions is taken from its index, if that was read. The reference count is only a fallback,
+    // because cloned topics add references too.
     const ownReferences = this.#options.ranges.getCheckpoint(stream)?.objectKey === objectKey ? 2 : 1;
     return !(this.#isShared.get(objectKey) ?? this.#options.replacements.describeObject(objectKey)?.references !== ownReferences);
   }
 
-  /** The range should have an object of its own, and its object's index has shown other streams. */
+  /** Returns whether an offset range should have an object of its own, but is known to share its object with other partitions. */
   isMisplaced(stream: StreamId, range: CommittedRange): boolean {
     if (range.page !== undefined || this.#isShared.get(range.objectKey) !== true) return false;
     return this.isLarge(range) || (this.isEnclosed(stream, range) && !this.isPending(range));
   }
 
-  /** Forgets what it knows about objects that nothing refers to. */
+  /** Drops the cached facts about segment objects that no partition refers to any more. */
   forgetUnused(): void {
     const { replacements } = this.#options;
     for (const key of this.#isShared.keys()) if ((replacements.describeObject(key)?.references ?? 0) === 0) this.#isShared.delete(key);
   }
 
-  /** The stream has large ranges before and behind it. */
+  /** Returns whether the partition has a large offset range both before and after the given offsets. */
   isEnclosed(stream: StreamId, { baseOffset, endOffset }: OffsetSpan): boolean {
     const { ranges } = this.#options;
     const token = ranges.getRangesToken?.(stream);
@@ -203,15 +221,16 @@ export class Merger {
     return baseOffset > span.baseOffset && endOffset < span.endOffset;
   }
 
-  /** False: the stream's part of the object has been found damaged. */
+  /** Returns whether merging may read the partition's data from this object. It may not if that data was found to be damaged. */
   canCopy(stream: StreamId, objectKey: string): boolean {
     const parts = this.#damaged.listSkipped(objectKey);
     return parts === undefined || !(parts.has(WHOLE_OBJECT) || parts.has(streamKey(stream)));
   }
 
   /**
-   * Keys of the small objects in which these streams have small ranges or their checkpoint. A month of 1,000 partitions has 720,000 ranges:
-   * others get their turns between.
+   * Returns the keys of the objects to merge. Those are the objects with small offset ranges that hold small ranges or the producer state
+   * checkpoint of one of these partitions. The search yields to the event loop regularly, because 1,000 partitions have 720,000 ranges
+   * after a month.
    */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
@@ -237,7 +256,7 @@ export class Merger {
     return this.#options.compression.hasRoom();
   }
 
-  /** Keys of the objects in which these streams have blocks that wait for their compression. */
+  /** Returns the keys of the objects in which these partitions have blocks that an upload left uncompressed for lack of CPU time. */
   async findYielded(streams: readonly MergeStream[]): Promise<readonly string[]> {
     const keys = new Set<string>();
     const slices = new TimeSlices(this.#options.clock, "merging");
@@ -261,12 +280,15 @@ export class Merger {
     return keys;
   }
 
-  /** The range waits for its first merge. */
+  /** Returns whether an offset range is small and is still in the object in which it was uploaded, so that it awaits its first merge. */
   isPending(range: CommittedRange): boolean {
     return !this.isLarge(range) && this.#isSmall(range.objectKey);
   }
 
-  /** Objects whose ranges are small on average are merged. */
+  /**
+   * Returns whether an object should be merged. That is so if it is not itself the result of a merge, and its offset ranges are small on
+   * average.
+   */
   #isSmall(objectKey: string): boolean {
     if (isMergedKey(objectKey)) return false;
     const object = this.#options.replacements.describeObject(objectKey);
@@ -274,8 +296,9 @@ export class Merger {
   }
 
   /**
-   * One pass over the oldest `inputs`, as many as their indexes fit in memory. Rejects with a Trouble when the store or the log do not
-   * answer, or with `signal.reason`. `mustCompress`: as in `Pass`.
+   * Merges the oldest of the objects `inputs`. It takes as many objects as there is memory for their indexes. With `mustCompress`, blocks
+   * that uploads left uncompressed are compressed even if CPU time is scarce. Rejects with a Trouble if the object store or the metadata
+   * log fails, or with `signal.reason`.
    */
   async merge(
     streams: readonly MergeStream[],
@@ -307,7 +330,10 @@ export class Merger {
     }
   }
 
-  /** Writes one object with the checkpoints. Answers for each whether it has taken the old one's place. Rejects as `merge` does. */
+  /**
+   * Writes one object with new content for the producer state checkpoints of some partitions. Returns for each checkpoint whether it has
+   * replaced the old one. Rejects with a Trouble if the object store or the metadata log fails, or with `signal.reason`.
+   */
   async restate(checkpoints: readonly RestatedCheckpoint[], signal: AbortSignal): Promise<readonly boolean[]> {
     const { writer, replacements, crc32c } = this.#options;
     const sections = checkpoints.map(({ stream, place, bytes }) => ({
@@ -322,12 +348,15 @@ export class Merger {
     return await replacements.replaceRanges(request);
   }
 
-  /** Undefined: the object is missing or its index is damaged. Rejects with a store Trouble. */
+  /**
+   * Reads the index of a segment object. Returns undefined if the object is missing or its index is damaged. Rejects if the object store
+   * fails.
+   */
   async readIndex(key: string, signal: AbortSignal, tailBytes = SHORT_TAIL_BYTES): Promise<SegmentIndex | undefined> {
     if (this.#damaged.listSkipped(key)?.has(WHOLE_OBJECT)) return undefined;
     const read = (): Promise<SegmentIndex | undefined> => readIndex(this.#options, key, tailBytes, signal);
     try {
-      // What was damaged on its way here is whole when it is read again.
+      // An index that looks damaged is read a second time, because it may only have been corrupted in transit.
       const index = await read().catch((error: unknown) => (isUnreadable(error) ? read() : Promise.reject(error)));
       const isReferenced = (this.#options.replacements.describeObject(key)?.references ?? 0) > 0;
       if (index === undefined && isReferenced) this.#noteDamage(undefined, key, `segment object ${key} is missing`);
@@ -358,7 +387,10 @@ export class Merger {
     return { keys: chosen, indexBytes };
   }
 
-  /** Without those that are gone or damaged: reads report those to their readers. */
+  /**
+   * Reads the indexes of a merge's input objects, until they take more than `maxBytes`. Missing and damaged objects are left out. Consumers
+   * that read such an object get the error themselves.
+   */
   async #readIndexes(keys: readonly string[], maxBytes: number, signal: AbortSignal): Promise<ReadonlyMap<string, SegmentIndex>> {
     const indexes = new Map<string, SegmentIndex>();
     let heldBytes = 0;
@@ -399,18 +431,26 @@ export class Merger {
       .flatMap((run) => planRun(run, (key) => indexes.get(key)!, sizes, keepFrom))
       .map((run) => ({ ...run, isAlone: isAlone(run.ranges) }));
     if (chosen !== undefined) return planned.filter((run) => run.ranges.length > 1 || run.isAlone);
-    // A run spans an eighth of what retention keeps at most, so a stream whose uploads make several runs has a short retention.
+    // A merged range spans at most an eighth of what retention keeps. So if the uploads of one merge interval already make several ranges,
+    // the partition has a short retention.
     const isShortLived =
       found.length > 1 && Number.isFinite(Math.min(limits.maxSpanMs, limits.maxBytes)) && !isMergedKey(found[0]![0]!.objectKey);
     return planned.map((run) => ({ ...run, isShortLived }));
   }
 
-  /** A fork's checkpoint is its source's until it has one of its own. Whoever opens the fork must be able to tell them apart. */
+  /**
+   * Returns whether merging may copy a partition's producer state checkpoint to a new object. A cloned partition uses its source's
+   * checkpoint until it has its own. That checkpoint is not copied, because whoever opens the clone must be able to tell that it is the
+   * source's.
+   */
   #canMove(stream: StreamId, { storedAs, objectKey }: CheckpointPlace): boolean {
     return storedAs === undefined && this.canCopy(stream, objectKey);
   }
 
-  /** A pack is read while the objects of the one before are written and committed. */
+  /**
+   * Merges the planned ranges, one group (pack) at a time. The input of a pack is downloaded while the objects of the previous pack are
+   * uploaded and recorded in the metadata log.
+   */
   async #mergePacks(packs: AsyncIterable<readonly PlannedRun[]>, pass: Pass): Promise<void> {
     const { clock, limiter } = this.#options;
     try {
@@ -426,7 +466,10 @@ export class Merger {
     await Promise.all(pass.commits);
   }
 
-  /** Returns the bytes of the pack's objects when their writes have begun. */
+  /**
+   * Downloads the input for one group of planned ranges, and builds the new objects. Resolves with their total size once their uploads have
+   * begun.
+   */
   async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
     const { buffers, limiter } = this.#options;
     const runs = packed.filter((run) => this.#isCurrent(run));
@@ -458,7 +501,8 @@ export class Merger {
   }
 
   /**
-   * Commits in one event-loop iteration, so that the objects share a slot of the metadata log. A failed object does not stop the others.
+   * Records uploaded objects in the metadata log. All are submitted in one event-loop iteration, so that they share one log entry. If one
+   * object has failed, the others are still recorded.
    */
   async #commit(writes: readonly Promise<ObjectReplacement>[], pass: Pass): Promise<void> {
     const { replacements } = this.#options;
@@ -475,7 +519,10 @@ export class Merger {
     for (const result of await Promise.allSettled(written.map(commit))) if (result.status === "rejected") throw result.reason;
   }
 
-  /** Deleted topics and expired ranges are not worth the copy. */
+  /**
+   * Returns whether the input of a planned merge is still in use. If the topic was deleted or the records have expired since the plan was
+   * made, they are not worth copying.
+   */
   #isCurrent({ stream, ranges, checkpoint }: PlannedRun): boolean {
     const port = this.#options.ranges;
     const [first] = ranges;
@@ -483,7 +530,7 @@ export class Merger {
     return port.findRange(stream, first.baseOffset)?.objectKey === first.objectKey;
   }
 
-  /** Without the runs that turn out to be damaged. Undefined: all are. */
+  /** Builds one merged segment object. Ranges whose input turns out to be damaged are left out. Returns undefined if all are damaged. */
   async #build(runs: readonly PlannedRun[], input: InputBytes, pass: Pass): Promise<Output | undefined> {
     const { jobs, zstdLevel, buffers } = this.#options;
     const isOwed = runs.some(({ joins }) => joins.some(hasYielded));
@@ -503,7 +550,10 @@ export class Merger {
     }
   }
 
-  /** Undefined: an input is missing or damaged. `catchesUp`: a join that has yielded is compressed. */
+  /**
+   * Returns the blocks of one merged offset range, or undefined if an input is missing or damaged. If `catchesUp` is true, blocks that an
+   * upload left uncompressed for lack of CPU time are compressed now.
+   */
   async #join(run: PlannedRun, input: InputBytes, catchesUp: boolean, job: RunningJob<MergeJob>): Promise<OutputBlock[] | undefined> {
     const { stream } = run;
     const missing = run.ranges.filter(({ objectKey }) => input.missing.has(objectKey));
@@ -523,7 +573,10 @@ export class Merger {
     return blocks;
   }
 
-  /** Undefined: the run moves none, or it is gone or damaged. */
+  /**
+   * Reads the producer state checkpoint that moves to the new object with a merged range. Returns undefined if none moves, or if it is
+   * missing or damaged.
+   */
   async #readCheckpoint({ stream, checkpoint }: PlannedRun, pass: Pass): Promise<Uint8Array | undefined> {
     const index = checkpoint && pass.indexes.get(checkpoint.objectKey);
     const entry = index?.findStream(stream);
@@ -537,7 +590,7 @@ export class Merger {
     }
   }
 
-  /** Without a stream, nothing in the object can be read. */
+  /** Records and logs that a partition's data in an object is damaged. If `stream` is undefined, the whole object is unreadable. */
   #noteDamage(stream: StreamId | undefined, objectKey: string, message: string): void {
     const part = stream === undefined ? WHOLE_OBJECT : streamKey(stream);
     if (!this.#damaged.add(objectKey, part)) return;
@@ -552,7 +605,7 @@ export class Merger {
 
 const storedBytesOf = (runs: readonly PlannedRun[]): number => runs.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
 
-/** Its rejection is handled later. */
+/** Keeps a promise that is awaited only later from causing an unhandled rejection meanwhile. */
 function markHandled<Result>(promise: Promise<Result>): Promise<Result> {
   promise.catch(() => undefined);
   return promise;

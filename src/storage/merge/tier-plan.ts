@@ -1,20 +1,27 @@
 /**
- * Chooses which merged offset ranges of a partition are merged again, so that its metadata stays small however long it lives. Pure.
+ * Chooses which merged offset ranges of a partition are merged again, so that its metadata stays small however long it lives. The code has
+ * no side effects.
  *
- * Two rules bound the bytes that are written again:
- * - Tiny ranges are joined when 16 lie side by side and none is more than an eighth of the result. A byte is therefore copied once for each
- *   factor of eight between its first range and the limit for tiny ranges.
- * - Larger ranges are joined only when the stream has too many, and then to the size of a whole object. That is the last copy of their
- *   bytes. Large ranges are never joined.
+ * Two rules limit how often a byte is rewritten:
+ * - Tiny ranges are joined when there are at least 16 in a row and none is more than an eighth of the result. So a byte is copied again
+ *   only when its range grows eightfold, until the range no longer counts as tiny.
+ * - Larger ranges are joined only when the partition has too many ranges, and then up to the size of a whole object. Their bytes are not
+ *   copied again after that. Ranges that count as large are never joined.
  */
 import type { CommittedRange } from "../ports.ts";
 import { findRuns, MAX_RUN_SHARE, type MergeLimits, sizeOf } from "./merge-plan.ts";
 
 type Run = readonly CommittedRange[];
 
-/** A stream may have this many small ranges, plus one for each large range. 360 uploads that wait for their first merge come on top. */
+/**
+ * A partition may have this many small offset ranges, plus one for each of its large ranges, before more are merged. Ranges that await
+ * their first merge, up to 360 uploads, are not counted.
+ */
 export const SPARE_RANGES = 600;
-/** A stream that has too many ranges is brought this far below the limit, so that the next ranges cause no work. */
+/**
+ * If a partition has too many offset ranges, merging reduces their number to this many below the limit. The next few new ranges then cause
+ * no further merge.
+ */
 const SLACK_RANGES = 16;
 const FULL_RANGE_BYTES = 64 * 1024 * 1024;
 const TINY_SHARE = 1 / 256;
@@ -24,16 +31,19 @@ const TIER_GROWTH = 8;
 export interface TierOptions {
   readonly limits: MergeLimits;
   readonly objectBytes: number;
-  /** All ranges that are not large count as tiny. Default: false. */
+  /**
+   * True if the cluster has very many partitions and offset ranges. Every range that is not large then counts as tiny, and so is merged
+   * sooner. The default is false.
+   */
   readonly isCrowded?: boolean;
   readonly isLarge: (range: CommittedRange) => boolean;
-  /** The range waits for its first merge. */
+  /** Returns whether an offset range is still in the object in which it was uploaded, and awaits its first merge. */
   readonly isPending: (range: CommittedRange) => boolean;
-  /** False for a damaged range. */
+  /** Returns whether merging may read an offset range. It is false for a damaged range. */
   readonly canCopy: (range: CommittedRange) => boolean;
 }
 
-/** Runs of consecutive `ranges` that each become one range. */
+/** Chooses the offset ranges of a partition to merge again. Each list in the result has consecutive ranges that become one range. */
 export function planTiers(ranges: Run, options: TierOptions): readonly Run[] {
   const { limits, isLarge, isPending, canCopy } = options;
   const fullBytes = Math.min(options.objectBytes, FULL_RANGE_BYTES);
@@ -48,11 +58,15 @@ export function planTiers(ranges: Run, options: TierOptions): readonly Run[] {
   const group = (within: MergeLimits): Run[] => findRuns(ranges, isBelow(fullBytes), within).flatMap((run) => fill(run, fullBytes));
   const groups = group(limits);
   const isEnough = groups.reduce((saved, { length }) => saved + length - 1, 0) >= excess;
-  // Producers choose the timestamps. When these jump about, the limit on a range's time span gives way.
+  // The limit on a merged range's time span is ignored if it keeps too few ranges from being merged. That happens if the records'
+  // timestamps, which producers choose, are far out of order.
   return selectCheapest(isEnough ? groups : group({ ...limits, maxSpanMs: Number.POSITIVE_INFINITY }), excess + SLACK_RANGES);
 }
 
-/** Leaves out the ranges that would be copied again for little growth. */
+/**
+ * Selects the parts of a list of consecutive offset ranges that are worth merging. A range that is more than an eighth of the result is
+ * left out, because it would be copied again and grow only a little.
+ */
 function selectSimilar(run: Run): Run[] {
   if (run.length < TIER_RANGES) return [];
   const maxBytes = sizeOf(run) / TIER_GROWTH;
@@ -65,7 +79,7 @@ function selectSimilar(run: Run): Run[] {
   return parts.flatMap(selectSimilar);
 }
 
-/** Divides a run into groups that have just reached `fullBytes`. */
+/** Divides a list of consecutive offset ranges into groups to merge. A group ends as soon as it has reached `fullBytes`. */
 function fill(run: Run, fullBytes: number): Run[] {
   const groups: CommittedRange[][] = [[]];
   let bytes = 0;
@@ -81,8 +95,9 @@ function fill(run: Run, fullBytes: number): Run[] {
 }
 
 /**
- * The groups that save `count` ranges for the fewest bytes, in offset order. Among groups of about the same price the newest win. They stay
- * the longest, and partitions that share objects choose the same objects.
+ * Chooses the groups of offset ranges whose merging removes `count` ranges while copying the fewest bytes. The result is in offset order.
+ * Among groups of about the same cost, the newest are preferred. Retention keeps those the longest, and partitions that share objects then
+ * choose the same objects.
  */
 function selectCheapest(groups: readonly Run[], count: number): Run[] {
   const priced = groups.map((run, at) => ({ run, at, price: Math.floor(Math.log2(1 + sizeOf(run) / (run.length - 1)) / 2) }));

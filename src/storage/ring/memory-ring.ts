@@ -1,21 +1,26 @@
 /**
- * The memory ring: one fixed mapping that is the WAL's write buffer and the tail-read cache. Positions are counted in blocks and only rise
- * (block p lies at p mod capacity), so that whether a position still holds its bytes is a comparison.
+ * The memory ring is a circular buffer of fixed size. It is both the WAL's write buffer and the cache for reads of recent records.
+ * Positions are counted in blocks and only increase. Block p is stored at p modulo the capacity, so one comparison tells whether it was
+ * overwritten.
  *
- * Invariants: [tail, head) may not be overwritten (its write is open or in flight); [head - capacity, tail) is the read cache; the ring
- * never wraps inside a claim. Views are for the synchronous section that made them. Whoever copies later asks
- * `holds` after the copy.
+ * - The blocks in [tail, head) must not be overwritten, because their WAL write is still being filled or is in flight.
+ * - The blocks in [head - capacity, tail) are the read cache.
+ * - The blocks of one `claim` never wrap around the end of the buffer.
+ * - A view of the ring is valid only until the caller yields to the event loop. Code that copies later must call `holds` after the copy.
  *
- * Neighbours: `wal/group-commit-wal.ts`, its only writer, and before it the recovery scan (`wal/scan.ts`). Ring positions have nothing to
- * do with places on the device.
+ * The recovery scan (`wal/scan.ts`) writes to the ring first. After that, `wal/group-commit-wal.ts` is its only writer. Positions in the
+ * ring are unrelated to positions on the device.
  */
 import { assert } from "../../base/assert.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 
-/** What a reused block is filled with under `poisonReused`. */
+/** The byte with which a block of the ring is filled before it is reused, if the test option `poisonReused` is set. */
 export const POISON_BYTE = 0xdb;
 
-/** A huge page. The first write to one waits until the kernel has cleared it, which can take milliseconds in a virtual machine. */
+/**
+ * The ring's memory is faulted in ahead of its use, in steps of this many blocks, which is one huge page. The first write to a huge page
+ * waits until the kernel has cleared it, which can take milliseconds in a virtual machine.
+ */
 const STEP_BLOCKS = (2 * 1024 * 1024) / WAL_BLOCK_BYTES;
 const AHEAD_BLOCKS = 2 * STEP_BLOCKS;
 
@@ -24,14 +29,17 @@ export class MemoryRing {
   readonly capacityBlocks: number;
   readonly #poisonReused: boolean;
   readonly #populate: ((part: Uint8Array) => void) | undefined;
-  /** First block not yet claimed. */
+  /** The position of the first block in the ring that has not been claimed for a write yet. */
   #head = 0;
-  /** First block whose bytes may not be overwritten yet. */
+  /** The position of the oldest block in the ring that must not be overwritten yet. */
   #tail = 0;
-  /** First block that `populate` has not received. The first step is left out, so that a broker that has written little stays small. */
+  /**
+   * The first block of the ring whose memory has not been faulted in by `populate` yet. The first 2 MiB are skipped, so that a broker that
+   * has written little uses little memory.
+   */
   #populatedEnd = STEP_BLOCKS;
 
-  /** `populate` receives each part of the memory once, shortly before the first lap reaches it. */
+  /** `populate` is called once for each part of `memory`, shortly before the ring first writes there, so that it can fault the pages in. */
   constructor(memory: Uint8Array, poisonReused: boolean, populate?: (part: Uint8Array) => void) {
     assert(memory.length > 0 && memory.length % WAL_BLOCK_BYTES === 0, `ring size is not whole blocks: ${memory.length}`);
     this.bytes = Buffer.from(memory.buffer, memory.byteOffset, memory.byteLength);
@@ -44,22 +52,25 @@ export class MemoryRing {
     return this.#head;
   }
 
-  /** Blocks that may not be overwritten now. */
+  /** The number of blocks in the ring that must not be overwritten yet. */
   get heldBlocks(): number {
     return this.#head - this.#tail;
   }
 
-  /** Blocks from `head` to the end of the mapping: how long a claim can become before it would wrap. */
+  /** The number of blocks from `head` to the end of the buffer. That is the most that can be claimed without wrapping around. */
   get contiguousBlocks(): number {
     return this.capacityBlocks - (this.#head % this.capacityBlocks);
   }
 
-  /** Byte place of a position in `bytes`. */
+  /** Returns the index in `bytes` at which the block with the given ring position begins. */
   placeOf(block: number): number {
     return (block % this.capacityBlocks) * WAL_BLOCK_BYTES;
   }
 
-  /** Takes the next `blocks`; the caller has made sure that they may be reused. They do not wrap. */
+  /**
+   * Claims the next `blocks` blocks of the ring for a write. The caller must have checked that they may be overwritten, and that they do
+   * not wrap around the end of the buffer.
+   */
   claim(blocks: number): void {
     assert(blocks <= this.contiguousBlocks, "a claim wraps the ring");
     assert(this.heldBlocks + blocks <= this.capacityBlocks, "a claim overwrites blocks that are not durable");
@@ -79,12 +90,15 @@ export class MemoryRing {
     }
   }
 
-  /** Leaves the rest of the mapping unused, so that the next claim begins at its start. */
+  /** Skips the blocks up to the end of the ring's buffer, so that the next claim begins at the buffer's start. */
   skipToStart(): void {
     if (this.#head % this.capacityBlocks !== 0) this.claim(this.contiguousBlocks);
   }
 
-  /** Takes whole blocks that are durable, for reads only. Returns their position; -1: they are longer than the ring. */
+  /**
+   * Copies whole blocks that are already durable into the ring, as a cache for reads. Returns their position, or -1 if they are larger than
+   * the ring.
+   */
   keep(blocks: Uint8Array): number {
     const count = blocks.length / WAL_BLOCK_BYTES;
     if (count > this.capacityBlocks) return -1;
@@ -96,19 +110,20 @@ export class MemoryRing {
     return position;
   }
 
-  /** Everything below `block` may be overwritten from now on (and is readable until it is). */
+  /** Allows the ring to overwrite all blocks below the position `block`. They stay readable until that happens. */
   release(block: number): void {
     assert(block >= this.#tail && block <= this.#head, "release out of order", block, this.#tail);
     this.#tail = block;
   }
 
-  /** The bytes from `offset` on, counted from the start of `block`, are not overwritten. */
+  /** Returns whether the ring still has the data that begins `offset` bytes after the start of `block`, so that it was not overwritten. */
   holds(block: number, offset: number): boolean {
     return block + Math.floor(offset / WAL_BLOCK_BYTES) >= this.#head - this.capacityBlocks;
   }
 
   /**
-   * Bytes [offset, offset + length) counted from the start of `block`; undefined when a part of them was overwritten. They must not wrap.
+   * Returns a view of the `length` bytes that begin `offset` bytes after the start of `block`. Returns undefined if any of them was
+   * overwritten. The bytes must not wrap around the end of the ring's buffer.
    */
   tryView(block: number, offset: number, length: number): Uint8Array | undefined {
     if (!this.holds(block, offset)) return undefined;

@@ -1,6 +1,7 @@
 /**
- * Checks every byte of a segment object: CRCs, places, directories, and that no byte lies outside of them. It finds all damaged
- * parts, for `weir audit` and `weir object inspect`.
+ * Checks every byte of a segment object, for `weir audit` and `weir object inspect`. It verifies the checksums, the position of each part
+ * and the list of batches in each block. It also checks that there are no bytes between the parts. It reports all damaged parts, not only
+ * the first.
  */
 import { allocateUnfilled, freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -12,12 +13,12 @@ import * as format from "./segment-format.ts";
 import { describeBlock, SegmentIndex, type StreamEntry } from "./segment-index.ts";
 
 export interface CheckedSegment {
-  /** undefined: footer or index are damaged, so nothing in the object can be read. */
+  /** The object's index. It is undefined if the footer or the index is damaged, in which case nothing in the object can be read. */
   readonly index: SegmentIndex | undefined;
-  /** Each names the part. */
+  /** One error for each damaged part of the object. Its message names that part. */
   readonly damage: readonly Trouble[];
   readonly damagedBlocks: ReadonlySet<number>;
-  /** By number of the stream entry. */
+  /** The partitions whose producer state checkpoint is damaged, by their position in the object's index. */
   readonly damagedCheckpoints: ReadonlySet<number>;
 }
 

@@ -1,13 +1,13 @@
 /**
- * Decides how blocks are compressed when processors are scarce. Compression gets the processor time that everything else leaves, less a
- * reserve. Unused time is saved up for one object, because uploads come in bursts. When half of that is spent, zstd's level 1 is used. When
- * all is spent, blocks are stored as they are, and merging compresses them later.
+ * Decides how strongly uploads compress their blocks when CPU time is scarce. Compression gets the CPU time that everything else leaves,
+ * minus a reserve. Unused time is saved up, to about what one object needs, because uploads come in bursts. When half of the saved time is
+ * spent, zstd level 1 is used. When all is spent, blocks are stored uncompressed, and merging compresses them later.
  *
- * The processors are read only when somebody asks, so an idle broker runs no timer.
+ * CPU usage is sampled only when a caller asks for a decision, so an idle broker runs no timer.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** As in `machine/processor.ts`. */
+/** Reports the number of available cores, the CPU time that was used, and the machine's idle time. `machine/processor.ts` implements it. */
 export interface ProcessorTimes {
   readCores(): number;
   readUsedMs(): number;
@@ -16,9 +16,9 @@ export interface ProcessorTimes {
 
 export interface CompressionBudgetOptions {
   readonly clock: Clock;
-  /** Undefined: compression never yields. */
+  /** The source of CPU usage figures. If it is undefined, uploads always compress at the configured level, however busy the CPUs are. */
   readonly yieldsTo?: ProcessorTimes | undefined;
-  /** 0: nothing is compressed. */
+  /** The configured zstd level for segment objects. With 0, nothing is compressed. */
   readonly segmentZstdLevel: number;
   readonly uploadSizeBytes: number;
 }
@@ -29,20 +29,28 @@ interface Sample {
   readonly idleMs: number;
 }
 
-/** zstd's negative levels save a third of the time and nearly double the bytes. Merging could not recognize their blocks either. */
+/**
+ * The zstd level that uploads use when CPU time is scarce. zstd's negative levels would save a third of the time, but nearly double the
+ * size. Merging also could not recognize their blocks to compress them better later.
+ */
 const FAST_LEVEL = 1;
-/** The kernel counts idle time in steps of 10 ms. */
+/** The shortest interval between two samples of CPU usage. It must be well above 10 ms, the step in which the kernel counts idle time. */
 const SAMPLE_MS = 100;
-/** Left idle for requests: this share of the cores, and one core at most. */
+/** The share of the cores that compression leaves idle for handling requests. The reserve is at most one core. */
 const RESERVE_SHARE = 0.3;
-/** Always granted. A broker with little to compress gains nothing by yielding to a busy neighbour. */
+/**
+ * The CPU time, in cores, that compression may always use. A broker with little to compress gains nothing by giving way to other busy
+ * processes on its machine.
+ */
 const MIN_CORES = 0.1;
-/** Uploads compress on four threads. If they needed all of them, they would fall behind. */
+/**
+ * The most CPU time, in cores, that compression may use. Uploads compress on four threads, and would fall behind if they needed all four.
+ */
 const MAX_CORES = 3;
-/** About twice what level 1 takes on a slow core. */
+/** How much CPU time compression may save up for each byte of an upload. It is about twice what zstd level 1 takes on a slow core. */
 const SAVED_MS_PER_BYTE = 6 / (1024 * 1024);
 const MIN_SAVED_MS = 200;
-/** `hasRoom` is an average over about this time. */
+/** The time over which the spare CPU capacity is averaged for `hasRoom`. */
 const ROOM_MS = 5_000;
 
 export class CompressionBudget {
@@ -50,9 +58,9 @@ export class CompressionBudget {
   readonly #options: CompressionBudgetOptions;
   readonly #maxSavedMs: number;
   #savedMs: number;
-  /** Since the last sample. */
+  /** The CPU time that compression has used since CPU usage was last sampled. */
   #spentMs = 0;
-  /** Idle cores beyond the reserve. */
+  /** A moving average of the number of idle cores, minus the reserve for requests. It is negative if CPU time is scarce. */
   #roomCores = 0;
   #last: Sample | undefined;
 
@@ -63,21 +71,21 @@ export class CompressionBudget {
     this.#savedMs = this.#maxSavedMs;
   }
 
-  /** For the next blocks of an upload. 0: they are stored as they are. */
+  /** Returns the zstd level for the next blocks of an upload. With 0, they are stored uncompressed. */
   chooseLevel(): number {
     this.#sample();
     if (this.#savedMs > this.#maxSavedMs / 2) return this.level;
     return this.#savedMs > 0 ? Math.min(this.level, FAST_LEVEL) : 0;
   }
 
-  /** Compression for an upload has taken this processor time. */
+  /** Charges the budget for CPU time that the compression of an upload has used. */
   spend(cpuMs: number): void {
     if (this.#options.yieldsTo === undefined) return;
     this.#savedMs -= cpuMs;
     this.#spentMs += cpuMs;
   }
 
-  /** Whether blocks that uploads have left uncompressed can be compressed now. */
+  /** Returns whether there is spare CPU time now to compress blocks that uploads have left uncompressed. */
   hasRoom(): boolean {
     return this.chooseLevel() > 0 && this.#roomCores >= 0;
   }
@@ -92,9 +100,10 @@ export class CompressionBudget {
     if (last === undefined) return;
     const passedMs = atMs - last.atMs;
     const cores = processor.readCores();
-    // A quota can be used up on an idle machine, and neighbours can use up the machine.
+    // The spare CPU time is the lower of two figures. The process can use up its CPU quota on an idle machine, and other processes can use
+    // up the machine while the quota is not reached.
     const quotaLeft = cores - (now.usedMs - last.usedMs) / passedMs;
-    // The kernel's count of idle time can step back.
+    // The kernel's counter of idle time can go backwards, so a negative difference counts as 0.
     const machineLeft = Math.max(now.idleMs - last.idleMs, 0) / passedMs;
     const roomCores = (Number.isNaN(machineLeft) ? quotaLeft : Math.min(quotaLeft, machineLeft)) - Math.min(1, RESERVE_SHARE * cores);
     const grantedCores = Math.min(Math.max(roomCores + this.#spentMs / passedMs, MIN_CORES), MAX_CORES);

@@ -1,6 +1,7 @@
 /**
- * The uncompressed content of one block of a segment object: a directory of record batches, then the batches (`segment-format.ts`). Merging
- * fills a new one, and a reader opens one over decompressed bytes. Uploads write the directory straight into their object.
+ * The uncompressed content of one block of a segment object. It is a directory with the offsets, timestamp and length of each record batch,
+ * followed by the batches (`segment-format.ts`). Merging uses this class to fill a new block, and readers use it to access a decompressed
+ * one. Uploads write the directory directly into their object instead.
  */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
@@ -8,20 +9,26 @@ import { findFirstIndex } from "../../base/collections/lists.ts";
 import { getInt64, getUint64, setInt64, setUint64 } from "./integers.ts";
 import { BATCH_ENTRY_BYTES, BLOCK_HEADER_BYTES, segmentDamaged } from "./segment-format.ts";
 
-/** Raw bytes of a block with `batchCount` batches of `payloadBytes` together. */
+/** Returns the uncompressed size of a block with `batchCount` record batches whose total size is `payloadBytes`. */
 export function rawBlockBytes(batchCount: number, payloadBytes: number): number {
   return BLOCK_HEADER_BYTES + BATCH_ENTRY_BYTES * batchCount + payloadBytes;
 }
 
-/** Whether the batch at bytes[start] was compressed by its producer. The layer above knows the batch header. */
+/**
+ * A function that returns whether the producer has compressed the record batch that begins at `bytes[start]`. A higher layer supplies it,
+ * because storage does not know Kafka's batch header.
+ */
 export type IsBatchCompressed = (bytes: Uint8Array, start: number) => boolean;
 
-/** For the block that begins at `start`. */
+/** Writes the number of record batches into the header of the block that begins at `start`. */
 export function writeBatchCount(view: DataView, start: number, batchCount: number): void {
   view.setUint32(start, batchCount);
 }
 
-/** Enters batch `i` of `n` in the directory of the block that begins at `start`. */
+/**
+ * Writes the offsets, timestamp and length of batch number `i` into the directory of a block. The block begins at `start`, and has `n`
+ * batches.
+ */
 export function writeBatchEntry(
   view: DataView,
   start: number,
@@ -56,8 +63,8 @@ export class DataBlock {
   }
 
   /**
-   * A block to fill: `addBatch` once for each batch in order, and the caller copies the batch's bytes to the place it returns. It lies at
-   * the start of `memory`, which holds anything and is written in full.
+   * Creates an empty block at the start of `memory`. To fill it, call `addBatch` once for each batch in order, and copy the batch's bytes
+   * to the position that it returns. `memory` need not be zeroed, because every byte of the block gets written.
    */
   static create(
     batchCount: number,
@@ -70,7 +77,7 @@ export class DataBlock {
     return block;
   }
 
-  /** Enters batch `i` in the directory; returns where its `length` bytes belong in `bytes`. */
+  /** Writes the directory entry of batch number `i`. Returns the position in `bytes` to which the caller must copy the batch. */
   addBatch(i: number, baseOffset: number, lastOffset: number, maxTimestampMs: number, length: number): number {
     writeBatchEntry(this.#view, 0, this.batchCount, i, baseOffset, lastOffset, maxTimestampMs, length);
     const start = this.#starts[i] ?? 0;
@@ -79,7 +86,10 @@ export class DataBlock {
     return start;
   }
 
-  /** Opens raw content whose CRC has been checked; every field is checked again, for the writer may have been wrong. */
+  /**
+   * Opens the uncompressed bytes of a block whose checksum has been verified. Every field is still validated against the object's index,
+   * because the writer may have had a bug.
+   */
   static open(bytes: Uint8Array, baseOffset: number, endOffset: number, batchCount: number, objectKey: string, part: string): DataBlock {
     const damaged = (detail: string) => segmentDamaged(objectKey, part, detail);
     if (bytes.length < rawBlockBytes(1, 1)) throw damaged("too short for a directory");
@@ -116,7 +126,7 @@ export class DataBlock {
     return this.#starts[i] ?? 0;
   }
 
-  /** Number of the batch that contains `offset`, else of the first above it; `batchCount` when there is none. */
+  /** Returns the index of the batch that contains `offset`, or else of the first batch above it. Returns `batchCount` if there is none. */
   findBatch(offset: number): number {
     return findFirstIndex(0, this.batchCount, (batch) => this.lastOffset(batch) >= offset);
   }

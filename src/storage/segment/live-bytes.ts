@@ -4,7 +4,7 @@ import { BLOCK_ENTRY_BYTES, STREAM_ENTRY_BYTES } from "./segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "./segment-index.ts";
 
 export interface UsedPart {
-  /** The stream under which the object holds the part. */
+  /** The partition under whose id the object stores this data. For a cloned topic, that is the source's partition. */
   readonly storedAs: StreamId;
   readonly isCheckpoint: boolean;
   /** Records in [fromOffset, endOffset) are in use. */
@@ -12,16 +12,19 @@ export interface UsedPart {
   readonly endOffset: number;
 }
 
-/** The first record of a stream that the object holds for nobody. */
+/** The first offset of a partition's first block in the object that is no longer fully in use. */
 export interface UnusedRecord {
   readonly stream: StreamId;
   readonly offset: number;
 }
 
 export interface Liveness {
-  /** The object's size, if all of it is in use. A block that is partly in use counts by its share of offsets. */
+  /**
+   * How many of the object's bytes are still in use. It equals the object's size if nothing is unused. A block that is partly in use counts
+   * in proportion to its used offsets.
+   */
   readonly liveBytes: number;
-  /** A block holds used and unused records. */
+  /** True if a block of the object holds both records that are in use and records that are not. */
   readonly hasCutBlock: boolean;
   readonly unused: readonly UnusedRecord[];
 }
@@ -49,7 +52,10 @@ export function measureObject(index: SegmentIndex, parts: readonly UsedPart[]): 
   return { liveBytes: index.objectSizeBytes - deadBytes, hasCutBlock, unused };
 }
 
-/** `spans` are in the order of their first offsets. Those of a topic and its forks overlap. */
+/**
+ * Counts the offsets of a block that at least one of `spans` covers. `spans` must be sorted by their first offset. They can overlap,
+ * because a topic and its clones use the same records.
+ */
 function countUsedOffsets({ baseOffset, endOffset }: BlockEntry, spans: readonly UsedPart[]): number {
   let count = 0;
   let countedEnd = baseOffset;

@@ -7,17 +7,17 @@ import { DataBlock } from "./data-block.ts";
 import { CODEC_NONE, CODEC_ZSTD, segmentDamaged } from "./segment-format.ts";
 import { type BlockEntry, describeBlock } from "./segment-index.ts";
 
-/** Plain data, so that a job can receive it. */
+/** A block of a segment object as it was downloaded, before decompression. It is plain data, so that it can be passed to another thread. */
 export interface StoredBlock {
   readonly objectKey: string;
   readonly entry: BlockEntry;
-  /** It may be a view of a larger read. */
+  /** The block's bytes as the object stores them. This may be a view into a larger downloaded buffer. */
   readonly stored: Uint8Array;
 }
 
 /**
- * The block lies at the start of `memory`, which has room for `entry.rawBytes`, holds anything, and is nobody else's until this settles.
- * Rejects with Trouble "segment-damaged" that names the block.
+ * Verifies a downloaded block, and decompresses it to the start of `memory`. `memory` must have at least `entry.rawBytes`, and need not be
+ * zeroed. Nobody else may use it until the call has finished. Rejects with the Trouble "segment-damaged", whose message names the block.
  */
 export async function openBlock(
   stream: StreamId,

@@ -6,19 +6,25 @@ import type { CommittedRangesPort } from "../ports.ts";
 import { FOOTER_BYTES, SEGMENT_TAIL_BYTES } from "./segment-format.ts";
 import { SegmentIndex } from "./segment-index.ts";
 
-/** Holds the index of an object with 64 MiB of full blocks and a hundred streams. */
+/**
+ * How many bytes are fetched from the end of a segment object whose index is expected to be small. That is enough for the index of an
+ * object with 64 MiB of full blocks and a hundred partitions.
+ */
 export const SHORT_TAIL_BYTES = 32 * 1024;
 
 export interface IndexSource {
   readonly store: ObjectStore;
   readonly crc32c: Crc32c;
-  /** As `TailOptions.objectBytes` needs it. */
+  /**
+   * Supplies the sizes of segment objects from the metadata. A known size saves a request if the store cannot read the last bytes of an
+   * object directly (`TailOptions.objectBytes`).
+   */
   readonly ranges?: Pick<CommittedRangesPort, "getObjectBytes" | "isShared">;
 }
 
 /**
- * Asks for `tailBytes` first. A larger index costs a second request. Undefined: the object is not in the store. Rejects with a Trouble of
- * the store, or with one for which `isUnreadable` is true.
+ * Reads the index of a segment object, or returns undefined if the object does not exist. It first fetches the last `tailBytes` of the
+ * object. A larger index costs a second request. Rejects if the object store fails, or with an error for which `isUnreadable` is true.
  */
 export async function readIndex(
   { store, crc32c, ranges }: IndexSource,
@@ -30,13 +36,18 @@ export async function readIndex(
   return tail && SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, crc32c);
 }
 
-/** As `readIndex`, for an object of known size. Undefined also if the index is unreadable. */
+/**
+ * Reads the index of a segment object whose size is known. Returns undefined if the object does not exist, or if its index is unreadable.
+ */
 export function readIndexIfWhole(store: ObjectStore, crc32c: Crc32c, key: string, sizeBytes: number): Promise<SegmentIndex | undefined> {
   const source = { store, crc32c, ranges: { getObjectBytes: () => sizeBytes } };
   return readIndex(source, key, SHORT_TAIL_BYTES).catch((error: unknown) => (isUnreadable(error) ? undefined : Promise.reject(error)));
 }
 
-/** As `readIndex`. Returns the end of the object, with the whole index. */
+/**
+ * Fetches the end of a segment object, with its whole index. It first fetches `tailBytes`, and makes a second request if the index is
+ * larger. Returns undefined if the object does not exist.
+ */
 export async function readTail(
   store: ObjectStore,
   objectKey: string,
@@ -50,7 +61,10 @@ export async function readTail(
   return indexLength + FOOTER_BYTES > length ? await store.getTail(objectKey, SEGMENT_TAIL_BYTES, options) : tail;
 }
 
-/** The error is about the object's content. Asking again does not help. */
+/**
+ * Returns whether an error says that a segment object is damaged or has an unknown format version, as opposed to a failure of the object
+ * store.
+ */
 export function isUnreadable(error: unknown): error is Trouble {
   return error instanceof Trouble && (error.code === "segment-damaged" || error.code === "segment-version-unknown");
 }

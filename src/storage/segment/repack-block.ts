@@ -6,10 +6,16 @@ import { DataBlock, rawBlockBytes } from "./data-block.ts";
 import { CODEC_NONE, CODEC_ZSTD } from "./segment-format.ts";
 import type { FinishedBlock, SegmentWriter } from "./segment-writer.ts";
 
-/** Smaller blocks are not kept in the pool's memory, so that its list stays short. */
+/**
+ * The smallest block that is stored in a pooled buffer. Smaller blocks are allocated normally, so that the pool's list of buffers stays
+ * short.
+ */
 export const POOLED_FROM_BYTES = 64 * 1024;
 
-/** Free memory is kept for longer than the wait between two objects at the default limit of merging. */
+/**
+ * How long the buffer pool of merging and log compaction keeps unused memory. It is longer than the pause between two objects at the
+ * default rate limit of merging.
+ */
 export const REWRITE_MEMORY_IDLE_MS = 2_000;
 
 export interface RepackOptions {
@@ -26,11 +32,14 @@ export interface RepackedBatch {
 }
 
 export interface RepackedBlock extends FinishedBlock {
-  /** The pool's buffer that `stored` lies in. */
+  /** The pooled buffer that contains `stored`. It is undefined for a small block, which uses no pooled buffer. */
   readonly memory?: Uint8Array | undefined;
 }
 
-/** The block is compressed if that is wanted and makes it smaller. The batches are copied before the promise is returned. */
+/**
+ * Builds a new block from record batches. The block is compressed if `isCompressionWanted` is true and compression makes it smaller. The
+ * batches are copied before the promise is returned, so the caller can reuse their memory at once.
+ */
 export async function repackBlock(
   batches: readonly RepackedBatch[],
   leaderEpoch: number,
@@ -71,7 +80,10 @@ function copyStored(bytes: Uint8Array, buffers: BufferPool): Pick<RepackedBlock,
   return { stored: memory.subarray(0, bytes.length), memory };
 }
 
-/** Adds the block to an object, and returns its memory. Nobody reads `stored` after this. */
+/**
+ * Adds a block to the object that `writer` builds, and returns the block's buffer to the pool. The block's `stored` bytes must not be read
+ * afterwards.
+ */
 export function moveBlock({ memory, ...block }: RepackedBlock, writer: SegmentWriter, buffers: BufferPool): void {
   writer.addBlock(block);
   if (memory !== undefined) buffers.give(memory);

@@ -44,7 +44,7 @@
  *        8     4      stored bytes
  *       12     4      raw bytes (of the content drawn above)
  *       16     4      CRC32C of the stored bytes
- *       20     4      leader epoch (leader epoch) under which its batches were appended, signed
+ *       20     4      leader epoch under which its batches were appended, signed
  *       24     8      base offset of its first batch
  *       32     8      end offset: last offset of its last batch, plus one
  *       40     8      greatest timestamp in it, signed
@@ -80,7 +80,9 @@ export const BATCH_ENTRY_BYTES = 28;
 export const SEGMENT_TAIL_BYTES = 256 * 1024;
 export const INDEX_MAX_BYTES = SEGMENT_TAIL_BYTES - FOOTER_BYTES;
 
-/** A block is closed when its batches reach it; one larger batch is a block by itself. */
+/**
+ * The target size of a block's record batches. A block is closed when it reaches this size. A single larger batch gets a block of its own.
+ */
 export const BLOCK_TARGET_BYTES = 512 * 1024;
 
 export const CODEC_NONE = 0;
@@ -101,14 +103,19 @@ export function hasMagic(bytes: Uint8Array, position: number, magic: Uint8Array)
   return true;
 }
 
-/** `part` names what is damaged: "footer", "index", "block 3 of topic-0 [0, 17)", ... */
+/**
+ * Builds the error for a damaged segment object. `part` names what is damaged, such as "footer", "index" or "block 3 of topic-0 [0, 17)".
+ */
 export function segmentDamaged(objectKey: string, part: string, detail: string): Trouble {
   const message = `segment object ${objectKey}: ${part} is damaged: ${detail}`;
   const remedy = "Compare the object with a backup or another replica of the bucket; nothing was deleted.";
   return nonRetryable("segment-damaged", message, remedy);
 }
 
-/** `content`: what the metadata log says that it holds. */
+/**
+ * Builds the error for a segment object that is missing from the bucket. `content` describes what the object holds according to the
+ * metadata log.
+ */
 export function segmentMissing(objectKey: string, content: string): Trouble {
   return new Trouble({
     code: "segment-missing",
@@ -123,7 +130,7 @@ export function segmentVersionUnknown(objectKey: string, version: number): Troub
   return nonRetryable("segment-version-unknown", message, "Run the newer version that wrote it.");
 }
 
-/** Kafka's 22-character base64url form of a topic id as its 16 bytes. */
+/** Converts a topic id from Kafka's 22-character base64url form to its 16 bytes. */
 export function topicIdBytes(topicId: string): Buffer {
   return Buffer.from(topicId, "base64url");
 }

@@ -1,6 +1,7 @@
 /**
- * The index of one segment object, opened from the object's tail. Holds the index's bytes and reads entries in place: a cached index costs
- * its stored size. Footer and index CRCs, and every bound that a later read relies on, are checked once, at open.
+ * The index of one segment object, which is stored at the object's end. The class keeps the index's bytes and decodes entries on demand, so
+ * a cached index takes only its stored size. `open` verifies the checksums of the footer and the index, and every bound that a later read
+ * relies on.
  */
 import { assert } from "../../base/assert.ts";
 import { findFirstIndex } from "../../base/collections/lists.ts";
@@ -11,7 +12,7 @@ import * as format from "./segment-format.ts";
 import type { FinishedBlock } from "./segment-writer.ts";
 
 export interface BlockEntry extends Omit<FinishedBlock, "stored" | "codec"> {
-  /** Number of the block in its object: with the object's key, its identity. */
+  /** The position of the block among all blocks of its object, from 0. Together with the object's key, it identifies the block. */
   readonly number: number;
   readonly position: number;
   readonly storedBytes: number;
@@ -33,7 +34,7 @@ export class SegmentIndex {
   readonly streamCount: number;
   readonly blockCount: number;
   readonly objectSizeBytes: number;
-  /** Where the index begins: blocks and checkpoints lie below. */
+  /** The byte position in the object at which the index begins. All blocks and checkpoints come before it. */
   readonly position: number;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -54,8 +55,8 @@ export class SegmentIndex {
   }
 
   /**
-   * `tail` is the object's last SEGMENT_TAIL_BYTES (or all of it when it is smaller).
-   * Throws Trouble "segment-damaged" or "segment-version-unknown".
+   * Parses and verifies the index of a segment object. `tail` is the end of the object, and must contain the whole index. Throws the
+   * Trouble "segment-damaged" or "segment-version-unknown".
    */
   static open(objectKey: string, tail: Uint8Array, objectSizeBytes: number, crc32c: Crc32c): SegmentIndex {
     const damaged = (part: string, detail: string) => format.segmentDamaged(objectKey, part, detail);
@@ -132,7 +133,10 @@ export class SegmentIndex {
     };
   }
 
-  /** Where the object's first checkpoint begins; the others follow it, up to the index. */
+  /**
+   * The byte position of the object's first producer state checkpoint. The other checkpoints follow it, up to the index. If there is none,
+   * this is the position of the index.
+   */
   get checkpointsPosition(): number {
     for (let i = 0; i < this.streamCount; i += 1) {
       const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * i;
@@ -141,7 +145,10 @@ export class SegmentIndex {
     return this.position;
   }
 
-  /** A fetch of many cold partitions calls it hundreds of times, so it makes no view. */
+  /**
+   * Returns the index entry of a partition, or undefined if the object has none. The search allocates no views, because one Fetch request
+   * for old records of many partitions calls it hundreds of times.
+   */
   findStream(id: StreamId): StreamEntry | undefined {
     const wanted = toWords(id.topicId);
     let low = 0;
@@ -179,7 +186,10 @@ export class SegmentIndex {
     };
   }
 
-  /** Number of the stream's block that contains `offset`, else of the first above it; undefined when there is none. */
+  /**
+   * Returns the number of the partition's block that contains `offset`, or else of its first block above that offset. Returns undefined if
+   * there is none.
+   */
   findBlock(stream: StreamEntry, offset: number): number | undefined {
     const end = stream.firstBlock + stream.blockCount;
     const ends = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * this.streamCount + 32;
@@ -191,7 +201,10 @@ export class SegmentIndex {
     return first < end ? first : undefined;
   }
 
-  /** The stream's blocks from the one that holds `fromOffset` on, up to `endOffset`; undefined: the object has none there. */
+  /**
+   * Lists the partition's blocks that overlap the offsets [fromOffset, endOffset). Returns undefined if the object has no block of the
+   * partition that ends above `fromOffset`.
+   */
   listBlocks(id: StreamId, fromOffset: number, endOffset: number): BlockEntry[] | undefined {
     const stream = this.findStream(id);
     const first = stream && this.findBlock(stream, fromOffset);
@@ -218,7 +231,7 @@ function toWords(topicId: string): readonly number[] {
   return lastTopic.words;
 }
 
-/** "block 3 of AAAA-0 [17, 42)": how errors name it. */
+/** Returns the name of a block for error messages, such as "block 3 of AAAA-0 [17, 42)". */
 export function describeBlock(stream: StreamId, entry: BlockEntry): string {
   return `block ${entry.number} of ${streamKey(stream)} [${entry.baseOffset}, ${entry.endOffset})`;
 }

@@ -34,15 +34,17 @@ export function indexBytes(streamCount: number, blockCount: number): number {
   return format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * streamCount + format.BLOCK_ENTRY_BYTES * blockCount;
 }
 
-/** An object's bytes at most, when `storedBytes` are those of its blocks. */
+/** Returns an upper bound for the size of a segment object. `storedBytes` is the total size of its blocks as they are stored. */
 export function segmentBytes(streamCount: number, blockCount: number, storedBytes: number, checkpointBytes: number): number {
   return format.HEADER_BYTES + storedBytes + checkpointBytes + indexBytes(streamCount, blockCount) + format.FOOTER_BYTES;
 }
 
-/** Streams in the order in which an object holds them. */
+/**
+ * Compares two partitions by the order in which a segment object stores them: by the bytes of the topic id, and then by partition number.
+ */
 export function compareStreams(a: StreamId, b: StreamId): number {
   if (a.topicId === b.topicId) return a.partition - b.partition;
-  // The order of the ids' bytes, without decoding them.
+  // The topic ids are compared by their first differing base64url digit. That gives the order of their bytes without decoding them.
   let at = 0;
   while (a.topicId.charCodeAt(at) === b.topicId.charCodeAt(at)) at += 1;
   return BASE64URL_DIGITS.indexOf(a.topicId.charAt(at)) - BASE64URL_DIGITS.indexOf(b.topicId.charAt(at));
@@ -64,7 +66,7 @@ export function writeSegment(sections: readonly StreamSection[], crc32c: Crc32c)
 
 type BlockFacts = Omit<FinishedBlock, "stored">;
 
-/** A block of which the object has the bytes. */
+/** A block whose bytes have been written into the new segment object. */
 interface PlacedBlock {
   readonly facts: BlockFacts;
   readonly position: number;
@@ -77,7 +79,10 @@ interface WrittenStream extends Omit<StreamSection, "blocks"> {
   readonly blocks: PlacedBlock[];
 }
 
-/** Writes an object into memory that is large enough (`segmentBytes`), block by block, so that no block has to be kept until the end. */
+/**
+ * Writes a segment object into a buffer, block by block, so that the caller need not keep the blocks until the end. The buffer must have at
+ * least the size that `segmentBytes` returns.
+ */
 export class SegmentWriter {
   readonly #object: Uint8Array;
   readonly #view: DataView;
@@ -94,12 +99,12 @@ export class SegmentWriter {
     this.#position = format.HEADER_BYTES;
   }
 
-  /** Where the next block goes. */
+  /** The byte position in the object at which the next block will be written. */
   get position(): number {
     return this.#position;
   }
 
-  /** In the order of `compareStreams`. */
+  /** Begins the section of a partition in the new object. Partitions must be added in the order of `compareStreams`. */
   beginStream(stream: StreamId, checkpoint: StreamSection["checkpoint"]): void {
     const last = this.#streams.at(-1);
     if (last !== undefined && compareStreams(last.stream, stream) >= 0)
@@ -109,13 +114,16 @@ export class SegmentWriter {
     this.#streams.push({ stream, checkpoint, topicId, blocks: [] });
   }
 
-  /** Adds to the stream that was begun last, in offset order. `stored` is copied. */
+  /** Copies a block into the object, for the partition that was begun last. A partition's blocks must be added in offset order. */
   addBlock({ stored, ...facts }: FinishedBlock): void {
     this.#object.set(stored, this.#position);
     this.takeBlock(stored.length, this.#crc32c(this.#object, this.#position, this.#position + stored.length), facts);
   }
 
-  /** As `addBlock`, for a block that lies at `position` already. */
+  /**
+   * Adds a block whose bytes the caller has already written into the object, at `position`. It belongs to the partition that was begun
+   * last.
+   */
   takeBlock(storedBytes: number, checksum: number, facts: BlockFacts): void {
     const blocks = this.#streams.at(-1)?.blocks;
     assert(blocks !== undefined, "a block belongs to a stream");
@@ -127,7 +135,10 @@ export class SegmentWriter {
     blocks.push({ facts, position, storedBytes, checksum });
   }
 
-  /** Checkpoints, index and footer; answers the object, a view of the target. */
+  /**
+   * Writes the checkpoints, the index and the footer. Returns the finished object, as a view of the buffer that was passed to the
+   * constructor.
+   */
   finish(): Uint8Array {
     const blockCount = this.#streams.reduce((sum, stream) => sum + stream.blocks.length, 0);
     const indexLength = indexBytes(this.#streams.length, blockCount);
@@ -172,7 +183,7 @@ function writeBlockEntries(view: DataView, streams: readonly WrittenStream[], in
   }
 }
 
-/** Checkpoints, the index's header and its stream entries. */
+/** Writes the producer state checkpoints of a segment object, the header of its index, and the index entry of each partition. */
 function writeStreams(
   object: Uint8Array,
   view: DataView,

@@ -11,10 +11,13 @@ import { assert, assertSafe } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
 import type { WalLocation } from "../wal/wal.ts";
 
-/** The number of rows of a new index. */
+/** The number of batches for which a new index has space. */
 const INITIAL_CAPACITY = 8;
 
-/** The fields of a row. Eight numbers fill one CPU cache line, so an append to one of many streams touches only one cache line. */
+/**
+ * The positions of the fields in a batch's row of the index. Eight numbers fill one CPU cache line, so an append to one of many partitions
+ * touches only one cache line.
+ */
 const BASE_OFFSET = 0;
 const LAST_OFFSET = 1;
 const MAX_TIMESTAMP = 2;
@@ -25,16 +28,16 @@ const LENGTH = 6;
 const TERM = 7;
 const ROW = 8;
 
-/** A page has 4 KiB. An index with a lower capacity has one shorter page. */
+/** The index is stored in pages of 2^6 rows, which is 4 KiB. An index with a lower capacity has one shorter page. */
 const PAGE_SHIFT = 6;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 
 const pageOf = (slot: number): number => slot >> PAGE_SHIFT;
-/** Returns where the slot's row begins in its page. */
+/** Returns the array index at which a batch's row begins within its page. `slot` is the batch's position in the circular buffer. */
 const rowOf = (slot: number): number => (slot & (PAGE_ROWS - 1)) * ROW;
 
 export class BatchIndex {
-  /** A page is allocated at its first use. */
+  /** The pages that store the rows of the index. A page is allocated when it is first used. */
   #pages: (Float64Array | undefined)[] = [undefined];
   #mask = INITIAL_CAPACITY - 1;
   #head = 0;
@@ -85,7 +88,10 @@ export class BatchIndex {
     return this.#mask + 1;
   }
 
-  /** Full pages change their place without a copy. Only the rows before and after them are copied. */
+  /**
+   * Changes how many batches the index can hold. Full pages are reused without a copy. Only the rows of the first and last page are copied,
+   * if those pages are partly filled.
+   */
   #resize(capacity: number): void {
     const [pages, mask] = [this.#pages, this.#mask];
     this.#pages = new Array(Math.ceil(capacity / PAGE_ROWS)).fill(undefined);
@@ -128,7 +134,7 @@ export class BatchIndex {
   maxTimestampMs(sequence: number): number {
     return this.#get(sequence, MAX_TIMESTAMP);
   }
-  /** `| 0`, here and below, makes the compiler treat the number as an integer. */
+  /** Returns the size of a batch. The `| 0`, here and below, makes the JIT compiler treat the number as an integer. */
   lengthBytes(sequence: number): number {
     return this.#get(sequence, LENGTH) | 0;
   }
@@ -148,9 +154,10 @@ export class BatchIndex {
   }
 
   /**
-   * Returns the sequence of the batch that contains `offset`, or else of the first batch above it. It is `endSequence` if there is none.
+   * Returns the sequence number of the batch that contains `offset`, or else of the first batch above it. It is `endSequence` if there is
+   * none.
    *
-   * Most readers are near the end, whose rows are in the processor's cache. So the search begins there, in growing steps.
+   * Most consumers read near the end of the log, whose index rows are in the CPU cache. So the search begins there, in growing steps.
    */
   find(offset: number): number {
     let low = this.#head;

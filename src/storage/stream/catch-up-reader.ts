@@ -1,15 +1,16 @@
 /**
- * Reads older records for lagging consumers: from the WAL device, the block cache or the bucket, in this order. The results are charged to
- * their own memory budget, so such reads compete with each other and never with reads of the newest records.
+ * Reads older records for lagging consumers: from the WAL device, the block cache or the bucket, in this order. The results (slices) count
+ * against their own memory budget, so such reads compete only with each other and never with reads of the newest records.
  *
  * A response that is being built may hold several slices while it waits for memory for one more. Such responses could deadlock, so a wait
  * for the slice budget times out with Trouble "catch-up-busy".
  *
- * A slice of the tail may be overwritten in the ring before it is sent. It is then loaded when it reaches the head of its connection's
- * output queue. These loads have a separate budget, whose memory is freed just by sending.
+ * A slice of recent records only refers to the WAL's memory buffer (the ring), and may be overwritten there before it is sent. It is then
+ * loaded when it reaches the head of its connection's output queue. These loads have a separate budget, whose memory is freed just by
+ * sending.
  *
- * Allocations above LARGE_BATCH_BYTES have separate budgets too. Only a larger batch or a long slice of the tail needs one. It may need a
- * whole budget, so in a shared budget it would wait until all slow readers of smaller slices had finished.
+ * Allocations above LARGE_BATCH_BYTES have separate budgets too. Only a larger batch or a long slice of recent records needs one. It may
+ * need a whole budget, so in a shared budget it would wait until all slow readers of smaller slices had finished.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -43,7 +44,10 @@ const BUDGET_WAIT_MS = 5_000;
 /** The usual and the largest read-ahead window of one sequential consumer, in bytes of uncompressed blocks. */
 const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;
 const WINDOW_MAX_BYTES = 256 * 1024 * 1024;
-/** The most attempts of one read. A read is retried if its batches move meanwhile, from the ring to the device or to an object. */
+/**
+ * The most attempts of one read. A read is retried if its batches are overwritten meanwhile in the WAL's memory buffer or on its device,
+ * and must be read from the next place.
+ */
 const MOVE_ATTEMPTS = 8;
 
 export interface TailSelection {
@@ -69,7 +73,8 @@ export function selectTail(
   for (; sequence < end; sequence += 1) {
     const length = index.lengthBytes(sequence);
     if (index.lastOffset(sequence) >= limits.endOffset) break;
-    // A selection has no holes. It ends before an empty batch, or consists only of the offsets of such batches.
+    // The selected batches must be contiguous, and empty batches are not sent. So a selection ends before an empty batch. If it begins with
+    // empty batches, it has no bytes and only skips their offsets.
     const isEmpty = length === limits.emptyBatchBytes;
     if (isEmpty ? sizeBytes > 0 : sizeBytes === 0 && sequence > firstSequence) break;
     if (isEmpty) {
@@ -103,7 +108,10 @@ interface ObjectRead {
   readonly id: StreamId;
   readonly objects: ObjectReader;
   readonly readAhead: ReadAhead;
-  /** Where the read-ahead stops. It only fills the cache, so it follows this broker's metadata image and may pass the end of the read. */
+  /**
+   * The offset at which the read-ahead stops. The read-ahead only fills the cache, so it may continue beyond the ranges that this read is
+   * limited to, using this broker's own metadata.
+   */
   readonly aheadEndOffset?: number;
 }
 
@@ -172,7 +180,10 @@ export class CatchUpReader implements TailSource {
     throw streamUnreadable(log.id, fromOffset, log.committedEndOffset);
   }
 
-  /** Implements `Stream.announceRead`. Only objects are prefetched, because the WAL device responds quickly enough. */
+  /**
+   * Prefetches the records that a consumer is about to read (`Stream.announceRead`). Only segment objects are prefetched, because the WAL
+   * device responds quickly enough.
+   */
   announce(log: StreamLog, fromOffset: number, limits: ReadLimits, readAhead: ReadAhead): void {
     if (!this.needsObjects(log, fromOffset)) return;
     const cursor = readAhead.take(fromOffset);
@@ -211,8 +222,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Returns undefined if the batches were overwritten meanwhile, or if they are damaged and the first of them is committed. The caller must
-   * then locate them again.
+   * Reads batches from the WAL. Returns undefined if they were overwritten meanwhile. It also returns undefined if they are damaged and the
+   * first of them is already uploaded. The caller must then look for them again.
    */
   async #readTail(
     log: StreamLog,
@@ -235,7 +246,7 @@ export class CatchUpReader implements TailSource {
     });
   }
 
-  /** Starts a read-ahead from the device. It leaves half of the budget free for reads that a consumer is waiting for. */
+  /** Starts a read-ahead from the WAL device. It leaves half of the memory budget free for reads that a consumer is waiting for. */
   #tryReadEarly(log: StreamLog, fromOffset: number, limits: ReadLimits): EarlyRead | undefined {
     const { index } = log;
     const sequence = index.find(fromOffset);
@@ -249,7 +260,10 @@ export class CatchUpReader implements TailSource {
     return lease && { nextOffset, slice: this.#readSelected(log, fromOffset, selection, lease).catch(ignoreTrouble) };
   }
 
-  /** Takes ownership of `lease`, which passes to the slice or is released. */
+  /**
+   * Reads the selected batches from the WAL into their own memory. The method takes over the memory reservation `lease`, and either passes
+   * it to the result or releases it.
+   */
   async #readSelected(
     log: StreamLog,
     firstOffset: number,
@@ -285,8 +299,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Copies batches from the ring or the device into `target`. Returns false if some of them are in neither place any more. It also returns
-   * false if they are damaged and the first is committed, because the bucket then has a good copy.
+   * Copies batches from the WAL's memory buffer or its device into `target`. Returns false if some of them are in neither place any more.
+   * It also returns false if they are damaged and the first is already uploaded, because the bucket then has a good copy.
    */
   async copyTail(log: StreamLog, firstSequence: number, endSequence: number, target: Uint8Array): Promise<boolean> {
     const { index } = log;
@@ -347,7 +361,8 @@ export class CatchUpReader implements TailSource {
       const waitedMs = this.#options.clock.monotonicMs() - startMs;
       const { firstOffset, nextOffset, sizeBytes, pieces } = selection;
       cursor.noteRead(nextOffset, sizeBytes, waitedMs);
-      // The cursor is kept after an empty read too, because a batch that does not fit into this response is sent in a later one.
+      // The consumer's read-ahead state is kept even if this read returns nothing. A batch that does not fit into this response will be
+      // requested again for a later one.
       readAhead.put(nextOffset, cursor);
       if (sizeBytes === 0) {
         lease.release();
@@ -390,9 +405,11 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Implements `TailSource`. It loads exactly the batches [firstOffset, nextOffset), wherever they are by now. The first ones may be only
-   * in objects, and the last ones only in the tail. Objects are not read below the compacted end. They may have different batches there,
-   * which cannot continue a response that is half sent.
+   * Loads exactly the batches [firstOffset, nextOffset) for a response whose records were overwritten in the WAL's memory buffer
+   * (`TailSource`). By now, the first ones may be only in segment objects, and the last ones only in the WAL.
+   *
+   * Segment objects are not used below the offset up to which the partition is compacted. They may have different batches there, which
+   * cannot continue a response that is half sent.
    */
   readonly loadTail = async (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array): Promise<void> => {
     let offset = firstOffset;
@@ -439,7 +456,8 @@ export function copySelection(selection: Selection, target: Uint8Array): void {
 }
 
 /**
- * Returns the size of the cached blocks that a slice of this selection would pin. The budget counts only the bytes that the slice sends.
+ * Returns the total size of the cached blocks that a response would keep in memory if it referred to these batches without copying them.
+ * The memory budget counts only the bytes that are sent, which can be far fewer.
  */
 function heldBytes(selection: Selection): number {
   const { pieces } = selection;

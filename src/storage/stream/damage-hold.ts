@@ -1,9 +1,9 @@
 /**
  * Decides which partitions stay offline after a part of the WAL is found unreadable (a *gap*). A partition is unharmed only if it has an
- * entry after the last gap, and its offsets have no hole. Any other may have lost acknowledged records without a trace, and is not opened.
- * Meanwhile the WAL's committed position does not advance, so that a restart finds the gap again.
+ * entry after the last gap, and its offsets have no hole. Any other partition may have lost acknowledged records without a trace, and is
+ * not opened. Meanwhile the position up to which the WAL counts as uploaded does not advance, so that a restart finds the gap again.
  *
- * A stream that was created after the broker started cannot have entries in a gap.
+ * A partition that was created after the broker started cannot have entries in a gap.
  */
 import { nonRetryable } from "../../base/trouble.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
@@ -13,7 +13,10 @@ export class DamageHold {
   readonly #held = new Map<StreamKey, StreamId>();
   readonly #gaps: string;
 
-  /** `own` is the result of `findOwnEntries`. `streams` are all streams that this broker led when the WAL was opened. */
+  /**
+   * `own` has the recovered WAL entries of the partitions' current leader epochs (`findOwnEntries`). `streams` lists all partitions that
+   * this broker led when the WAL was opened.
+   */
   constructor(damage: DamageReport | undefined, own: readonly RecoveredEntry[], streams: Iterable<StreamId>) {
     this.#gaps = damage?.gaps.map(({ fromLsn, toLsn }) => `${fromLsn}-${toLsn}`).join(", ") ?? "";
     const lastGapEnd = damage?.gaps.at(-1)?.toLsn;
@@ -25,7 +28,10 @@ export class DamageHold {
     }
   }
 
-  /** The number of streams that are kept offline. It is 0 if the WAL is undamaged, or if all affected streams are gone. */
+  /**
+   * The number of partitions that are kept offline. It is 0 if the WAL is undamaged, or if all affected partitions were deleted or have
+   * moved.
+   */
   get size(): number {
     return this.#held.size;
   }
@@ -38,12 +44,14 @@ export class DamageHold {
     return [...this.#held.values()];
   }
 
-  /** Forgets a stream that is gone, because its lost records no longer matter. */
+  /**
+   * Stops keeping a partition offline. It is called when the partition was deleted or has moved, so that its lost records no longer matter.
+   */
   drop(key: StreamKey): void {
     this.#held.delete(key);
   }
 
-  /** Throws Trouble "stream-damaged" if the stream is kept offline. */
+  /** Throws the Trouble "stream-damaged" if the partition is kept offline because a damaged WAL may have lost its records. */
   refuse(key: StreamKey): void {
     if (!this.#held.has(key)) return;
     const message = `partition ${key} is offline: the WAL cannot be read at LSN ${this.#gaps}, and acknowledged records of the partition may be lost there`;

@@ -14,7 +14,7 @@ import type { StreamLog } from "./stream-log.ts";
 const MAX_DEPTH = 4;
 /** The most consumers of one stream for which the device is read ahead. */
 const MAX_CONSUMERS_OF_A_STREAM = 16;
-/** The interval at which the reads of consumers that have not returned are dropped. */
+/** The interval at which prefetched data is dropped for consumers that have stopped reading. */
 const IDLE_MS = 2_000;
 
 export interface EarlyRead {
@@ -39,12 +39,15 @@ interface Consumer {
 export interface DeviceRead {
   readonly log: StreamLog;
   readonly fromOffset: number;
-  /** The read may end earlier, but not later. */
+  /** The offset at which this read ends at the latest. A prefetched result that ends earlier may be returned instead. */
   readonly nextOffset: number;
   readonly maxBytes: number;
   /** Reads the batches without read-ahead. Resolves to undefined if they are no longer on the device. */
   readonly readNow: () => Promise<RecordsSlice | undefined>;
-  /** Begins the same read at another offset. Returns undefined if the device is not needed there, or if no memory is free. */
+  /**
+   * Starts a prefetch with the same limits as this read, at `fromOffset`. Returns undefined if those batches need not be read from the
+   * device, or if no memory is free.
+   */
   readonly tryBegin: (fromOffset: number) => EarlyRead | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reads a partition's records for monitoring, such as the lag of groups, without disturbing consumers. It starts no read-ahead, and the
- * blocks that it fetches are among the first to leave the cache.
+ * Reads a partition's records for monitoring, such as the lag of consumer groups, without disturbing consumers. It starts no read-ahead,
+ * and the blocks that it fetches are among the first to leave the cache.
  */
 import type { Glance, ReadLimits, TimeEstimate } from "../types.ts";
 import { type CatchUpReader, copySelection, selectTail } from "./catch-up-reader.ts";
@@ -8,15 +8,15 @@ import { type ObjectReader, releasePieces } from "./object-reader.ts";
 import { findCachedRange } from "./paged-ranges.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** The most batches that one call reads from the tail. On the WAL device, each batch may cost a separate read. */
+/** The most batches that one monitoring read takes from the WAL. On the WAL device, each batch may cost a separate read. */
 const TAIL_BATCHES = 64;
 /**
- * One call copies up to this many bytes from objects, even if fewer were requested. The cache retains a block that is requested twice, so a
- * block should be read with few calls.
+ * A monitoring read copies up to this many bytes from segment objects, even if fewer were requested. The cache keeps a block for longer if
+ * it is requested twice, so each block should be read with few calls.
  */
 const BLOCK_COPY_BYTES = 256 * 1024;
 
-/** Implements `Stream.glance`. */
+/** Returns a copy of a partition's batches from `fromOffset` on, for monitoring (`Stream.glance`). */
 export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: number, limits: ReadLimits): Promise<Glance> {
   const sequence = log.index.find(fromOffset);
   if (!reader.needsObjects(log, fromOffset) && log.index.holds(sequence)) {
@@ -37,7 +37,7 @@ export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: 
   return { bytes, nextOffset: selection.nextOffset };
 }
 
-/** Implements `Stream.estimateTime`. */
+/** Estimates the timestamp of the record at `offset` from what is already in memory, without any I/O (`Stream.estimateTime`). */
 export function estimateTime({ ranges, cache }: ObjectReader, log: StreamLog, offset: number): TimeEstimate | undefined {
   if (offset >= log.tailStartOffset) {
     const { index } = log;

@@ -21,7 +21,7 @@ export interface LocalStreamOptions {
   readonly wal: Wal;
   readonly releases: ReleaseTracker;
   readonly reader: CatchUpReader;
-  /** Is called after each append, with the size of its payload. */
+  /** Is called after each append to the partition, with the size of the appended batch. */
   readonly noteAppend: (log: StreamLog, bytes: number) => void;
 }
 
@@ -65,7 +65,7 @@ export class LocalStream implements Stream {
     assert(input.baseOffset === log.nextOffset, "an append begins at the next offset");
     assert(input.lastOffset >= input.baseOffset && input.end > input.start, "a batch covers offsets and has bytes");
     const { leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end } = input;
-    // Recovery drops the entries of any other leader epoch.
+    // A batch must have the partition's current leader epoch, because WAL recovery drops the entries of any other epoch.
     assert(leaderEpoch === log.leaderEpoch, "a batch has the leader epoch of its stream", leaderEpoch, log.leaderEpoch);
     const entry = { stream: this.id, kind: BATCH_ENTRY_KIND, leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end };
     const location = this.#wal.append(entry, reservation);
@@ -120,7 +120,8 @@ export class LocalStream implements Stream {
   }
 
   /**
-   * Batches that are not committed yet stay in the index, and are still uploaded in order. The metadata log decides what happens to them.
+   * Raises the partition's log start offset, and drops the index entries of uploaded batches below it. Batches that are not uploaded yet
+   * stay in the index, and are still uploaded in order. The metadata log decides when they are deleted.
    */
   trimTo(logStartOffset: number): void {
     const log = this.log;
@@ -131,7 +132,7 @@ export class LocalStream implements Stream {
     log.index.trimTo(Math.min(sequence, log.committedSequence));
   }
 
-  /** Drops the index entries of committed batches that are no longer in the ring or on the device. */
+  /** Drops the index entries of uploaded batches that were overwritten both in the WAL's memory buffer and on its device. */
   #dropUnreachable(): void {
     const { index, committedSequence } = this.log;
     while (index.headSequence < committedSequence) {

@@ -1,6 +1,7 @@
 /**
- * Finds a partition's uploaded batches in the bucket: from the metadata's offset ranges to an object's index and its block. After a 404 it
- * asks the metadata again, because compaction may have moved the range. A second 404 is a Trouble, never an empty result.
+ * Finds a partition's uploaded batches in the bucket. It looks up the object in the metadata, and then the block in the object's index.
+ * After a 404 it asks the metadata again, because merging or log compaction may have moved the records. If the metadata still names the
+ * missing object, the read fails with an error. It never returns an empty result for that.
  */
 import type { HeldBlock } from "../cache/held-block.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
@@ -17,14 +18,14 @@ export interface BlockPiece extends FoundBlock {
   readonly endBatch: number;
 }
 
-/** A block in memory. The receiver must release `held`. */
+/** A decompressed block of records in memory. The caller must release its reference, `held`. */
 export interface FoundBlock {
   readonly held: HeldBlock;
   readonly range: CommittedRange;
   readonly blockNumber: number;
 }
 
-/** The batches that a read has selected. The receiver must release `pieces`. */
+/** The batches that a read has selected. The caller must release the blocks in `pieces`. */
 export interface Selection {
   readonly pieces: readonly BlockPiece[];
   readonly sizeBytes: number;
@@ -34,7 +35,7 @@ export interface Selection {
 }
 
 export interface SelectLimits extends ReadLimits {
-  /** How many uncompressed bytes after the first block the same GET request may fetch. */
+  /** The GET request for the first block may also fetch the following blocks, up to this many uncompressed bytes. */
   readonly windowBytes: number;
 }
 
@@ -59,7 +60,10 @@ export class ObjectReader {
     this.cache = cache;
   }
 
-  /** Returns a reader that shares this cache, but knows only the given ranges of one stream. None of the ranges may be a page. */
+  /**
+   * Returns a reader that shares this reader's cache, but knows only the given offset ranges of one partition. The ranges must point
+   * directly to segment objects, and not to index objects (pages).
+   */
   within(ranges: readonly CommittedRange[]): ObjectReader {
     const findRange = (_: StreamId, offset: number) => ranges.find(({ endOffset }) => offset < endOffset);
     return new ObjectReader(
@@ -154,7 +158,7 @@ export class ObjectReader {
     throw segmentMissing(missing ?? "", `${streamKey(id)} at offset ${offset}`);
   }
 
-  /** Returns `offset` if it is a boundary between committed batches, or else the last boundary below it. It reads at most one block. */
+  /** Returns `offset` if it is a boundary between uploaded batches, or else the last boundary below it. It reads at most one block. */
   async findBorder(id: StreamId, offset: number): Promise<number> {
     const range = findCachedRange(this.ranges, id, offset);
     if (range === undefined || range.baseOffset >= offset) return offset;
@@ -167,7 +171,8 @@ export class ObjectReader {
     found.held.release();
     if (start === offset) return offset;
     if (before !== undefined) return before;
-    // The preceding batches are in another block.
+    // The batch that contains `offset` is the first of its block. So the boundary is the end of the previous block, or the start of the
+    // offset range.
     return Math.max(found.range.baseOffset, await this.#findEndBefore(id, found));
   }
 
@@ -204,8 +209,9 @@ export class ObjectReader {
   }
 
   /**
-   * Prefetches blocks in the background until the window of `cursor` is full. It stops when other reads need the cache, or at the first
-   * error. The reader that needs the failed block requests it again, and receives the error. `cursor` may advance meanwhile.
+   * Prefetches blocks in the background until a consumer's read-ahead window (`cursor`) is full. It stops when other reads need the cache,
+   * or at the first error. The reader that needs the failed block requests it again, and receives the error. The consumer may read on
+   * meanwhile.
    */
   topUp(id: StreamId, cursor: Cursor, endOffset: number): void {
     if (cursor.needsTopUp) this.#fillWindow(id, cursor, endOffset).catch(() => cursor.noteFailure());
@@ -234,8 +240,9 @@ export class ObjectReader {
   }
 
   /**
-   * Prefetches the indexes for `bytes` of the ranges that follow the one at `fromOffset`. A stream with few records has a small range in
-   * each of many objects. If their indexes were fetched one by one, each would cost a round trip.
+   * Prefetches the indexes of the objects that hold the next `bytes` of a partition, after the offset range that contains `fromOffset`. A
+   * partition with few records has a small range in each of many objects. If their indexes were fetched one by one, each would cost a round
+   * trip.
    */
   #askForIndexes(id: StreamId, fromOffset: number, endOffset: number, bytes: number): void {
     let offset = findCachedRange(this.ranges, id, fromOffset)?.endOffset ?? endOffset;

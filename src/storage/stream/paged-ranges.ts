@@ -1,6 +1,7 @@
 /**
- * Finds which segment object has an old offset, through *pages*: objects that hold old metadata outside memory (`metadata/pages/`). Every
- * search begins at the newest metadata image. A page never changes, so its content is valid as long as the image refers to it.
+ * Finds the segment object that holds an old offset. To save memory, the metadata of old offset ranges is stored in index objects in the
+ * bucket, called *pages* (`metadata/pages/`). Every search begins at the newest in-memory metadata. A page never changes, so its content is
+ * valid as long as that metadata refers to it.
  */
 import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { CommittedRange, CommittedRangesPort } from "../ports.ts";
@@ -12,13 +13,16 @@ export const PAGE_MISSING = "page-missing";
 export const PAGE_REMEDY =
   "Restore the object from the bucket's versions or a backup. Otherwise run `weir audit`, which says how to repair it.";
 
-/** Returns the error for a page that is missing, although the newest image still refers to it. */
+/** Returns the error for an index object (a page) that is missing from the bucket, although the newest metadata still refers to it. */
 export function pageMissing(key: string): Trouble {
   const message = `page ${key} is not in the store, but the metadata log names it`;
   return new Trouble({ code: PAGE_MISSING, message, remedy: PAGE_REMEDY, retryable: true });
 }
 
-/** Works like `findRange`, but also searches the pages that are in memory. If the result is a page, the caller must read it first. */
+/**
+ * Returns the offset range that contains `offset`, or else the first one above it. Index objects (pages) are searched only if they are
+ * cached. If the result points to a page, the caller must read that page to find the segment object.
+ */
 export function findCachedRange(source: RangeSource, id: StreamId, offset: number): CommittedRange | undefined {
   let range = source.findRange(id, offset);
   while (range?.page !== undefined) {
@@ -29,9 +33,12 @@ export function findCachedRange(source: RangeSource, id: StreamId, offset: numbe
   return range;
 }
 
-/** Works like `findRange`, but the result is never a page. Rejects with a Trouble if a page cannot be read. */
+/**
+ * Returns the offset range that contains `offset`, or else the first one above it. It reads index objects (pages) from the bucket as
+ * needed, so the result always points to a segment object. Rejects with a Trouble if a page cannot be read.
+ */
 export async function resolveRange(source: RangeSource, id: StreamId, offset: number): Promise<CommittedRange | undefined> {
-  // The loop repeats only after the image has changed, or with a higher offset.
+  // The search is repeated only after the metadata has changed, or with a higher offset. So this loop cannot spin.
   for (let at = offset; ; ) {
     const root = source.findRange(id, at);
     if (root === undefined) return undefined;
@@ -46,14 +53,18 @@ export async function resolveRange(source: RangeSource, id: StreamId, offset: nu
   }
 }
 
-/** Prefetches the pages that lead to `offset`. An error is ignored, because the reader that needs the page requests it again. */
+/**
+ * Prefetches the index objects (pages) that are needed to find the segment object for `offset`. An error is ignored, because the reader
+ * that needs a page requests it again.
+ */
 export function prefetchPages(source: RangeSource, id: StreamId, offset: number): void {
   if (findCachedRange(source, id, offset)?.page !== undefined) void resolveRange(source, id, offset).catch(ignoreTrouble);
 }
 
 /**
- * Reads the ranges of `page`, which is the image's range `root` or a page below it. Returns undefined if the image no longer has `root`.
- * The caller must then restart its search. Rejects with a Trouble if the page cannot be read.
+ * Reads the offset ranges that an index object (`page`) lists. Pages can be nested, and `root` is the top-level page through which the
+ * in-memory metadata leads to this one. Returns undefined if the metadata no longer refers to `root`, and the caller must then restart its
+ * search. Rejects with a Trouble if the page cannot be read.
  */
 export async function readMembers(
   source: RangeSource,

@@ -3,19 +3,25 @@
  * blocks unread, and each block would be fetched several times.
  *
  * A consumer may use most of the space that the others leave. As a result, the shares of many consumers become equal, and some space stays
- * free for a new one. A consumer never announces that it has left. Its bytes stop counting when it has been idle much longer than ever
- * before.
+ * free for a new one. A consumer never says that it has left. So its bytes stop counting when it has been idle for much longer than its
+ * longest earlier pause.
  */
 import type { Clock } from "../../base/clock.ts";
 
 /** A consumer may use this fraction of the space that the other consumers leave. */
 const OWN_PART = 3 / 4;
-/** Announced reads leave this fraction of the read-ahead space free. Otherwise they would take all the space that a window releases. */
+/**
+ * A Fetch request can have blocks prefetched for partitions that it is about to read (`Stream.announceRead`). Such prefetches leave this
+ * fraction of the read-ahead space free. Otherwise they would take all the space that sequential consumers release.
+ */
 const UNANNOUNCED_PART = 1 / 8;
-/** A consumer loses its share after an absence of MIN_ABSENCE_MS plus twice its longest pause, or of MAX_ABSENCE_MS at most. */
+/**
+ * A consumer loses its share of the read-ahead space when it has not read for this long plus twice its longest earlier pause. The total is
+ * capped at MAX_ABSENCE_MS.
+ */
 const MIN_ABSENCE_MS = 3_000;
 const MAX_ABSENCE_MS = 600_000;
-/** The shortest interval between two searches for absent consumers. */
+/** The shortest interval between two checks for consumers that have stopped reading and should lose their read-ahead space. */
 const SWEEP_INTERVAL_MS = 1_000;
 
 /** One consumer's use of the read-ahead space. Only `ReadAheadRoom` changes it. */
@@ -28,7 +34,7 @@ export interface RoomUser {
 export class ReadAheadRoom {
   readonly #clock: Clock;
   readonly #capacityBytes: number;
-  /** The consumers whose `countedBytes` is above 0. */
+  /** The consumers that currently have prefetched blocks in the cache. */
   readonly #users = new Set<RoomUser>();
   #usedBytes = 0;
   #sweptMs = Number.NEGATIVE_INFINITY;
@@ -43,8 +49,9 @@ export class ReadAheadRoom {
   }
 
   /**
-   * Returns how many bytes `user` may have prefetched. If one consumer reads several streams, they get equal shares, and leave space for
-   * announced reads.
+   * Returns how many prefetched bytes a consumer may have for one partition. `streamsInRotation` is the number of partitions that the
+   * consumer reads in turn. If there are several, they get equal shares, and some space stays free to prefetch the ones that the consumer
+   * reads next.
    */
   getShare(user: RoomUser, streamsInRotation: number): number {
     const leftBytes = this.#getLeftBytes(user);
@@ -53,7 +60,7 @@ export class ReadAheadRoom {
     return Math.floor(Math.max(Math.min(commonBytes / streamsInRotation, leftBytes - (this.#capacityBytes - commonBytes)), 0));
   }
 
-  /** Returns `bytes` if there is space for an announced read of that size, and otherwise 0. */
+  /** Returns `bytes` if the cache has space to prefetch that much for a read that the consumer is about to make, and otherwise 0. */
   getAnnouncedShare(user: RoomUser, bytes: number): number {
     return this.#getLeftBytes(user) - bytes >= UNANNOUNCED_PART * this.#capacityBytes ? bytes : 0;
   }

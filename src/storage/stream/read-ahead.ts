@@ -12,7 +12,7 @@
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { ReadAheadRoom, RoomUser } from "./read-ahead-room.ts";
 
-/** The most read positions that are tracked for one stream. */
+/** The most sequential consumers whose read position is tracked for one partition. */
 const MAX_CURSORS = 16;
 /** The first and smallest read-ahead window. It doubles from there. */
 export const FIRST_WINDOW_BYTES = 256 * 1024;
@@ -35,11 +35,13 @@ export interface WindowLimits {
 
 /** The read-ahead state of one sequential consumer. All sizes are those of uncompressed blocks. */
 export class Cursor {
-  /** The size of the read-ahead window. It is 0 until the consumer has read once, or has announced a read. */
+  /**
+   * The size of the consumer's read-ahead window. It is 0 until the consumer has read once, or a prefetch was requested for its next read.
+   */
   windowBytes = 0;
   /** True while the window is being refilled. */
   isFetching = false;
-  /** See `ReadLimits.streamsInRotation`. */
+  /** The number of partitions that this consumer reads in turn, which share its read-ahead space (`ReadLimits.streamsInRotation`). */
   streamsInRotation = 1;
   readonly #limits: WindowLimits;
   readonly #user: RoomUser;
@@ -58,7 +60,7 @@ export class Cursor {
     this.#aheadOffset = offset;
   }
 
-  /** All blocks below this offset have been requested. */
+  /** All blocks below this offset have been requested from the bucket for this consumer. */
   get aheadOffset(): number {
     return this.#aheadOffset;
   }
@@ -67,7 +69,8 @@ export class Cursor {
   get allowedBytes(): number {
     const { room } = this.#limits;
     const shareBytes = room.getShare(this.#user, this.streamsInRotation);
-    // A share that is smaller than one read of this stream is useless. It would only take space from the reads that come next.
+    // If the consumer reads several partitions in turn, a read-ahead that is smaller than one read of this partition is useless. It would
+    // only take cache space from the partitions that are read next.
     const usefulBytes = this.streamsInRotation > 1 && shareBytes < this.#lastReadBytes ? 0 : shareBytes;
     return Math.min(this.windowBytes, Math.max(usefulBytes, room.getAnnouncedShare(this.#user, this.#announcedBytes)));
   }
@@ -101,7 +104,10 @@ export class Cursor {
     this.#setAheadBytes(0);
   }
 
-  /** Records that a page or an index could not be read. Prefetching pauses until the consumer has read again. */
+  /**
+   * Records that a prefetch has failed to read the index of a segment object, or a list of objects (a page). Prefetching pauses until the
+   * consumer has read again.
+   */
   noteFailure(): void {
     this.#hasFailed = true;
   }
@@ -142,14 +148,20 @@ export class Cursor {
 
 export class ReadAhead {
   readonly #limits: WindowLimits;
-  /** The cursors, oldest first. The key is the offset that the consumer is expected to request next. */
+  /**
+   * The read-ahead states of the partition's sequential consumers, oldest first. The key is the offset that the consumer is expected to
+   * request next.
+   */
   readonly #cursors = new BoundedMap<number, Cursor>(MAX_CURSORS);
 
   constructor(limits: WindowLimits) {
     this.#limits = limits;
   }
 
-  /** Removes and returns the cursor that expects a read at `offset`. If there is none, it returns a new cursor with a window of 0. */
+  /**
+   * Removes and returns the read-ahead state of the consumer that is expected to read at `offset` next. If there is none, it returns a new
+   * state with a window of 0.
+   */
   take(offset: number): Cursor {
     const cursor = this.#cursors.get(offset);
     if (cursor === undefined) return new Cursor(this.#limits, offset);

@@ -1,6 +1,7 @@
 /**
- * Holds the records that WAL recovery found, until each partition is opened or dropped. While a partition waits here, the WAL's committed
- * position must not pass it. The same holds for partitions of which a damaged WAL may have lost entries (`damage-hold.ts`).
+ * Holds the records that WAL recovery has found, until each partition is opened or dropped. While a partition waits here, the position up
+ * to which the WAL counts as uploaded must not advance. The same holds for partitions of which a damaged WAL may have lost entries
+ * (`damage-hold.ts`).
  *
  * Only entries of a partition's current leader epoch count (`findOwnEntries`).
  */
@@ -13,9 +14,10 @@ import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * Returns the entries that this WAL has written in the current leader epoch of their streams. A stream gets another leader or leader epoch
- * only when all its batches are committed. So the entries of earlier epochs are in objects and are not needed here, even if the stream has
- * moved to another broker. Throws Trouble "bucket-behind" if an entry has a newer leader epoch than the metadata log knows.
+ * Returns the recovered entries that this WAL has written in the current leader epoch of their partitions. A partition gets another leader
+ * or leader epoch only when all its batches are uploaded. So the entries of earlier epochs are in segment objects and are not needed here,
+ * even if the partition has moved to another broker. Throws Trouble "bucket-behind" if an entry has a newer leader epoch than the metadata
+ * log knows.
  */
 export function findOwnEntries(
   recovered: readonly RecoveredEntry[],
@@ -32,12 +34,12 @@ export function findOwnEntries(
 
 export class RecoveredTails {
   readonly #entries = new Map<StreamKey, RecoveredEntry[]>();
-  /** The streams that have entries above their committed end, with the size of those entries. */
+  /** The partitions that have recovered WAL entries which are not uploaded yet, with the total size of those entries. */
   readonly #waiting = new Map<StreamKey, { readonly id: StreamId; bytes: number }>();
 
   readonly #damageHold: DamageHold;
 
-  /** `own` is the result of `findOwnEntries`. */
+  /** `own` has the recovered WAL entries of the partitions' current leader epochs (`findOwnEntries`). */
   constructor(own: readonly RecoveredEntry[], ranges: Pick<CommittedRangesPort, "getCommittedEnd">, damageHold: DamageHold) {
     this.#damageHold = damageHold;
     for (const entry of own) {
@@ -59,13 +61,16 @@ export class RecoveredTails {
     return [...[...this.#waiting.values()].map(({ id }) => id), ...held];
   }
 
-  /** Returns whether the stream has uncommitted entries that wait for it to be opened, or may have lost some. */
+  /**
+   * Returns whether a partition that has not been opened yet has recovered WAL entries which are not uploaded, or may have lost entries in
+   * a damaged WAL.
+   */
   isWaiting(id: StreamId): boolean {
     const key = streamKey(id);
     return this.#waiting.has(key) || this.#damageHold.has(key);
   }
 
-  /** The size of the stream's entries above its committed end. */
+  /** Returns the size of the partition's recovered WAL entries that are not uploaded yet. */
   getWaitingBytes(id: StreamId): number {
     return this.#waiting.get(streamKey(id))?.bytes ?? 0;
   }
@@ -78,10 +83,12 @@ export class RecoveredTails {
   }
 
   /**
-   * Returns the stream's log, with the recovered tail above its committed end. Entries below the committed end are kept for reads.
+   * Returns a partition's log, including the recovered records that are not uploaded yet. Recovered entries that are already uploaded are
+   * indexed too, so that consumers can read them from the WAL.
    *
-   * Throws Trouble "stream-damaged" if offsets are missing before the tail or within it, or may be missing at its end. The entries then
-   * stay here. Throws Trouble "stream-not-settled" if the leader epoch has changed since the recovery, which only a fenced process can see.
+   * Throws Trouble "stream-damaged" if offsets are missing before or among the recovered records, or may be missing after them. The entries
+   * then stay here. Throws Trouble "stream-not-settled" if the leader epoch has changed since the recovery, which only a fenced process can
+   * see.
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);
@@ -111,7 +118,10 @@ export class RecoveredTails {
   }
 }
 
-/** The error for a stream that cannot be opened, because this process still has a tail of it that does not fit `options`. */
+/**
+ * Builds the error for a partition that cannot be opened yet. This process still has earlier records of it that are being uploaded, and
+ * their offsets or leader epoch conflict with `options`.
+ */
 export function streamNotSettled(key: StreamKey, options: OpenStreamOptions, tailEndOffset: number, tailLeaderEpoch: number): Trouble {
   const message = `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${tailEndOffset}, leader epoch ${tailLeaderEpoch}) is still being uploaded`;
   return new Trouble({ code: "stream-not-settled", message, retryable: true });

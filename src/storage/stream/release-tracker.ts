@@ -14,7 +14,10 @@ export class ReleaseTracker {
   #first = 0;
   #releases = 0;
 
-  /** `lsn` is the first block of the WAL commit that contains the batch. */
+  /**
+   * Records that a partition has appended a batch that ends before `endOffset`. `lsn` is the first block of the WAL write that contains the
+   * batch.
+   */
   noteAppend(stream: StreamLog, lsn: Lsn, endOffset: number): void {
     assert(endOffset > stream.durableEndOffset, "a batch can be read before its release", stream.key, endOffset);
     let commit = this.#commits.at(-1);
@@ -33,7 +36,10 @@ export class ReleaseTracker {
     }
   }
 
-  /** Advances the durable end of each stream with batches below `releasedThrough`. Returns those streams, each of them once. */
+  /**
+   * Advances the durable end offset of each partition that has batches in WAL writes below the position `releasedThrough`. Returns those
+   * partitions, each of them once.
+   */
   release(releasedThrough: Lsn): readonly StreamLog[] {
     const risen: StreamLog[] = [];
     this.#releases += 1;

@@ -6,9 +6,9 @@ import type { Lsn } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** Counts what is retained of one stream. A run is the batches that were committed together. */
+/** Counts the uploaded batches of one partition that still have index entries. A run is a group of batches that were uploaded together. */
 interface RetainedLog {
-  /** Undefined if the stream is gone. Its runs then only wait for `#sweep`. */
+  /** The partition's log. It is undefined once the partition is closed and forgotten, and `#sweep` then removes its remaining entries. */
   log: StreamLog | undefined;
   batchCount: number;
   runCount: number;
@@ -18,7 +18,10 @@ interface RetainedRun {
   readonly of: RetainedLog;
   readonly endSequence: number;
   readonly count: number;
-  /** The first block of the WAL commit with the run's last batch. When that block is overwritten, the whole run has been overwritten. */
+  /**
+   * The first block of the WAL write that contains the last of these batches. Once that block is overwritten, all the batches have been
+   * overwritten.
+   */
   readonly lastLsn: Lsn;
 }
 
@@ -27,9 +30,9 @@ export class RetainedTails {
   readonly #maxBatches: number;
   readonly #logs = new Map<StreamLog, RetainedLog>();
   #runs: RetainedRun[] = [];
-  /** The index of the oldest run that has not been released. */
+  /** The position in `#runs` of the oldest group of uploaded batches whose index entries have not been dropped yet. */
   #first = 0;
-  /** The number of runs from `#first` on whose stream is gone. */
+  /** The number of entries in `#runs`, from `#first` on, whose partition has been closed and forgotten. */
   #goneCount = 0;
   #count = 0;
 
@@ -38,17 +41,23 @@ export class RetainedTails {
     this.#maxBatches = maxBatches;
   }
 
-  /** An upper bound of the number of committed batches that still have index entries. */
+  /** An upper bound for the number of uploaded batches that still have index entries. */
   get batchCount(): number {
     return this.#count;
   }
 
-  /** The number of streams and runs in memory. */
+  /**
+   * The number of tracking objects that this class has in memory: one for each partition, and one for each group of batches that were
+   * uploaded together.
+   */
   get heldCount(): number {
     return this.#logs.size + this.#runs.length;
   }
 
-  /** Records that the log's batches below `endSequence` are committed. `count` of them are new since the last call. */
+  /**
+   * Records that a partition's batches with sequence numbers below `endSequence` are uploaded. `count` of them are new since the last call.
+   * It also drops the oldest index entries if there are too many, or if the WAL has overwritten their batches.
+   */
   noteCommitted(log: StreamLog, endSequence: number, count: number): void {
     if (count > 0 && log.index.holds(endSequence - 1)) {
       const of = this.#logs.get(log) ?? { log, batchCount: 0, runCount: 0 };
@@ -90,7 +99,10 @@ export class RetainedTails {
     if (of.runCount === 0) this.#logs.delete(of.log);
   }
 
-  /** Compacts the list of runs when most of them are released or belong to streams that are gone. */
+  /**
+   * Removes the obsolete entries from `#runs` once they are the majority. An entry is obsolete if its batches were dropped from the index,
+   * or if its partition was closed and forgotten.
+   */
   #sweep(): void {
     const useless = this.#first + this.#goneCount;
     if (useless <= 256 || useless * 2 <= this.#runs.length) return;

@@ -13,7 +13,7 @@ export class StreamLog {
   readonly id: StreamId;
   readonly key: StreamKey;
   readonly index = new BatchIndex();
-  /** The leader epoch never changes for this log. Object commits are checked against it. */
+  /** The leader epoch, which never changes for this log. The controller checks it when it records an upload. */
   readonly leaderEpoch: number;
   checkpointSource: CheckpointSource | undefined;
   nextOffset: number;
@@ -21,32 +21,44 @@ export class StreamLog {
   committedEndOffset: number;
   logStartOffset: number;
   /**
-   * Log compaction may have removed records below this offset. Objects may then have fewer records than the ring and the WAL, and new reads
-   * use the objects. Responses that were built earlier still take their bytes from the ring and the WAL.
+   * Log compaction may have removed records below this offset. Segment objects may then have fewer records than the WAL, so new reads use
+   * the objects. Responses that were built earlier still take their bytes from the WAL or its memory buffer.
    */
   get compactedEndOffset(): number {
     return Math.min(this.#notedCompactedEnd, this.committedEndOffset);
   }
-  /** This offset may be ahead of the committed end, because the metadata log commits an object before this log is notified. */
+  /**
+   * The offset up to which the partition is compacted, as last reported. It can exceed `committedEndOffset`, because the metadata log
+   * records an upload before this log is notified of it.
+   */
   #notedCompactedEnd = 0;
 
-  /** The uploader has taken the batches below this offset for objects. `cutSequence` is the first batch that it has not taken. */
+  /**
+   * The batches below this offset are uploaded or are part of a running upload. `cutSequence` is the sequence number of the first batch
+   * that is not.
+   */
   cutOffset: number;
   cutSequence = 0;
-  /** The batches below this sequence are in objects, or are gone. The uploader maintains it. */
+  /**
+   * The batches with a sequence number below this one are uploaded and recorded in the metadata log, or are no longer needed. The uploader
+   * updates it.
+   */
   committedSequence = 0;
-  /** True while the stream is in the uploader's list of streams that have batches above `cutOffset`. */
+  /** True while the partition is in the uploader's list of partitions that have batches which are not part of any upload yet. */
   isDirty = false;
-  /** The size of the batches above `cutOffset`. */
+  /** The size of the partition's batches that are not part of any upload yet. */
   dirtyBytes = 0;
 
   /**
-   * For the release tracker. `trackedLsn` is the last WAL commit that took a batch of this stream. `trackedSlot` is the stream's position
-   * in that commit's list.
+   * Two fields for `ReleaseTracker`, which notifies partitions when their appends are durable. `trackedLsn` is the position of the last WAL
+   * write with a batch of this partition. `trackedSlot` is the partition's index in the tracker's list for that write.
    */
   trackedLsn = -1;
   trackedSlot = 0;
-  /** The number of the last release in which the release tracker returned this stream. It prevents duplicates in the result. */
+  /**
+   * The number of the last call of `ReleaseTracker.release` that returned this partition. It keeps one call from returning the partition
+   * twice.
+   */
   listedRelease = 0;
 
   constructor(id: StreamId, leaderEpoch: number, committedEndOffset: number, logStartOffset: number) {
@@ -61,24 +73,27 @@ export class StreamLog {
     this.cutOffset = committedEndOffset;
   }
 
-  /** True if no batch waits for an upload or an object commit. */
+  /** True if all batches of the partition are uploaded and recorded in the metadata log. */
   get isCommitted(): boolean {
     return this.committedSequence === this.index.endSequence;
   }
 
-  /** The end of the batches that were appended in this leader epoch. If there are none, it is the committed end from before the epoch. */
+  /**
+   * The end offset of the batches that were appended in this leader epoch. If there are none, it is the end of the records that were
+   * uploaded before the epoch.
+   */
   get writtenEndOffset(): number {
     return this.cutSequence === this.index.endSequence ? this.cutOffset : this.nextOffset;
   }
 
-  /** The size of the batches that are not committed yet. */
+  /** The size of the partition's batches that are not yet uploaded and recorded in the metadata log. */
   get waitingBytes(): number {
     let bytes = 0;
     for (let sequence = this.committedSequence; sequence < this.index.endSequence; sequence += 1) bytes += this.index.lengthBytes(sequence);
     return bytes;
   }
 
-  /** Reads at or above this offset are served from the ring or the WAL. */
+  /** Reads at or above this offset are served from the WAL or its memory buffer. Reads below it use segment objects. */
   get tailStartOffset(): number {
     return Math.max(this.indexStartOffset, this.compactedEndOffset);
   }
@@ -89,7 +104,9 @@ export class StreamLog {
     return this.index.holds(head) ? this.index.baseOffset(head) : this.nextOffset;
   }
 
-  /** Committed batches below `endOffset` are read from objects from now on. */
+  /**
+   * Notes that the partition is compacted up to `endOffset`. From now on, uploaded batches below that offset are read from segment objects.
+   */
   noteCompacted(endOffset: number): void {
     this.#notedCompactedEnd = Math.max(this.#notedCompactedEnd, endOffset);
   }
@@ -99,7 +116,10 @@ export class StreamLog {
     this.durableEndOffset = endOffset;
   }
 
-  /** The committed end never decreases (rule M3). */
+  /**
+   * Raises the offset up to which the partition's records are uploaded. A lower value is ignored, because that offset never decreases (rule
+   * M3).
+   */
   advanceCommitted(endOffset: number): void {
     assert(endOffset <= this.durableEndOffset, "what is committed is durable", this.key);
     if (endOffset > this.committedEndOffset) this.committedEndOffset = endOffset;

@@ -9,7 +9,7 @@ import type { RecordsSlice } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** Fills `target` with the batches [firstOffset, nextOffset), even if they are no longer in the ring. */
+/** A function that fills `target` with the batches [firstOffset, nextOffset), even if they were overwritten in the WAL's memory buffer. */
 export type LoadTail = (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array) => Promise<void>;
 
 export interface TailSource {
@@ -25,7 +25,10 @@ export class TailSlice implements RecordsSlice {
   readonly #source: TailSource;
   readonly #log: StreamLog;
   readonly #firstSequence: number;
-  /** The batch in which the last copy ended, and its position in the slice. The next copy continues there. */
+  /**
+   * The sequence number of the batch in which the last copy ended. `#cursorStart` is the byte at which that batch begins in this slice. The
+   * next copy continues there.
+   */
   #cursorSequence: number;
   #cursorStart = 0;
   #loaded: Uint8Array | undefined;
@@ -58,7 +61,7 @@ export class TailSlice implements RecordsSlice {
       if (!wal.isInRing(location)) return false;
       const start = wal.findInRing(location) + position - this.#cursorStart;
       const bytes = Math.min(this.#cursorStart + location.length, end) - position;
-      // A view of each batch for `set` would cost twice as much.
+      // `Buffer.copy` is used because creating a view of each batch for `Uint8Array.set` would take twice as long.
       wal.ringMemory.copy(target, targetOffset + position - from, start, start + bytes);
       position += bytes;
     }

@@ -1,7 +1,10 @@
 /**
- * Finds the batch for a ListOffsets request by timestamp. Ranges and index entries store their maximum timestamp. So a lookup usually needs
- * two ranged reads, for one object's index and for one block. It needs more only if a bound of the search cuts through a block, and the
- * result lies in another one. A page also stores its maximum timestamp, and is read only if it can contain the result.
+ * Finds the batch for a ListOffsets request by timestamp. The metadata has the maximum timestamp of each stored offset range, and an
+ * object's index has that of each block. So a lookup usually needs two ranged reads, for one object's index and for one block. It needs
+ * more only if an offset bound of the search lies inside a block, and the result is in another block.
+ *
+ * The maximum timestamp of an index object that lists old ranges (a page) is known too, so a page is read only if it can contain the
+ * result.
  */
 import type { CommittedRange } from "../ports.ts";
 import type { DataBlock } from "../segment/data-block.ts";
@@ -25,7 +28,8 @@ export async function findFirstAtTime(
   endOffset: number,
 ): Promise<TimedBatch | undefined> {
   let offset = fromOffset;
-  // The start of the tail may advance while objects are read. The offsets that it has passed are then searched in objects too.
+  // Offsets below `tailStartOffset` are searched in segment objects, and later ones in the WAL's index. That boundary may advance while
+  // objects are read, so the loop then searches the offsets in between in objects too.
   while (offset < Math.min(endOffset, log.tailStartOffset)) {
     const objectsEnd = Math.min(endOffset, log.tailStartOffset);
     let found: TimedBatch | undefined;
@@ -83,15 +87,27 @@ export async function findGreatestTime(
 }
 
 interface RangeWalk {
-  /** Orders the image's ranges, and those of each page. */
+  /**
+   * Returns offset ranges in the order in which to visit them. It is applied to the partition's ranges in the in-memory metadata, and to
+   * the ranges that each index object (page) lists.
+   */
   order(ranges: readonly CommittedRange[]): readonly CommittedRange[];
-  /** If this returns false for a page, all ranges of that page are skipped. */
+  /**
+   * Returns whether an offset range should be searched. If it returns false for an index object (a page), all ranges that the page lists
+   * are skipped.
+   */
   isWanted(range: CommittedRange): boolean;
-  /** It is never called with a page. It may be called twice with the same range. */
+  /**
+   * Searches one offset range of a segment object. It is never called for an index object (a page). It may be called twice with the same
+   * range.
+   */
   visit(range: CommittedRange): Promise<void>;
 }
 
-/** Visits the ranges depth first. The walk restarts if the page that it is reading has been removed from the image. */
+/**
+ * Visits a partition's uploaded offset ranges, and descends depth first into the index objects (pages) that list old ranges. The walk
+ * restarts if a page that it is reading has been removed from the metadata.
+ */
 async function walkRanges({ id }: StreamLog, { ranges: source }: ObjectReader, { order, isWanted, visit }: RangeWalk): Promise<void> {
   const walk = async (ranges: readonly CommittedRange[], root?: CommittedRange): Promise<boolean> => {
     for (const range of order(ranges)) {

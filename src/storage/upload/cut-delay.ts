@@ -1,32 +1,43 @@
 /**
- * Decides whether a WAL upload that is due by size waits for more records. It then writes large objects that need no merging (decision
- * 0028), or adds less metadata in a cluster with many partitions (decision 0029). Pure.
+ * Decides whether an upload of the WAL, which is due because of its size, waits for more records. A delayed upload writes large objects
+ * that need no merging (decision 0028), or adds less metadata in a cluster with many partitions (decision 0029). The code has no side
+ * effects.
  *
- * The WAL is reused in order. So a partition's range can only grow if the whole cut does, and all partitions wait together.
+ * A *cut* is the set of records that one upload takes. The WAL's space is freed in order, so an upload cannot leave out single partitions.
+ * All partitions therefore wait together.
  */
 import type { StreamLog } from "../stream/stream-log.ts";
 
-/** What bounds the WAL's bytes between two cuts. */
+/** The limits on how many bytes may accumulate in the WAL between two uploads. */
 export interface CutRoom {
   readonly maxBytes: number;
-  /** An upload reads what has left the ring from the device, in small pieces. */
+  /**
+   * The size of the WAL's memory buffer. An upload should not wait until its records are overwritten there, because it must then read them
+   * from the device in small pieces.
+   */
   readonly ringBytes: number;
-  /** Only among several brokers. */
+  /** The rules for a cluster with very many partitions. They are set only in a cluster of several brokers. */
   readonly crowding?: Crowding | undefined;
 }
 
 export interface Crowding {
-  /** In the place of `CutRoom.maxBytes`. */
+  /**
+   * The most bytes that may accumulate between two uploads in a cluster with very many partitions. It applies instead of
+   * `CutRoom.maxBytes`.
+   */
   readonly maxBytes: number;
-  /** Returns how long a cut waits for each of its ranges. It is 0 if the cluster is not crowded. */
+  /**
+   * Returns how long an upload waits for each partition that has new records. It is 0 unless the cluster has very many partitions and
+   * stored offset ranges.
+   */
   getMsPerRange(): number;
 }
 
 export interface DueCut {
   readonly logs: readonly Pick<StreamLog, "dirtyBytes">[];
-  /** What was written to the WAL since the last cut. */
+  /** The bytes that were written to the WAL since the last upload began. */
   readonly walBytes: number;
-  /** The age of its oldest record. */
+  /** The age of the oldest record that waits for this upload. */
   readonly ageMs: number;
 }
 
@@ -36,14 +47,23 @@ export interface CutLimits {
   readonly largeBytes: number;
 }
 
-/** The ring also needs room for what arrives during the upload, which takes about this long. */
+/** About how long an upload takes. The WAL's memory buffer must also have space for the records that arrive during that time. */
 const UPLOAD_MS = 1_000;
-/** Ranges of twice the least size halve the PUTs. */
+/**
+ * An upload keeps waiting for a partition until it has this many times the size from which it gets an object of its own. Twice that size
+ * halves the number of PUT requests.
+ */
 const GOAL_SHARE = 2;
-/** So small a part of the bytes is not worth a longer tail. */
+/**
+ * An upload is delayed only if the partitions that benefit have more than this share of its bytes. A smaller gain is not worth keeping
+ * records only in the WAL for longer.
+ */
 const MIN_GAIN_SHARE = 1 / 16;
 
-/** The cut may have about `largeBytes` more when this is asked again. */
+/**
+ * Returns whether an upload should wait for more records. The caller asks again after about `largeBytes` more have been appended, so the
+ * limits must leave space for that much.
+ */
 export function shouldDelayCut({ logs, walBytes, ageMs }: DueCut, { room, intervalMs, largeBytes }: CutLimits): boolean {
   const bytesPerMs = walBytes / Math.max(ageMs, 1);
   const { crowding } = room;

@@ -7,7 +7,10 @@ import type { SegmentWriter } from "../segment/segment-writer.ts";
 import type { PayloadPlace, Wal } from "../wal/wal.ts";
 import type { PartRun, PlannedBlock } from "./upload-plan.ts";
 
-/** Each access to a batch misses the processor's cache. */
+/**
+ * How many batches of a block are sampled to find out whether producers have compressed it. Not all are checked, because each access to a
+ * batch misses the CPU cache.
+ */
 const SAMPLES = 8;
 
 export class GatheredBlock {
@@ -15,14 +18,17 @@ export class GatheredBlock {
   readonly planned: PlannedBlock;
   readonly batchCount: number;
   readonly rawBytes: number;
-  /** Less than `rawBytes`: a zstd frame has replaced the raw content. */
+  /** The size of the block as it is stored. It is less than `rawBytes` once the block has been compressed with zstd. */
   storedBytes: number;
-  /** In the object's memory, until the block is moved to its final place. */
+  /** The block's position in the buffer of the new object, until the block is moved to its final place there. */
   start = 0;
-  /** Where the batches begin that hold `SAMPLES` evenly spaced bytes of the payload. */
+  /** The start positions of the sampled batches. They are the batches that contain SAMPLES evenly spaced bytes of the block. */
   readonly #samples: number[] = [];
   #newestSequence: number;
-  /** What the ring has no more, and where it belongs in the object's memory. */
+  /**
+   * The batches that were already overwritten in the WAL's memory buffer, and so must be read from the device. `starts` says where each
+   * belongs in the buffer of the new object.
+   */
   #unread: { readonly places: PayloadPlace[]; readonly starts: number[] } | undefined;
 
   constructor(run: PartRun, planned: PlannedBlock) {
@@ -34,17 +40,23 @@ export class GatheredBlock {
     this.#newestSequence = planned.firstSequence;
   }
 
-  /** False: `readRest` is needed. */
+  /** True if all batches of the block have been copied. Otherwise `readRest` must read the missing ones from the WAL device. */
   get isWhole(): boolean {
     return this.#unread === undefined;
   }
 
-  /** Whether that is true of most of its bytes, about. The block is whole. */
+  /**
+   * Estimates from a sample whether most of the block's bytes are in batches that their producer has compressed. All batches must have been
+   * copied already.
+   */
   isCompressedByProducer(object: Uint8Array, isBatchCompressed: IsBatchCompressed): boolean {
     return 2 * this.#samples.filter((start) => isBatchCompressed(object, start)).length > this.#samples.length;
   }
 
-  /** Adds the batches that the ring has to the `spans` of `BlockJobs.copySpans`, from `spans[first]` on. Returns the next free index. */
+  /**
+   * Lists the copy instructions (source, target, length) for those of the block's batches that are still in the WAL's memory buffer. They
+   * are written into `spans` from the index `first` on, for `BlockJobs.copySpans`. Returns the next free index.
+   */
   listSpans(wal: Wal, spans: Uint32Array, first: number): number {
     const { index } = this.run.log;
     let position = this.start + rawBlockBytes(this.batchCount, 0);
@@ -62,7 +74,10 @@ export class GatheredBlock {
     return next;
   }
 
-  /** After the copy of the spans. A batch that has left the ring by now may have been overwritten before it was copied, so it is unread. */
+  /**
+   * Writes the block's directory of batches. Call it after the batches were copied from the WAL's memory buffer. A batch that is no longer
+   * in that buffer may have been overwritten before it was copied, so it is noted to be read from the device.
+   */
   writeDirectory(view: DataView, wal: Wal): void {
     const { batchCount, start } = this;
     const { index, id } = this.run.log;
@@ -91,7 +106,10 @@ export class GatheredBlock {
     assert(position === start + this.rawBytes, "the batches fill their block");
   }
 
-  /** Rejects with a Trouble of the device. */
+  /**
+   * Reads the batches that were no longer in the WAL's memory buffer from the device into `object`. Rejects with a Trouble if the read
+   * fails.
+   */
   async readRest(object: Uint8Array, wal: Wal): Promise<void> {
     if (this.#unread === undefined) return;
     const { places, starts } = this.#unread;
@@ -99,7 +117,7 @@ export class GatheredBlock {
     this.#unread = undefined;
   }
 
-  /** The block has been moved to the writer's position. */
+  /** Adds the block to the index of the new object. The block's bytes must already have been moved to `writer.position`. */
   addTo(writer: SegmentWriter, checksum: number): void {
     const { run, planned, rawBytes, storedBytes } = this;
     const { index, id } = run.log;

@@ -1,15 +1,19 @@
 /**
- * Names of segment objects, unique for ever: broker epoch (from the metadata log, given once), WAL, a count, and 64 random bits, so that
- * not even a copied disk can give a name twice. No clock is asked.
+ * Makes the keys of segment objects, which are unique for ever. A key has the broker epoch, which the metadata log assigns only once, a
+ * part of the WAL id, a sequence number and 64 random bits. So even a broker on a copied disk cannot produce the same key twice. No clock
+ * is used.
  */
 import type { Random } from "../../base/random.ts";
 
 export interface KeyRequest {
-  /** Adds the suffixes. */
+  /** A function that adds suffixes to the new key, such as `-merged`. */
   readonly name?: ((key: string) => string) | undefined;
-  /** The job's signal. After it has aborted, a key that the job does not commit is written off. */
+  /**
+   * The abort signal of the upload or merge that writes the object. If it aborts and the object is not recorded in the metadata log, the
+   * key is marked for deletion.
+   */
   readonly signal?: AbortSignal;
-  /** A key of the same job that will never be committed. */
+  /** An earlier key for the same object that this one replaces. The earlier key will never be recorded in the metadata log. */
   readonly insteadOf?: string | undefined;
 }
 
@@ -22,8 +26,8 @@ const COUNT_DIGITS = 12;
 const DIGIT_LETTERS = "abcdefghij";
 
 /**
- * The name of an object with blocks that were left uncompressed for lack of processor time. The name is all that records it, so releases
- * that do not know it read the object like any other. `mergedKey` comes after it.
+ * Adds the suffix for an object with blocks that were left uncompressed for lack of CPU time. Only the key records that fact, so releases
+ * that do not know the suffix read the object like any other. The suffix of `mergedKey` comes after this one.
  */
 export function yieldedKey(key: string): string {
   return key + YIELDED_SUFFIX;
@@ -33,27 +37,39 @@ export function isYieldedKey(key: string): boolean {
   return key.endsWith(YIELDED_SUFFIX) || key.endsWith(YIELDED_SUFFIX + MERGED_SUFFIX);
 }
 
-/** What the commit of an uploaded object proves. A backup reads it (decision 0052). */
+/**
+ * Says how complete the bucket's data is once an uploaded object is recorded in the metadata log. It is encoded in the object's key, where
+ * a backup reads it (decision 0052).
+ */
 export interface UploadProof {
-  /** All that the WAL had acknowledged when this slot of the metadata log was created is committed. */
+  /**
+   * The number of a metadata log entry. Every record that this broker had acknowledged when that entry was written is uploaded and
+   * recorded, once this object is.
+   */
   readonly slot: number;
-  /** No part of the object's own cut is left. */
+  /** True if all other objects of the same upload are recorded in the metadata log before this one, so that it completes the upload. */
   readonly endsCut: boolean;
 }
 
-/** Release 0.2.0 accepts only letters in a suffix, so slot 120 is `-cutbca` or `-partbca`. `yieldedKey` comes after it. */
+/**
+ * Adds a suffix to an uploaded object's key that encodes an `UploadProof`. Release 0.2.0 accepts only letters in a suffix, so the digits 0
+ * to 9 are written as a to j. For example, log entry 120 gives `-cutbca` or `-partbca`. The suffix of `yieldedKey` comes after this one.
+ */
 export function uploadKey(key: string, { slot, endsCut }: UploadProof): string {
   return `${key}-${endsCut ? "cut" : "part"}${String(slot).replace(/\d/g, (digit) => DIGIT_LETTERS[Number(digit)]!)}`;
 }
 
-/** Undefined: the object is no upload, or one of release 0.2.0 or earlier. */
+/**
+ * Decodes the suffix that `uploadKey` has added to a key. Returns undefined if the object is not an upload of the WAL, or was uploaded by
+ * release 0.2.0 or earlier.
+ */
 export function tryReadUploadProof(key: string): UploadProof | undefined {
   const [, kind, letters] = /-(cut|part)([a-j]+)(?:-raw)?$/.exec(key) ?? [];
   if (letters === undefined) return undefined;
   return { slot: Number(letters.replace(/./g, (letter) => `${DIGIT_LETTERS.indexOf(letter)}`)), endsCut: kind === "cut" };
 }
 
-/** The name of an object that is made of others. */
+/** Adds the suffix for an object that was made by merging other objects. */
 export function mergedKey(key: string): string {
   return key + MERGED_SUFFIX;
 }
@@ -62,7 +78,10 @@ export function isMergedKey(key: string): boolean {
   return key.endsWith(MERGED_SUFFIX);
 }
 
-/** The name of a page (`metadata/pages/README.md`). It is for people and for repairs: only the image says what is a page. */
+/**
+ * Adds the suffix for an index object that lists other objects, called a page (`metadata/pages/README.md`). The suffix only helps people
+ * and repair tools. The cluster's metadata decides whether an object is a page.
+ */
 export function pageKey(key: string): string {
   return key + PAGE_SUFFIX;
 }
@@ -71,7 +90,10 @@ export function isPageKey(key: string): boolean {
   return key.endsWith(PAGE_SUFFIX);
 }
 
-/** The beginning of the id of the WAL whose broker wrote the object; undefined for a foreign key. */
+/**
+ * Returns the part of an object's key that identifies its writer, which is the beginning of that broker's WAL id. Returns undefined if the
+ * key has another form.
+ */
 export function walPartOf(key: string): string | undefined {
   return /^data\/\d+-(.+?)-\d+-[0-9a-f]{16}/.exec(key)?.[1];
 }
@@ -80,12 +102,18 @@ export function toWalPart(walId: string): string {
   return walId.slice(0, 8);
 }
 
-/** What the key with this count begins with. Keys sort by their counts, so that a listing can begin here. Earlier releases did not pad. */
+/**
+ * Returns the beginning of the key of a broker's object with the sequence number `count`. The number is padded with zeros, so keys sort by
+ * it and a listing can begin there. Earlier releases did not pad the number.
+ */
 export function keyPrefixAt(brokerEpoch: number, walPart: string, count: number): string {
   return `data/${brokerEpoch}-${walPart}-${String(count).padStart(COUNT_DIGITS, "0")}`;
 }
 
-/** Counts from 1. A broker has one sequence, that of `controller/key-tracker.ts`. */
+/**
+ * Returns a function that makes object keys with the sequence numbers 1, 2, 3 and so on. A broker has only one such sequence, which
+ * `controller/key-tracker.ts` owns.
+ */
 export function makeObjectKeys(brokerEpoch: number, walId: string, random: Random): MakeObjectKey {
   let count = 0;
   return ({ name = (key: string): string => key } = {}) => {

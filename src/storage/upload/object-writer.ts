@@ -1,6 +1,7 @@
 /**
- * Writes segment objects to the bucket with conditional PUTs. A failed or repeated attempt may have succeeded unseen. So if the key exists,
- * the object's last bytes (size and CRCs) tell whose it is. If it is another writer's, a new key is taken: a key has one content for ever.
+ * Writes segment objects to the bucket with conditional PUTs. An attempt that seemed to fail may have succeeded. So if the key already
+ * exists, the object's footer, which has its size and checksums, is compared with ours. If the object is another writer's, a new key is
+ * used, because the content of a key never changes.
  */
 
 import type { Priority } from "../../flow/network/bandwidth.ts";
@@ -17,7 +18,7 @@ export interface ObjectWriterOptions {
 
 const PUT_DEADLINE_MS = 60_000;
 
-/** The bytes are valid during the call. */
+/** A function that is called with each segment object after it was written to the bucket. `bytes` is valid only during the call. */
 export type WrittenListener = (key: string, bytes: Uint8Array) => void;
 
 export class ObjectWriter {
@@ -32,7 +33,10 @@ export class ObjectWriter {
     this.#onWritten = listener;
   }
 
-  /** Returns the object's key. Waits out an outage of the store. The caller commits the key or writes it off, unless `signal` aborts. */
+  /**
+   * Writes a segment object to the bucket, and returns its key. It retries for as long as the store is unavailable. Unless `signal` aborts,
+   * the caller must then record the key in the metadata log or mark it for deletion.
+   */
   async write(bytes: Uint8Array, priority: Priority, signal: AbortSignal, name?: KeyRequest["name"]): Promise<string> {
     const { store, retry, makeObjectKey } = this.#options;
     const options = { signal, priority, deadlineMs: PUT_DEADLINE_MS };

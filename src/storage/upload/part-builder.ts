@@ -1,7 +1,11 @@
 /**
- * Builds one segment object of a WAL upload, a group of blocks at a time. The event loop only writes the directories and the index. Three
- * jobs move the bytes: one copies the batches from the ring to the end of the object, one compresses the blocks in place, and one moves
- * them together and sums them. Batches that have left the ring are read from the device.
+ * Builds one segment object of a WAL upload, a group of blocks at a time. The event loop only writes the blocks' directories and the index.
+ * Three jobs on other threads move the bytes:
+ * 1. One copies the batches from the WAL's memory buffer to the end of the object.
+ * 2. One compresses the blocks in place.
+ * 3. One moves the blocks together and computes their checksums.
+ *
+ * Batches that were already overwritten in the memory buffer are read from the device.
  */
 
 import { BufferPool } from "../../base/buffer-pool.ts";
@@ -30,9 +34,9 @@ export interface PartBuilderOptions {
   readonly metrics: Metrics;
   readonly compression: CompressionBudget;
   readonly isBatchCompressed: IsBatchCompressed;
-  /** Memory for about two objects of this payload is kept for the next ones. */
+  /** The target size of an upload. The builder keeps the memory of about two such objects for reuse. */
   readonly uploadSizeBytes: number;
-  /** For tests: memory that is used again is filled with poison first. */
+  /** If true, pooled memory is overwritten with a marker pattern before it is reused. Tests set this to detect a use after release. */
   readonly poisonReleased?: boolean;
 }
 
@@ -41,39 +45,57 @@ export interface BuiltObject {
   readonly bytes: Uint8Array;
   /** Some blocks were left uncompressed for lack of processor time. */
   readonly hasYielded: boolean;
-  /** The memory may be used for another object: nobody reads `bytes` any more. Without it the garbage collector takes it. */
+  /**
+   * Returns the object's memory to the pool. `bytes` must not be read afterwards. If this is never called, the memory is garbage-collected
+   * instead.
+   */
   reuse(): void;
 }
 
-/** How much of an upload is done at once. */
+/** The limits on how much work the building of an uploaded object does at once. */
 interface Effort {
-  /** A group is closed when it reaches this size. Its jobs are then short enough not to delay a cold read. */
+  /**
+   * The size at which a group of blocks, which are copied and compressed together, is complete. It keeps each job short enough not to delay
+   * a consumer's read from the bucket.
+   */
   readonly groupBytes: number;
-  /** The same for the batches, which the event loop lists in one iteration. */
+  /** The number of batches at which a group of blocks is complete. The event loop lists all batches of a group in one iteration. */
   readonly groupBatches: number;
-  /** Blocks that are read from the device side by side. */
+  /** How many blocks are read from the WAL device in parallel. */
   readonly reads: number;
   readonly jobs: number;
 }
 
 const USUAL: Effort = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, reads: 2, jobs: 1 };
-/** While somebody waits for the upload. */
+/** The higher limits that apply while somebody waits for the upload. */
 const URGENT: Effort = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
 const MAX_GROUP_BATCHES = 32 * 1024;
-/** Hardly any batch takes less room in the WAL. */
+/** A low estimate of the space that one batch takes in the WAL. Hardly any batch is smaller. */
 const SMALL_BATCH_BYTES = 256;
-/** Index, directories, checkpoints. */
+/** The memory allowance for an object's index, block directories and producer state checkpoints. */
 const OVERHEAD_BYTES = 64 * 1024;
-/** A compressed block larger than this part of the raw one is not worth its decompressions. */
+/**
+ * A block is stored compressed only if that shrinks it to at most this fraction. A smaller gain is not worth decompressing it for every
+ * read.
+ */
 const WORTHWHILE_RATIO = 0.95;
-/** Blocks of a stream stored without trying after one that was not worthwhile. */
+/** After a block of a partition has compressed poorly, this many of its following blocks are stored without an attempt to compress them. */
 const BLOCKS_NOT_TRIED = 15;
-/** Longer than the default interval of uploads. Otherwise each of them would have the page faults of new memory. */
+/**
+ * How long the pool keeps the unused memory of uploads. It is longer than the default interval between uploads. Otherwise each upload would
+ * allocate new memory and pay for its page faults.
+ */
 const MEMORY_IDLE_MS = 12_000;
-/** The pool rounds lengths up by a quarter at most. */
+/**
+ * How much memory the pool keeps, in multiples of the upload size. It is enough for two objects, because the pool rounds a buffer's size up
+ * by at most a quarter.
+ */
 const RETAINED_OBJECTS = 2.5;
-/** Blocks that were left uncompressed count until the next upload, at the default interval. Those of one upload alone are not logged. */
+/**
+ * The times for logging that uploads skip compression for lack of CPU time. A skip counts for `countsMs`, which lasts until the next upload
+ * at the default interval. It is logged only after `loggedAfterMs`, so a single upload that skips compression is not logged.
+ */
 const YIELDING = { countsMs: 12_000, loggedAfterMs: 15_000 };
 
 export class PartBuilder {
@@ -109,14 +131,18 @@ export class PartBuilder {
   }
 
   /**
-   * Private memory that a build needs at most: the object with all blocks stored as they are, and as much again for reads and for the
-   * store's copy. `largestBlockBytes`: a large batch is a block by itself, and lies there compressed too.
+   * Returns the most memory that building one object needs. That is the size of the uncompressed object, and as much again for reads from
+   * the device and for the object store client's copy. A very large batch is a block by itself, and needs extra space for its compressed
+   * form. `largestBlockBytes` is the size of the largest block.
    */
   static memoryBytes(payloadBytes: number, largestBlockBytes = 0): number {
     return 2 * payloadBytes + OVERHEAD_BYTES + (largestBlockBytes > LARGE_BATCH_BYTES ? largestBlockBytes : 0);
   }
 
-  /** `isUrgent`: somebody waits for the upload now. After a rejection jobs may still use the memory, so it is not used again. */
+  /**
+   * Builds the segment object for one part of an upload. `isUrgent` returns whether somebody is waiting for the upload now. If the call
+   * rejects, jobs may still be using the object's memory, so that memory is not returned to the pool.
+   */
   async build(part: PlannedPart, isUrgent: () => boolean = () => false): Promise<BuiltObject> {
     const { wal, crc32c, compression } = this.#options;
     const object = this.#buffers.take(objectBytesAtMost(part));
@@ -127,7 +153,8 @@ export class PartBuilder {
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
       const effort = isUrgent() ? URGENT : USUAL;
-      // A busy event loop has few iterations. Uploads stay ahead if each group has more than producers have added during the last one.
+      // A busy event loop has few iterations, and each group of blocks needs several. So a group is made twice as large as what producers
+      // have appended during the previous one, which keeps the upload ahead of them.
       const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
       seenLsn = wal.headLsn;
       const groupBytes = Math.min(Math.max(effort.groupBytes, wantedBytes), MAX_GROUP_BYTES);
@@ -155,7 +182,10 @@ export class PartBuilder {
     return { bytes: writer.finish(), hasYielded, reuse: () => this.#buffers.give(object) };
   }
 
-  /** Places the blocks one behind the other, from `start` on. */
+  /**
+   * Copies the batches of a group of blocks from the WAL's memory buffer into `object`. The blocks are placed one after another, from the
+   * position `start` on.
+   */
   async #copyFromRing(object: Uint8Array, start: number, group: readonly GatheredBlock[]): Promise<void> {
     const { wal, jobs } = this.#options;
     const spans = new Uint32Array(SPAN_FIELDS * group.reduce((sum, { batchCount }) => sum + batchCount, 0));
@@ -168,7 +198,7 @@ export class PartBuilder {
     if (filled > 0) await jobs.copySpans(wal.ringMemory, object, spans.subarray(0, filled), false);
   }
 
-  /** Closes the gaps that compression has left, and gives the blocks to `writer`. */
+  /** Moves the blocks together to close the gaps that compression has left between them, and adds them to the object's index. */
   async #moveTogether(object: Uint8Array, writer: SegmentWriter, group: readonly GatheredBlock[]): Promise<void> {
     const spans = new Uint32Array(SPAN_FIELDS * group.length);
     let { position } = writer;
@@ -182,7 +212,10 @@ export class PartBuilder {
     for (const [at, block] of group.entries()) block.addTo(writer, spans[SPAN_FIELDS * at + 3]!);
   }
 
-  /** Not what producers have mostly compressed. After a block that zstd could not make much smaller, only one now and then. */
+  /**
+   * Returns whether to try compressing a block. A block is skipped if its producers have compressed most of it. After a block that zstd
+   * could not shrink much, only every 16th block of that partition is tried.
+   */
   #shouldTry(block: GatheredBlock, object: Uint8Array): boolean {
     if (block.isCompressedByProducer(object, this.#options.isBatchCompressed)) return false;
     const { run } = block;
@@ -191,7 +224,10 @@ export class PartBuilder {
     return untried === 0;
   }
 
-  /** `blocks` ascend in `object`. The job gets only their part of it. */
+  /**
+   * Compresses blocks in place. `blocks` must be in the order of their positions in `object`. The compression job receives only the part of
+   * `object` that they cover.
+   */
   async #compress(object: Uint8Array, blocks: readonly GatheredBlock[], level: number): Promise<void> {
     const { jobs, compression } = this.#options;
     const { start } = blocks[0]!;
@@ -209,7 +245,7 @@ export class PartBuilder {
   }
 }
 
-/** In the order in which the object holds them. */
+/** Lists the blocks of a planned object, in the order in which the object stores them. */
 function listBlocks(part: PlannedPart): readonly GatheredBlock[] {
   const blocks: GatheredBlock[] = [];
   for (const run of part.runs.toSorted((a, b) => compareStreams(a.log.id, b.log.id))) {
@@ -218,7 +254,10 @@ function listBlocks(part: PlannedPart): readonly GatheredBlock[] {
   return blocks;
 }
 
-/** Blocks from `first` on, until they reach one of the limits. A large one is alone, for the memory of its read and its frame. */
+/**
+ * Returns the blocks from the index `first` on, until they reach the limit of bytes or of batches. A very large block forms a group by
+ * itself, to limit the memory for reading and compressing it.
+ */
 function takeGroup(blocks: readonly GatheredBlock[], first: number, groupBytes: number, groupBatches: number): readonly GatheredBlock[] {
   let end = first;
   for (let bytes = 0, batches = 0; end < blocks.length && bytes < groupBytes && batches < groupBatches; end += 1) {
@@ -234,7 +273,7 @@ function divide<Item>(items: readonly Item[], length: number): readonly (readonl
   return Array.from({ length: Math.ceil(items.length / length) }, (_, at) => items.slice(at * length, (at + 1) * length));
 }
 
-/** With every block stored as it is. */
+/** Returns an upper bound for the size of a planned object, which is its size if no block is compressed. */
 function objectBytesAtMost(part: PlannedPart): number {
   let blockCount = 0;
   let storedBytes = 0;

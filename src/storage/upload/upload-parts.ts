@@ -13,19 +13,19 @@ export interface UploadedObject {
 
 export interface Part {
   readonly plan: PlannedPart;
-  /** The position of its cut. `durable` resolves with it. */
+  /** The WAL position up to which this object's upload takes records. `durable` resolves when the WAL is durable up to there. */
   readonly cutLsn: Lsn;
   readonly durable: Promise<WalPosition>;
-  /** The WAL is in objects up to that position when this part is committed. */
+  /** True if the WAL is completely uploaded up to `cutLsn` once this object is recorded in the metadata log. */
   readonly advances: boolean;
   readonly isLastOfCut: boolean;
-  /** A group is given to the metadata log at once. */
+  /** The objects of an upload are submitted to the metadata log in groups. This is true for the last object of its group. */
   readonly isLastOfGroup: boolean;
-  /** What it counts among the parallel uploads. */
+  /** How much this object counts against the limit on parallel uploads. A small object counts less than 1. */
   readonly weight: number;
   readonly cutNumber: number;
   readonly proof: UploadProof;
-  /** Runs once, in the event-loop iteration in which the part is given to the metadata log. */
+  /** Is called once, in the event-loop iteration in which this object is submitted to the metadata log. */
   readonly onCommitting: (() => void) | undefined;
   uploaded: Promise<UploadedObject> | undefined;
 }
@@ -33,7 +33,7 @@ export interface Part {
 export interface UploadedPart {
   readonly part: Part;
   readonly object: UploadedObject;
-  /** Undefined until its commit is answered. */
+  /** The controller's decision about each offset range of the object. It is undefined until the controller has responded. */
   outcomes: readonly RangeOutcome[] | undefined;
 }
 
@@ -43,7 +43,8 @@ export function toCommit({ part, object }: UploadedPart, walId: string, walCommi
     leaderEpoch: run.log.leaderEpoch,
     baseOffset: run.baseOffset,
     endOffset: run.endOffset,
-    // Records without a timestamp (-1) age from their upload, as Kafka's do from their segment's last write.
+    // For retention, records without a timestamp (-1) count as written at the time of their upload. Kafka likewise uses the modification
+    // time of the segment file.
     maxTimestampMs: run.maxTimestampMs < 0 ? uploadedMs : run.maxTimestampMs,
     sizeBytes: run.sizeBytes,
     hasCheckpoint: run.checkpoint !== undefined,
@@ -51,7 +52,7 @@ export function toCommit({ part, object }: UploadedPart, walId: string, walCommi
   return { objectKey: object.key, objectSizeBytes: object.sizeBytes, walId, walCommitted, ranges };
 }
 
-/** Everything of the log above its last cut. */
+/** Takes all batches of a partition that are not part of an upload yet, together with its producer state checkpoint, for a new upload. */
 export function takeRun(log: StreamLog, isForced: boolean): CutRun {
   const run: CutRun = {
     log,

@@ -1,13 +1,16 @@
 /**
- * Plans an upload of the WAL: divides what was appended up to one moment (the *cut*) into parts of bounded size. Each part becomes one
- * segment object. Pure: it reads the partitions' indexes, and no records.
+ * Plans an upload of the WAL. It divides what was appended up to one moment (the *cut*) into parts of bounded size. Each part becomes one
+ * segment object. The code has no side effects. It uses only the partitions' indexes, and reads no records.
  */
 import { assert } from "../../base/assert.ts";
 import { BLOCK_TARGET_BYTES, INDEX_MAX_BYTES } from "../segment/segment-format.ts";
 import { compareStreams, indexBytes } from "../segment/segment-writer.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
 
-/** One stream's share of a cut: batches [firstSequence, endSequence), at least one, offsets [baseOffset, endOffset). */
+/**
+ * One partition's share of an upload. It has the batches with the sequence numbers [firstSequence, endSequence), at least one, which cover
+ * the offsets [baseOffset, endOffset).
+ */
 export interface CutRun {
   readonly log: StreamLog;
   readonly firstSequence: number;
@@ -15,7 +18,10 @@ export interface CutRun {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly sizeBytes: number;
-  /** Taken in the same synchronous section: exactly the state at `endOffset`. */
+  /**
+   * The partition's producer state exactly at `endOffset`, if a checkpoint is due. It was taken synchronously with the choice of the
+   * batches.
+   */
   readonly checkpoint: Uint8Array | undefined;
 }
 
@@ -26,7 +32,10 @@ export interface PlannedBlock {
   readonly leaderEpoch: number;
 }
 
-/** What one object holds of a run. Ranges of one stream's parts join without a gap. */
+/**
+ * One partition's records in one object of an upload. If a partition is spread over several objects, their offset ranges follow each other
+ * without a gap.
+ */
 export interface PartRun {
   readonly log: StreamLog;
   readonly endSequence: number;
@@ -45,8 +54,11 @@ export interface PlannedPart {
 }
 
 /**
- * As `planParts`, but a run of `largeBytes` or more shares no object. The small runs come last. With `pieceBytes` objects have
- * about that size. Each shared one then holds neighbouring streams, so that a merge needs no more reads.
+ * Plans the objects of an upload so that each partition with at least `largeBytes` gets objects of its own. The smaller partitions share
+ * objects, which come last.
+ *
+ * If `pieceBytes` is given, the objects have about that size. Each shared object then holds partitions that are adjacent in sort order, so
+ * that a later merge needs no additional reads.
  */
 export function planDividedParts(runs: readonly CutRun[], objectBytes: number, largeBytes: number, pieceBytes?: number): PlannedPart[] {
   const large = runs.filter(({ sizeBytes }) => sizeBytes >= largeBytes);
@@ -59,7 +71,7 @@ export function planDividedParts(runs: readonly CutRun[], objectBytes: number, l
 
 const sizeOf = (runs: readonly CutRun[]): number => runs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
-/** Into groups of about `groupBytes`, in the order of streams. */
+/** Sorts the partitions of an upload, and divides them into groups of about `groupBytes` each. */
 function divideEvenly(runs: readonly CutRun[], groupBytes: number): CutRun[][] {
   const totalBytes = sizeOf(runs);
   const evenBytes = totalBytes / Math.max(Math.round(totalBytes / groupBytes), 1);
@@ -73,7 +85,10 @@ function divideEvenly(runs: readonly CutRun[], groupBytes: number): CutRun[][] {
   return groups;
 }
 
-/** A cut of up to twice `objectBytes` is one object. A larger one gives objects of about that size. The last one has `minRestBytes`. */
+/**
+ * Plans the objects of an upload. An upload of up to twice `objectBytes` becomes one object. A larger one is divided into objects of about
+ * `objectBytes`. A remainder of less than `minRestBytes` is added to the previous object instead of getting its own.
+ */
 export function planParts(
   runs: readonly CutRun[],
   totalBytes: number,

@@ -1,16 +1,17 @@
 /**
- * Uploads the records of the WAL as segment objects. It cuts by size and age, uploads several objects at a time, commits them strictly in
- * LSN order, and then lets the WAL reuse the range.
+ * Uploads the records of the WAL as segment objects. An upload begins when enough bytes have accumulated or the oldest record is old
+ * enough. Several objects are uploaded at a time, but they are recorded in the metadata log (*committed*) strictly in WAL order. The WAL
+ * may then reuse their space.
  *
- * A cut is one synchronous moment at which the WAL position, the end of every stream and its checkpoint agree. Each object has its own key
- * and is created once. Its memory is freed when all attempts to write it have settled. While there is nothing to upload, no timer runs, so
- * an idle broker stays idle.
+ * Each upload begins with a *cut*, which synchronously notes the WAL position, the end of every partition and its producer state. Each
+ * object of the upload (a *part*) has its own key and is created once. Its memory is freed when all attempts to write it have ended. While
+ * there is nothing to upload, no timer runs, so an idle broker stays idle.
  *
- * A cut gives each large range an object of its own, unless that would delay somebody who waits. These objects are committed together, in
- * one slot of the metadata log.
+ * A partition with many bytes in a cut gets an object of its own, unless that would delay somebody who waits. These objects are committed
+ * together, in one metadata log entry.
  *
- * Invariant: `walCommitted` of a commit covers only appends that are in this commit or in one that was answered, or whose stream was
- * deleted. It does not advance while recovered entries wait for their streams to be opened.
+ * Invariant: the WAL position in a commit (`walCommitted`) covers only appends that are in this commit or in an earlier confirmed one, or
+ * whose partition was deleted. It does not advance while recovered WAL entries wait for their partitions to be opened.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -37,7 +38,10 @@ import { PartBuilder } from "./part-builder.ts";
 import { type Part, takeRun, toCommit, type UploadedObject, type UploadedPart } from "./upload-parts.ts";
 import { planDividedParts, planParts } from "./upload-plan.ts";
 
-/** They take about five seconds. A mirror then gives up its device. */
+/**
+ * How many times an upload tries to read the WAL device before a WAL with a remote replica treats that device as failed. The attempts take
+ * about five seconds.
+ */
 const MIRROR_READ_ATTEMPTS = 8;
 
 export interface UploaderOptions {
@@ -51,37 +55,46 @@ export interface UploaderOptions {
   readonly metrics: Metrics;
   readonly storeUsage?: StoreUsage;
   readonly builder: PartBuilder;
-  /** For the object store and the metadata log. */
+  /** Retries failed requests to the object store and to the metadata log. */
   readonly retry: EndlessRetry;
-  /** For the WAL's device. */
+  /** Retries failed reads of the WAL's device. */
   readonly walRetry: EndlessRetry;
   readonly writer: ObjectWriter;
-  /** Private copies of all uploads together. */
+  /** Limits the memory that all running uploads together use for their objects. */
   readonly budget: MemoryBudget;
   readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
-  /** As in `LocalStorageOptions`. */
+  /**
+   * If true, an upload begins before `uploadSizeBytes` have accumulated, as long as that costs little. `LocalStorageOptions` describes this
+   * and the next two options.
+   */
   readonly keepsTailShort?: boolean;
   readonly cutRoom?: CutRoom | undefined;
   readonly isUrgent?: boolean;
   readonly maxParallelUploads: number;
-  /** What the metadata log holds for this WAL. */
+  /** The position up to which this WAL is uploaded, according to the metadata log. */
   readonly committedPosition: WalPosition;
-  /** False while recovered entries wait for their streams. */
+  /**
+   * Returns whether the position up to which the WAL counts as uploaded may advance. It must not while recovered WAL entries wait for their
+   * partitions to be opened.
+   */
   readonly canAdvance: () => boolean;
-  /** `count` more batches of the log are in objects, or gone. */
+  /**
+   * Is called when `count` more batches of a partition are uploaded and recorded, or are no longer needed because the partition was deleted
+   * or has moved.
+   */
   readonly onCommitted: (log: StreamLog, count: number) => void;
-  /** The uploader has met something that repeating cannot fix. */
+  /** Is called when uploads stop because of an error that a retry cannot fix. */
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * A cut of some streams only, whose appends have ended. The WAL's committed position stays where it is: the next cut of all streams moves
- * it.
+ * A request to upload only some partitions, whose appends have stopped. It does not advance the position up to which the WAL counts as
+ * uploaded. The next upload of all partitions does that.
  */
 export interface PartialFlush {
   readonly logs: ReadonlySet<StreamLog>;
-  /** As in `MovableStorage.flushStreams`. */
+  /** Is called in the event-loop iteration in which the last object of this upload is submitted to the metadata log. */
   readonly onCommitting: () => void;
 }
 
@@ -92,21 +105,25 @@ interface FlushWaiter {
 }
 
 /**
- * The minimum size of a cut that keeps the tail short, in total and for each stream, and the minimum interval between two such cuts. Each
- * cut costs two requests, and a range for each stream.
+ * The conditions for starting an upload early, to shorten a possible failover. They are its minimum size in total and for each partition,
+ * and the minimum time since the last upload. The limits exist because each upload costs two requests, and one offset range in the metadata
+ * for each partition.
  */
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 const WINDOW_CUT_SHARE = 1 / 3;
 /**
- * The approximate size limit of a group of parts, as a multiple of `uploadSizeBytes`. So the backlog of an outage is committed step by
- * step.
+ * The approximate size limit of a group of objects that are recorded in the metadata log together, as a multiple of `uploadSizeBytes`. So
+ * the backlog after an outage is recorded step by step.
  */
 const GROUP_SHARE = 8;
-/** The objects of a divided cut are small. Twice as many are sent at once, because each waits for the store's latency. */
+/**
+ * How much a small object counts against the limit on parallel uploads. When an upload is divided into small objects, twice as many are
+ * sent at once, because each mostly waits for the store's latency.
+ */
 const DIVIDED_WEIGHT = 1 / 2;
 /**
- * The size of the objects of an urgent upload. S3 takes 0.2 s for it in one request. If a caller waits for twice as much, several requests
- * are faster despite a second slot.
+ * The size of each object in an upload that somebody waits for. S3 takes 0.2 s to receive that much in one request. From twice this size
+ * on, several parallel requests are faster, although they need a second metadata log entry.
  */
 const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
@@ -121,34 +138,46 @@ export class Uploader {
   #committedBytes = 0;
   #dirty: StreamLog[] = [];
   #dirtyBytes = 0;
-  /** The size of the parts that are cut and not stored, and what the last object has kept of its payload. */
+  /**
+   * The size of the records in planned objects that are not in the bucket yet. `#storedShare` is the ratio of stored to uncompressed size
+   * that the last object achieved.
+   */
   #unsentBytes = 0;
   #storedShare = 1;
   #dirtySinceMs = 0;
-  /** A cut by size is delayed until the dirty bytes reach this value, and is then considered again. */
+  /** If an upload that was due by size has been delayed, it is considered again when the waiting bytes reach this value. */
   #delayedToBytes = 0;
   #timer: TimerHandle | undefined;
   #isCutDeferred = false;
-  /** A cut was due while all uploads were busy. */
+  /** True if an upload was due but could not begin, because the limit on parallel uploads was reached. */
   #isCutWanted = false;
   #cutCount = 0;
   #committedCuts = 0;
   #lastCutLsn: number;
   #lastCutMs: number;
-  /** The slot that the broker knew at its last cut of all streams. */
+  /** The number of the newest metadata log entry that this broker knew when it last began an upload of all partitions. */
   #lastCutSlot = 0;
   readonly #queue: Part[] = [];
-  /** Parts whose upload has begun, in commit order. */
+  /** The objects whose upload has begun, in the order in which they will be recorded in the metadata log. */
   readonly #started: Part[] = [];
   #uploadingWeight = 0;
-  /** Groups that are not committed, and those of them whose last part has begun. */
+  /**
+   * Objects are recorded in the metadata log in groups. This counts the groups that are not recorded yet. `#startedGroupCount` counts those
+   * of them whose last object has begun to upload.
+   */
   #groupCount = 0;
   #startedGroupCount = 0;
   #isCommitting = false;
   #committedPosition: WalPosition;
-  /** Everything below it is in objects. If it is above the committed position, the next commit tells the metadata log. */
+  /**
+   * The WAL position below which all records are uploaded. If it is ahead of `#committedPosition`, the next recorded object reports it to
+   * the metadata log.
+   */
   #reachedPosition: WalPosition;
-  /** The last cut leaves that to the next one, which is made even if nothing is appended. */
+  /**
+   * True if the last upload does not report its WAL position to the metadata log. The next upload must then do so, and it runs even if
+   * nothing was appended.
+   */
   #isPositionOwed = false;
   #flushWaiters: FlushWaiter[] = [];
   #failure: unknown;
@@ -175,17 +204,17 @@ export class Uploader {
     metrics.observedGauge("weir_upload_parts", "Objects being uploaded or waiting for upload or commit.", () => this.#partCount);
   }
 
-  /** The size of all objects that it has committed. */
+  /** The total size of the objects that this uploader has recorded in the metadata log. */
   get committedBytes(): number {
     return this.#committedBytes;
   }
 
-  /** An estimate of the bytes that have yet to be sent. */
+  /** An estimate of the bytes that still have to be sent to the bucket, after compression. */
   get backlogBytes(): number {
     return (this.#dirtyBytes + this.#unsentBytes) * this.#storedShare;
   }
 
-  /** The flushes that have not ended. */
+  /** The number of `flush` calls that are still waiting for their upload. */
   get awaitedCount(): number {
     return this.#flushWaiters.length;
   }
@@ -194,7 +223,10 @@ export class Uploader {
     return this.#queue.length + this.#started.length;
   }
 
-  /** Hot path: a batch of `bytes` was appended to (or recovered for) the log. */
+  /**
+   * Notes that a batch of `bytes` was appended to a partition, or recovered for it, and starts an upload if one is due. This is on the hot
+   * path.
+   */
   noteAppend(log: StreamLog, bytes: number): void {
     log.dirtyBytes += bytes;
     this.#dirtyBytes += bytes;
@@ -218,12 +250,13 @@ export class Uploader {
     this.#dirtySinceMs = clock.monotonicMs();
   }
 
-  /** False: waiting gains nothing. */
+  /** Delays an upload that is due by size, if waiting for more records is worthwhile. Returns whether it was delayed. */
   #delayCut(): boolean {
     const { cutRoom: room, clock, uploadIntervalMs: intervalMs, uploadSizeBytes } = this.#options;
     if (room === undefined) return false;
     const largeBytes = findLargeBytes(uploadSizeBytes);
-    // Recovered batches lie before the last cut.
+    // Batches that were recovered at start-up lie below `#lastCutLsn` in the WAL. So the size of the waiting batches is used if it is
+    // larger.
     const walBytes = Math.max((this.#wal.headLsn - this.#lastCutLsn) * WAL_BLOCK_BYTES, this.#dirtyBytes);
     const cut = { logs: this.#dirty, walBytes, ageMs: clock.monotonicMs() - this.#dirtySinceMs };
     if (!shouldDelayCut(cut, { room, intervalMs, largeBytes })) return false;
@@ -231,7 +264,10 @@ export class Uploader {
     return true;
   }
 
-  /** On a slow network a smaller cut keeps uploads going, so that producers need not wait for one that takes long. */
+  /**
+   * Returns whether an upload should begin early because the network is slow. Smaller uploads keep the data flowing, so that producers need
+   * not wait for one large upload.
+   */
   #isCutDueForNetwork(): boolean {
     const { bandwidth, clock } = this.#options;
     if (this.#partCount > 0 || this.backlogBytes < WINDOW_CUT_SHARE * bandwidth.uploads.window.bytes) return false;
@@ -250,7 +286,10 @@ export class Uploader {
     this.#requestCut();
   };
 
-  /** Runs after this event-loop iteration, so that an append's caller has updated its own state, which a checkpoint holds. */
+  /**
+   * Schedules an upload to begin after this event-loop iteration. By then the caller of an append has updated its producer state, which the
+   * upload saves in a checkpoint.
+   */
   #requestCut(): void {
     if (this.#isCutDeferred) return;
     this.#isCutDeferred = true;
@@ -268,7 +307,10 @@ export class Uploader {
     this.#cut(false);
   };
 
-  /** The WAL has released or rejected something: it must not fill up with what nobody cut. */
+  /**
+   * Starts an upload if the WAL is full or more than half full, and no upload is running. It is called whenever the WAL has finished a
+   * write or changed its state, so that the WAL cannot fill up without an upload.
+   */
   noteWalPressure(): void {
     const wal = this.#wal;
     const isFull = wal.state.kind === "full";
@@ -277,7 +319,10 @@ export class Uploader {
     if (isFull ? wal.usedBlocks > 0 && this.#options.canAdvance() : isWorthwhile) this.#requestCut();
   }
 
-  /** `movesPosition`: also when there is nothing to upload. */
+  /**
+   * Begins an upload of the batches that are waiting. With `partial`, only some partitions are uploaded. With `movesPosition`, the WAL's
+   * position is reported to the metadata log even if there is nothing to upload.
+   */
   #cut(isForced: boolean, partial?: PartialFlush, movesPosition = false): void {
     noteWork("an upload");
     const options = this.#options;
@@ -307,7 +352,8 @@ export class Uploader {
       ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), pieceBytes)
       : planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
-    // Only a part that is committed alone moves the WAL's position at once. That takes one more slot, which a small cut saves.
+    // The WAL's position can be reported at once only with an object that is recorded alone, after the others. That takes one more metadata
+    // log entry. A small upload saves that entry, and leaves the report to the next upload.
     const isSmall = !isUrgent && totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
     const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
     this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
@@ -324,7 +370,8 @@ export class Uploader {
         groupBytes = 0;
         this.#groupCount += 1;
       }
-      // As with the WAL's position, a part that shares its group does not speak for the others.
+      // An object's key may say that it completes the upload only if the object is recorded alone. If it is recorded together with others,
+      // the controller could accept it and reject one of them.
       const endsCut = advances && isLastOfCut && (i === 0 || i >= groupedCount);
       const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
       this.#queue.push({
@@ -344,7 +391,10 @@ export class Uploader {
     this.#startUploads();
   }
 
-  /** A merge takes half of the memory. A smaller object is sent sooner and frees its part sooner, so uploads then keep their speed. */
+  /**
+   * Returns a smaller object size for an upload if memory is short, or undefined if it is not. A running merge takes half of the shared
+   * memory budget. A smaller object is sent sooner and frees its memory sooner, so uploads keep their speed.
+   */
   #findPieceBytes(cutBytes: number): number | undefined {
     const { budget, uploadSizeBytes } = this.#options;
     const freeCuts = (budget.capacityBytes - budget.usedBytes) / PartBuilder.memoryBytes(cutBytes);
@@ -380,8 +430,8 @@ export class Uploader {
     try {
       let failures = 0;
       const mayRetry = (trouble: Trouble): boolean => {
-        // The remote side has the same records, and a takeover reads it.
-        // A thread that cannot start says nothing about the device.
+        // If the WAL device stays unreadable, the WAL fails. Its remote replica has the same records, and a failover recovers them from
+        // there. A reader thread that cannot start says nothing about the device, so that error is not counted.
         if (trouble.code !== "thread-not-started" && ++failures === MIRROR_READ_ATTEMPTS) this.#wal.sides?.fail(trouble);
         return true;
       };
@@ -399,13 +449,14 @@ export class Uploader {
     }
   }
 
-  /** One group at a time, in LSN order. */
+  /** Records the uploaded objects in the metadata log, one group at a time and in WAL order. */
   async #commitStarted(): Promise<void> {
     try {
       while (this.#started.length > 0) {
         const group: UploadedPart[] = [];
         while (group.at(-1)?.part.isLastOfGroup !== true) {
-          // The end of an upload starts the next one, unless uploads have stopped.
+          // The next object's upload has normally begun, because each finished upload starts the next one. It is missing only if uploads
+          // have stopped.
           const part = this.#started[group.length];
           if (part === undefined) this.#stopped.signal.throwIfAborted();
           assert(part?.uploaded !== undefined, "the next part of a group has begun");
@@ -429,7 +480,8 @@ export class Uploader {
     const last = group.at(-1)!.part;
     const reached = last.advances ? await last.durable : this.#reachedPosition;
     assert(reached.lsn >= this.#reachedPosition.lsn, "the WAL's committed position only rises");
-    // The log may reject one commit of a group and take the others. So none of them speaks for the group.
+    // The controller may reject one object of a group and accept the others. So an object that is recorded together with others must not
+    // report the WAL position that the whole group reaches.
     const walCommitted = group.length === 1 ? reached : this.#reachedPosition;
     this.#assertMayCommit(group, walCommitted);
     const uploadedMs = options.clock.latestWallMs();
@@ -451,7 +503,10 @@ export class Uploader {
     for (const each of group) this.#count(each);
   }
 
-  /** The metadata log takes `walCommitted` on trust, and no recovery reads the WAL below it again. */
+  /**
+   * Asserts that the WAL is really uploaded up to the position that is about to be reported. The controller cannot check that position, and
+   * recovery never reads the WAL below it again.
+   */
   #assertMayCommit(group: readonly UploadedPart[], { lsn }: WalPosition): void {
     const { cutNumber, cutLsn } = group.at(-1)!.part;
     const [uncut] = this.#dirty;
@@ -482,8 +537,9 @@ export class Uploader {
   }
 
   /**
-   * A range that is "gone" frees its place in the WAL like one that is accepted. That is safe: its stream was deleted, or has another
-   * owner, and it got one only when everything of it was committed, this range too.
+   * Applies the controller's decision about each offset range of an uploaded object. A rejected range ("gone") frees its space in the WAL
+   * just like an accepted one. That is safe, because the partition was either deleted or has a new leader. It can get a new leader only
+   * after all its records, including these, were uploaded.
    */
   #applyOutcomes(part: Part, outcomes: readonly RangeOutcome[]): void {
     const { ranges } = this.#options;
@@ -508,7 +564,8 @@ export class Uploader {
   }
 
   #afterCommit(part: Part): void {
-    // A counter that has drifted would stop uploads, or hold back producers, for ever.
+    // When no object is pending, all counters must be back at 0. A counter that has drifted would stop uploads, or block producers, for
+    // ever.
     const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes === 0;
     assert(this.#partCount > 0 || isSettled, "uploads are counted without a part", this.#groupCount, this.#unsentBytes);
     if (part.isLastOfCut) this.#committedCuts = part.cutNumber;
@@ -522,7 +579,10 @@ export class Uploader {
     else this.noteWalPressure();
   }
 
-  /** Resolves when everything appended so far (to the streams of `partial`) is committed. Rejects when aborted, closed or failed. */
+  /**
+   * Uploads everything that was appended so far, and resolves once it is recorded in the metadata log. With `partial`, only those
+   * partitions are uploaded. Rejects if `signal` aborts, or if the uploader is closed or has failed.
+   */
   flush(signal?: AbortSignal, partial?: PartialFlush): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#stopped.signal.aborted) return Promise.reject(storageClosed());
@@ -531,7 +591,10 @@ export class Uploader {
     return this.#whenCommitted(signal);
   }
 
-  /** Moves the WAL's committed position to its end, where uploads of some streams only have left it behind. */
+  /**
+   * Uploads everything, and reports to the metadata log that the WAL is uploaded up to its end. That position lags behind after uploads of
+   * only some partitions.
+   */
   async commitPosition(): Promise<void> {
     await this.flush();
     if (this.#committedPosition.lsn === this.#wal.headLsn || !this.#options.canAdvance()) return;
@@ -569,7 +632,7 @@ export class Uploader {
     for (const waiter of waiters) waiter.reject(reason);
   }
 
-  /** Gives up what is not committed (it stays in the WAL) and waits for attempts under way. */
+  /** Stops uploading, and waits until the running attempts have ended. Records that are not yet uploaded and recorded stay in the WAL. */
   async close(): Promise<void> {
     this.#stop(storageClosed());
     await Promise.allSettled(this.#started.map((part) => part.uploaded));

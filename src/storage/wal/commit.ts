@@ -13,7 +13,7 @@ export interface Commit {
   readonly maxBlocks: number;
   /** When this WAL commit began to collect appends, by the monotonic clock. */
   readonly openedMs: number;
-  /** How many bytes the WAL had acknowledged when this commit began to collect appends. */
+  /** How many bytes the WAL had acknowledged in total when this write began to collect appends. */
   readonly releasedBeforeBytes: number;
   blockCount: number;
   usedBytes: number;

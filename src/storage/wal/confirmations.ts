@@ -104,7 +104,8 @@ export class Confirmations {
     this.#calls = calls;
     this.#timeouts = timeouts;
     wal.onReleased((releasedLsn) => {
-      // A release beyond the submitted position would confirm requests that arrive after it.
+      // The acknowledged WAL position must not be ahead of the writes that were started. Otherwise requests that arrive later would wrongly
+      // count as confirmed, without a write that began after them.
       assert(releasedLsn <= wal.submittedLsn, "a release passes the submitted position", releasedLsn, wal.submittedLsn);
       this.#releasedLsn = releasedLsn;
       if (this.#waiters.size > 0) this.#settleConfirmed();

@@ -52,7 +52,7 @@ export class DurableWriter {
    * `onDurable` is never called after the writer has stopped.
    */
   write(bytes: Uint8Array, deviceOffset: number, onDurable: () => void): void {
-    // The two writes could reach the device in either order.
+    // Two writes to the same position must not be in flight together, because they could reach the device in either order.
     assert(!this.isWriting(deviceOffset), "two writes to one place are in flight", deviceOffset);
     this.#offsets.push(deviceOffset);
     this.#attempt(bytes, deviceOffset, onDurable, undefined, 0);

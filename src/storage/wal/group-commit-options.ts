@@ -10,16 +10,19 @@ type PassedOn = "device" | "crc32c" | "clock" | "logger" | "metrics" | "volume" 
 /** The options of `GroupCommitWal`. If the WAL has a remote replica (`side`), that replica's header must be durable already. */
 export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   readonly ring: MemoryRing;
-  /** The WAL's header as it is stored on the device. It already names this broker as the owner, and has the new epoch. */
+  /**
+   * The WAL's header as it is stored on the device. It already names this broker as the owner, and has the WAL epoch that this opening has
+   * begun.
+   */
   readonly header: WalHeader;
   /** All records below this position in the WAL are already uploaded to the bucket. */
   readonly trimmed: WalPosition;
   /** The position at which the next commit is appended. */
   readonly head: WalPosition;
   readonly writeDepth: number;
-  /** The largest size, in blocks, of a commit that groups several batches. */
+  /** The largest size, in blocks, of a WAL write (a commit) that groups several record batches. */
   readonly maxCommitBlocks: number;
-  /** The largest size, in blocks, of any commit, including one that holds a single large batch. */
+  /** The largest size, in blocks, of any WAL write (a commit), including one that holds a single large record batch. */
   readonly largestCommitBlocks: number;
   readonly failAfterMs: number;
 }

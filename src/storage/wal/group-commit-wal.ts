@@ -382,7 +382,10 @@ export class GroupCommitWal implements Wal {
     await this.#options.device.close();
   }
 
-  /** Returns the commit whose release covers every append so far, or undefined if all of them are released. */
+  /**
+   * Returns the newest WAL write that is not acknowledged yet. Once it is, all appends so far are durable. Returns undefined if all writes
+   * are acknowledged.
+   */
   #tryNewestUnreleased(): Commit | undefined {
     const last = this.#commits.at(-1);
     const coveredLsn = last === undefined ? this.#released.lsn : endOf(last);
@@ -544,7 +547,8 @@ export class GroupCommitWal implements Wal {
     assert(!commit.isOpen && !commit.isSubmitted, "a commit is submitted once, after it was closed", commit.lsn);
     assert(commit.blockCount > 0 && (commit.kind === "skip" || commit.entryCount > 0), "a commit is empty", commit.lsn);
     assert(commit.lsn === this.#submittedLsn, "a commit does not follow the last one", commit.lsn, this.#submittedLsn);
-    // Recovery rejects a commit that breaks one of the next two rules, or does not search far enough to find it.
+    // Recovery would not find a WAL write that breaks one of the next two assertions. It would either reject the write, or not search far
+    // enough for it.
     assert(fitsAt(commit, commit.lsn % this.capacityBlocks, this.#options.header), "a commit does not fit at its place", commit.lsn);
     assert(commit.blockCount <= this.#allowedBlocks, "a commit is longer than the header allows", commit.blockCount, this.#allowedBlocks);
     assert(endOf(commit) <= this.#trimLsn + this.capacityBlocks, "a commit overwrites what is not uploaded", commit.lsn, this.#trimLsn);
@@ -616,7 +620,10 @@ export class GroupCommitWal implements Wal {
     if (oldest !== undefined) this.#onDelivered?.(this.#releasedBytes - oldest.releasedBeforeBytes, nowMs - oldest.openedMs, isSideLast);
   }
 
-  /** A counter that has drifted would hold back reservations for ever. */
+  /**
+   * Asserts that all counters of pending data are 0 when no WAL write is pending. A counter that has drifted would block new appends for
+   * ever.
+   */
   #assertAllReleased(): void {
     assert(this.#releasedBytes === this.#appendedBytes, "bytes are pending without a commit", this.#releasedBytes, this.#appendedBytes);
     assert(this.#ring.heldBlocks === 0, "the ring is held without a commit", this.#ring.heldBlocks);

@@ -34,7 +34,7 @@ export class HangWatch {
   readonly #logger: Logger;
   /** The device operations that have begun and not finished, oldest first. */
   readonly #unfinished = new Set<Operation>();
-  /** The bytes of the unfinished reads and writes. */
+  /** The total size of the device reads and writes that have begun and not finished. */
   #inFlightBytes = 0;
   #onWritten: ((tookMs: number, inFlightBytes: number) => void) | undefined;
   #timer: TimerHandle | undefined;
@@ -68,7 +68,10 @@ export class HangWatch {
     return oldest === undefined ? 0 : this.#ageOf(oldest);
   }
 
-  /** Sets the one listener for successful writes. `inFlightBytes` is what the device had to move when the write began, with the write itself. */
+  /**
+   * Sets the listener that is called after each successful write to the device. There can be only one. `inFlightBytes` is the size of all
+   * reads and writes that were in flight when the write began, including the write itself.
+   */
   onWritten(listener: (tookMs: number, inFlightBytes: number) => void): void {
     this.#onWritten = listener;
   }

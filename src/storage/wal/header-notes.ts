@@ -50,7 +50,10 @@ export class HeaderNotes {
     assert(this.#header.maxCommitBlocks === limits.maxCommitBlocks, "longer commits are allowed before the header says so");
   }
 
-  /** Writes the header unchanged, unless it is being written. Rejects like `confirmHeader`, or with the Trouble of the write. */
+  /**
+   * Writes the WAL's header again with the same content, unless a header write is already running. Rejects if another process has opened
+   * the WAL meanwhile (`confirmHeader`), or if the write fails.
+   */
   rewrite(): Promise<void> {
     this.#rewriting ??= this.#rewriteIfOwn().finally(() => {
       this.#rewriting = undefined;
@@ -63,7 +66,10 @@ export class HeaderNotes {
     await this.#writing?.catch(() => undefined);
   }
 
-  /** Another machine may have opened the volume. Its header is what tells this broker so, and must not be overwritten. */
+  /**
+   * Rewrites the WAL's header after checking that it is still this broker's. Another machine may have opened the volume. This broker learns
+   * that only from the header that the other machine wrote, so it must not overwrite that header.
+   */
   async #rewriteIfOwn(): Promise<void> {
     await confirmHeader(this.#device, this.#crc32c, this.#header);
     if (this.#writing === undefined) {

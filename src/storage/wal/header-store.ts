@@ -1,4 +1,7 @@
-/** Reads and writes the two copies of the WAL's header in turn. Each write is durable before the next, so a crash leaves one whole copy. */
+/**
+ * Reads and writes the WAL's header. The device has two copies, which are overwritten alternately. Each write is durable before the next
+ * begins, so a crash always leaves one intact copy.
+ */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";

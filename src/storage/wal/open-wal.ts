@@ -48,7 +48,7 @@ export const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum:
  * device.
  */
 export type WalLayout = Partial<Pick<WalHeader, "walId" | "claimedBy" | "regionBlocks">> & {
-  /** The WAL takes no more of its region or device than this. */
+  /** The most bytes of its device, or of its region of the device, that the new WAL may use. */
   readonly maxBytes?: number | undefined;
 };
 
@@ -82,8 +82,8 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
 }
 
 /**
- * Opens and recovers the WAL, in the steps that the top of this file lists. If the WAL is not accepted, the device stays unchanged, and the
- * Trouble names the cause and a remedy.
+ * Opens the WAL and recovers its records. If the WAL is rejected, for example because it belongs to another broker, the device stays
+ * unchanged, and the Trouble names the cause and a remedy.
  */
 export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   const { device, crc32c, clock, logger } = options;
@@ -110,7 +110,8 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   if (options.side !== undefined) {
     await options.side.begin({ ...claimed, side: { number: options.side.listing.number, first: from } });
   }
-  // Otherwise the next scan would take the new commits for leftovers of an earlier epoch.
+  // The new WAL epoch must be higher than that of the last recovered write. Otherwise the next recovery would take the new writes for
+  // leftovers of an earlier epoch.
   assert(result.commitCount === 0 || result.end.walEpoch < claimed.walEpoch, "the WAL's epoch does not rise", claimed.walEpoch);
   logRecovery(options, claimed, from, result, clock.monotonicMs() - startedMs);
   const wal = new GroupCommitWal({
@@ -149,7 +150,10 @@ function assertOwn(options: OpenWalOptions, header: WalHeader): void {
   throw mistake("wal-foreign", message, "give this broker its own device, or set node.id and the object store of the WAL's owner");
 }
 
-/** A WAL with a remote replica is opened once, directly after it was formatted. Any other header is not the one that this process wrote. */
+/**
+ * Rejects a header that does not belong to a freshly formatted WAL. A WAL with a remote replica is opened only once, directly after this
+ * process has formatted it. So any other header is not the one that this process wrote.
+ */
 function refuseUsed(device: WalDevice, header: WalHeader): void {
   if (hasRemoteSide(header) && header.walEpoch === 0) return;
   const message = `WAL ${device.description} was just formatted, but holds epoch ${header.walEpoch} of WAL ${header.walId}`;

@@ -34,7 +34,7 @@ export interface ReadWatchOptions {
 
 export class ReadWatch {
   readonly #options: ReadWatchOptions;
-  /** When reads began to fail. It is undefined if the last read succeeded. */
+  /** The monotonic time since which all reads of the WAL device have failed. It is undefined if the last read succeeded. */
   #failingSinceMs: number | undefined;
   /** True if a read from the WAL's device has failed since the broker last began to check whether the WAL's header is readable. */
   #hasFailedAgain = false;

@@ -352,7 +352,7 @@ function positionAfter(commit: CommitHeader): WalPosition {
   return { lsn: (commit.lsn + commit.blockCount) as Lsn, predecessorChecksum: commit.checksum, walEpoch: commit.walEpoch };
 }
 
-/** Finds the partitions whose offsets jump across a damaged range, for example from 99 before the range to 120 after it. */
+/** Finds the partitions whose offsets jump across a damaged part of the WAL, for example from 99 before the damage to 120 after it. */
 function findDiscontinuities(entries: readonly RecoveredEntry[], gaps: DamageReport["gaps"]): DamageReport["streams"] {
   const found: { stream: RecoveredEntry["stream"]; expectedOffset: number; foundOffset: number }[] = [];
   const lastBefore = new Map<string, RecoveredEntry>();

@@ -501,7 +501,10 @@ function writeText(target: Buffer, at: number, text: string, maxBytes: number, n
   target.write(text, at + 2, "latin1");
 }
 
-/** Returns undefined for what `writeText` would not write, because a header that was read is written again. */
+/**
+ * Reads a length-prefixed ASCII text from the WAL's header. Returns undefined if the text is too long or is not ASCII. Such a text must not
+ * be accepted, because the header is written back later and `writeText` would fail on it.
+ */
 function readText(source: Buffer, at: number, maxBytes: number): string | undefined {
   const length = source.readUInt16LE(at);
   const text = source.subarray(at + 2, at + 2 + length);

@@ -167,7 +167,10 @@ export interface Wal {
    */
   onReleased(listener: (releasedThrough: Lsn) => void): void;
 
-  /** Sets the one listener that learns, for each commit, the time from the start of its write until it could be acknowledged. */
+  /**
+   * Sets the listener that receives, for each WAL write (commit), the time from its start until it could be acknowledged. There can be only
+   * one listener.
+   */
   onCommitTime(listener: (tookMs: number) => void): void;
 
   /**
@@ -209,8 +212,8 @@ export interface Wal {
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
 
   /**
-   * Reads and checks one payload for a reader that catches up. Unlike `readAll`, it hands the read buffer to the caller, which saves a
-   * copy.
+   * Reads and verifies one record batch from the device, for a lagging consumer. Unlike `readAll`, it hands the read buffer to the caller,
+   * which saves a copy.
    */
   readOne(place: PayloadPlace): Promise<OwnPayload>;
 
@@ -229,7 +232,9 @@ export interface Wal {
    */
   noteMetadataSlot(slot: number, slotHash: string): Promise<void>;
 
-  /** Writes the WAL's header again, so that the write time of an idle volume can be measured. Rejects with a Trouble of the device. */
+  /**
+   * Writes the WAL's header again, so that the write latency of an idle volume can be measured. Rejects with a Trouble if the device fails.
+   */
   rewriteHeader(): Promise<void>;
 
   /** True if the volume's IOPS or throughput limit has delayed writes or reads of the WAL in the last few seconds. */
@@ -319,7 +324,7 @@ export interface OpenedWal {
   /** The entries that are in the WAL but not yet in the bucket, in LSN order. Their payloads are not included. */
   readonly recovered: readonly RecoveredEntry[];
   readonly damage: DamageReport | undefined;
-  /** The committed position, at which the recovery scan began. */
+  /** The position at which the recovery scan began. The metadata log says that all records below it are uploaded. */
   readonly start: WalPosition;
   /** The position after the last valid commit that the recovery scan found. */
   readonly end: WalPosition;

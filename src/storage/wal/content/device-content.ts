@@ -1,11 +1,13 @@
 /**
- * Decides whether a device or a file is Weir's. Every path that opens or formats a real WAL asks here before it writes: the broker and its
- * evacuator (`broker/system-world.ts`), `weir wal`, and `weir doctor`.
+ * Decides whether a device or a file holds a Weir WAL, nothing, or another program's data. All code that opens or formats a real WAL checks
+ * this before it writes: the broker and its failover process (`broker/system-world.ts`), `weir wal`, and `weir doctor`.
  *
- * A header alone does not prove it. `fdisk` replaces only part of the first sector, so a former WAL's second header copy stays intact.
+ * A WAL header alone does not prove that the device is Weir's. `fdisk` replaces only part of the first sector, so a former WAL's second
+ * header copy stays intact.
  *
- * The first 64 KiB of a WAL hold two header copies and zeros, in every release. A signature there was written after the format, so the
- * device is somebody else's. A signature beyond them proves nothing beside a header. It may be part of a record, or older than the format.
+ * In every release, the first 64 KiB of a WAL hold two header copies and zeros. Another program's signature there was written after the WAL
+ * was formatted, so the device now belongs to that program. If the device has a WAL header, a signature further in proves nothing. It may
+ * be part of a record, or older than the WAL.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { keepTrouble, mistake } from "../../../base/trouble.ts";
@@ -14,11 +16,11 @@ import { DATA_START_BLOCK, decodeHeader, HEADER_COPIES } from "../wal-format.ts"
 import { findSignatureAtEnd, findSignatureAtStart } from "./signatures.ts";
 
 export type DeviceContent =
-  /** A header copy has Weir's magic bytes. `readHeader` says whether one is intact. */
+  /** The device holds a WAL, because one of the header copies has Weir's magic bytes. `readHeader` finds out whether a copy is intact. */
   | { readonly kind: "wal" }
-  /** `isTorn`: a file has only zeros and a part of the first header that a format writes. */
+  /** The device has only zeros. `isTorn` is set for a file that also has a part of a WAL header, because its formatting was interrupted. */
   | { readonly kind: "blank"; readonly isTorn?: true }
-  /** Bytes of no known kind, as a new encrypted volume has. */
+  /** The device has data that is not recognized. A new encrypted volume looks like this, for example. */
   | { readonly kind: "unknown" }
   | { readonly kind: "foreign"; readonly name: string; readonly hasHeader: boolean };
 
@@ -28,12 +30,15 @@ export const NOT_BLANK = "wal-device-not-blank";
 
 const HEADERS_BYTES = HEADER_COPIES * WAL_BLOCK_BYTES;
 const RESERVED_BYTES = DATA_START_BLOCK * WAL_BLOCK_BYTES;
-/** Partition tables, file systems and volume managers write to the first or the last MiB. */
+/**
+ * How many bytes at each end of a device are checked for other programs' data. Partition tables, file systems and volume managers write to
+ * the first or the last MiB.
+ */
 const EDGE_BYTES = 1024 * 1024;
 
 /**
- * Reads 64 KiB of a WAL. Without a header, a block device is judged by its first and last MiB, and a file by all of its bytes. Rejects if
- * the device cannot be read.
+ * Finds out what a device or file contains. If it has a WAL header, normally only its first 64 KiB are read. Otherwise a block device is
+ * judged by its first and last MiB, and a file by all of its bytes. Rejects if the device cannot be read.
  */
 export async function readDeviceContent(device: Readable, kind: "file" | "block", crc32c: Crc32c): Promise<DeviceContent> {
   const { reserved, copies } = await readReserved(device, crc32c);
@@ -41,7 +46,8 @@ export async function readDeviceContent(device: Readable, kind: "file" | "block"
   const name = findSignatureAtStart(reserved);
   if (name !== undefined) return { kind: "foreign", name, hasHeader };
   if (hasHeader) {
-    // A format writes the second copy first.
+    // Formatting a WAL writes the second header copy first. So a file with only a damaged second copy may be the result of an interrupted
+    // format.
     const mayBeTorn = kind === "file" && copies[1] === "damaged" && isZero(reserved.subarray(0, WAL_BLOCK_BYTES));
     return mayBeTorn && (await isZeroFrom(device, HEADERS_BYTES)) ? { kind: "blank", isTorn: true } : { kind: "wal" };
   }
@@ -53,7 +59,10 @@ export async function readDeviceContent(device: Readable, kind: "file" | "block"
   return { kind: isBlank ? "blank" : "unknown" };
 }
 
-/** Throws Trouble NOT_BLANK if another program's data lies over a former WAL. `place` names the device. */
+/**
+ * Throws the Trouble NOT_BLANK if the device has a WAL header, but another program has since written its own data there. `place` names the
+ * device in the message.
+ */
 export function refuseOverwrittenWal(place: string, content: DeviceContent): void {
   if (content.kind !== "foreign" || !content.hasHeader) return;
   const remedy = "name another device; if only the WAL is needed, remove the other signature with `wipefs --all`";
@@ -68,14 +77,18 @@ export function refuseOtherContent(place: string, content: DeviceContent): void 
   throw mistake(NOT_BLANK, `${place} is not blank: it holds ${content.kind === "foreign" ? content.name : "data"}`, remedy);
 }
 
-/** As `refuseOtherContent`, but a block device may hold unknown data. A new volume may read as random bytes, and a new file never does. */
+/**
+ * Throws the Trouble NOT_BLANK unless the device holds a WAL or may be new. A new block device may read as random bytes, so unrecognized
+ * data is accepted there. A new file must be blank.
+ */
 export function refuseUnlessNewOrWal(place: string, content: DeviceContent, isFile: boolean): void {
   if (content.kind !== "unknown" || isFile) refuseOtherContent(place, content);
 }
 
 /**
- * Checks a device that was just opened to be used as a WAL. Rejects with Trouble NOT_BLANK. `willFormat`: it is a file that the caller
- * formats if it has no header. Any other caller rejects a device without a header itself.
+ * Checks that a device which was just opened as a WAL does not hold another program's data. Rejects with the Trouble NOT_BLANK if it does.
+ * `willFormat` says that the device is a file which the caller formats if it has no WAL header. Any other caller must itself reject a
+ * device without a header.
  */
 export async function admitDevice(device: WalDevice, place: string, willFormat: boolean, crc32c: Crc32c): Promise<void> {
   if (!willFormat) {
@@ -89,7 +102,10 @@ export async function admitDevice(device: WalDevice, place: string, willFormat: 
   if (content.kind === "blank" && content.isTorn) await device.write(new Uint8Array(WAL_BLOCK_BYTES), WAL_BLOCK_BYTES);
 }
 
-/** For a forced format. Otherwise udev would still find a RAID member or a file system by a signature that the WAL has not yet reached. */
+/**
+ * Overwrites the first and last MiB of a device with zeros, before it is formatted by force. Otherwise udev would still recognize an old
+ * RAID member or file system by a signature that the WAL has not overwritten yet.
+ */
 export async function eraseSignatures(device: WalDevice): Promise<void> {
   const zeros = new Uint8Array(Math.min(EDGE_BYTES, device.capacityBytes));
   await device.write(zeros, device.capacityBytes - zeros.length);
@@ -97,7 +113,8 @@ export async function eraseSignatures(device: WalDevice): Promise<void> {
 }
 
 async function readReserved(device: Readable, crc32c: Crc32c) {
-  // A bad sector in the blocks behind the header must not keep a WAL from opening.
+  // If the first 64 KiB cannot be read, only the two header copies are read. A bad sector in the unused blocks after them must not keep a
+  // WAL from opening.
   const reserved = await readUpTo(device, 0, RESERVED_BYTES).catch((error: unknown) => {
     keepTrouble(error);
     return readUpTo(device, 0, HEADERS_BYTES);

@@ -1,7 +1,8 @@
 /**
  * Recognizes other programs' data by the magic bytes at the start or the end of a device.
  *
- * A damaged WAL header may hold any bytes, and must not match by chance. So a magic of two bytes counts only with plausible fields beside it.
+ * A damaged WAL header may hold any bytes, and must not match by chance. So a magic number of only two bytes counts only if the fields
+ * around it are plausible too.
  */
 
 type Signature = readonly [name: string, offset: number, magic: string, isPlausible?: (bytes: Buffer) => boolean];
@@ -9,7 +10,10 @@ type Signature = readonly [name: string, offset: number, magic: string, isPlausi
 const MD_RAID = "\xfc\x4e\x2b\xa9";
 const MBR_ENTRIES = [446, 462, 478, 494];
 
-/** The first match counts. An MBR comes last, because the boot sectors of several file systems end like one. */
+/**
+ * The signatures to look for at the start of a device. The first match counts. The MBR partition table comes last, because the boot sectors
+ * of several file systems end with the same magic bytes.
+ */
 const AT_START: readonly Signature[] = [
   ["ext4", 0x438, "\x53\xef", (bytes) => bytes.readUInt32LE(0x418) <= 6 && bytes.readUInt32LE(0x44c) <= 1],
   ["xfs", 0, "XFSB"],
@@ -34,7 +38,7 @@ const AT_START: readonly Signature[] = [
   ["BitLocker", 3, "-FVE-FS-"],
   ["md RAID", 0, MD_RAID],
   ["md RAID", 0x1000, MD_RAID],
-  // The magic ends the first page, whose size depends on the processor.
+  // The magic bytes of a swap area are at the end of its first memory page, whose size depends on the CPU.
   ...[4096, 16_384, 65_536].flatMap((page) => ["SWAPSPACE2", "S1SUSPEND"].map((magic): Signature => ["swap", page - 10, magic])),
   ["a qcow2 image", 0, "QFI\xfb"],
   ["a VMDK image", 0, "KDMV"],
@@ -46,7 +50,7 @@ const AT_START: readonly Signature[] = [
   ["partition table", 510, "\x55\xaa", (bytes) => MBR_ENTRIES.every((entry) => (bytes.readUInt8(entry) & 0x7f) === 0)],
 ];
 
-/** Offsets count back from the end. */
+/** Lists the signatures to look for at the end of a device. Their offsets are counted backwards from the device's end. */
 function listAtEnd(capacityBytes: number): readonly Signature[] {
   return [
     ["md RAID", 8192, MD_RAID],
@@ -63,12 +67,18 @@ function hasMagic(bytes: Buffer, at: number, magic: string): boolean {
   return at >= 0 && bytes.toString("latin1", at, at + magic.length) === magic;
 }
 
-/** `start`: the first bytes of a device, at least 4 KiB. Signatures beyond them are not looked for. */
+/**
+ * Returns the name of the file system or other format whose signature is in `start`, or undefined if there is none. `start` has the first
+ * bytes of a device, at least 4 KiB. Signatures beyond it are not found.
+ */
 export function findSignatureAtStart(start: Buffer): string | undefined {
   return AT_START.find(([, offset, magic, isPlausible]) => hasMagic(start, offset, magic) && (isPlausible?.(start) ?? true))?.[0];
 }
 
-/** `end`: the last bytes of a device of `capacityBytes`. */
+/**
+ * Returns the name of the RAID or other format whose signature is in `end`, or undefined if there is none. `end` has the last bytes of a
+ * device of the size `capacityBytes`.
+ */
 export function findSignatureAtEnd(end: Buffer, capacityBytes: number): string | undefined {
   return listAtEnd(capacityBytes).find(([, offset, magic]) => hasMagic(end, end.length - offset, magic))?.[0];
 }

@@ -59,7 +59,7 @@ interface Piece {
   /** The WAL position up to which the device holds only complete commits, once this device write and all earlier ones have finished. */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
-  /** It is set when the write begins, and resolves when the write has succeeded or failed. */
+  /** A promise that is set when this device write begins, and resolves when the write has succeeded or failed. */
   ended: Promise<void> | undefined;
 }
 
@@ -251,7 +251,8 @@ export class ReplicaWriter {
 
   #write(piece: Piece): void {
     const { device, header, memory, onFailed } = this.#options;
-    // The blocks after the data area belong to the next region.
+    // A write must end within the replica's data area, because the blocks after it belong to the next region of the device, which may hold
+    // another replica.
     assert(
       (piece.lsn % header.capacityBlocks) + piece.blocks <= header.capacityBlocks,
       "a piece leaves its region",

@@ -13,7 +13,10 @@
 import { assertSafe } from "../../../base/assert.ts";
 
 export const WAL_PREFIX = "wal/";
-/** No WAL reaches this position. */
+/**
+ * A log sequence number that no WAL ever reaches. A failover creates an empty object at the key for this position, to tell the old broker
+ * that the failover has begun.
+ */
 export const HIGHEST_LSN = Number.MAX_SAFE_INTEGER;
 export const FENCE = new Uint8Array(0);
 const LSN_DIGITS = 16;

@@ -1,6 +1,6 @@
 /**
- * Salvages records from a WAL replica in a bucket that has lost some objects. Unlike a failover, it needs no header and no unbroken chain.
- * Each batch with valid checksums is taken.
+ * Salvages records from a WAL replica in a bucket that has lost some objects. Unlike a failover, it needs neither the replica's header nor
+ * an unbroken sequence of objects. It takes every record batch that has valid checksums.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import type { ObjectInfo, ObjectStore } from "../../../objectstore/object-store.ts";

@@ -131,7 +131,8 @@ export class BucketSeal {
     for (let lsn = fromLsn; ; ) {
       const found = await this.#findOrFence(lsn);
       if (typeof found === "object") {
-        // `BucketReader.read` searches the objects by position.
+        // The objects must be in WAL order and must not overlap, because `BucketReader.read` finds them by a binary search on their
+        // position.
         assert(found.lsn >= (objects.at(-1)?.endLsn ?? fromLsn), "the objects of a sealed side overlap", found.lsn);
         objects.push(found);
         lsn = found.endLsn;

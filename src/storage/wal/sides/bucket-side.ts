@@ -1,12 +1,14 @@
 /**
- * Writes a WAL replica (*side*) to a bucket. Commits are grouped into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
+ * Writes a WAL replica (*side*) to a bucket. WAL writes (commits) are grouped into objects (`bucket-object.ts`) under the keys of
+ * `bucket-keys.ts`.
  *
  * After an idle time, the first commit is sent at once. From then on, the waiting commits are sent once in each interval, or earlier if
- * enough bytes wait. A broker that may have been fenced slows down. A failover needs two requests for each object, and could otherwise
- * never catch up to block the next key.
+ * enough bytes wait. A broker that may have been fenced sends less often. A failover blocks the broker by creating its next object first.
+ * That takes two requests for each object, so the failover could otherwise never catch up.
  *
- * A key is only ever written with one content. No object crosses a position at which an upload ends (a cut). For example, with a cut at LSN
- * 20, commits 18 to 23 become the objects 18 and 20. So recovery always finds a key exactly at the uploaded position.
+ * A key is only ever written with one content. No object crosses a WAL position at which an upload to segment objects ends (a cut). For
+ * example, with a cut at LSN 20, commits 18 to 23 become the objects 18 and 20. So recovery always finds a key exactly at the uploaded
+ * position.
  */
 import { assert } from "../../../base/assert.ts";
 import { BufferPool } from "../../../base/buffer-pool.ts";
@@ -99,7 +101,10 @@ export class BucketSide implements WalSide {
   readonly #waiting: Waiting[] = [];
   #headerWatch: HeaderWatch | undefined;
   #onFailed: ((trouble: Trouble) => void) | undefined;
-  /** The LSN at which the next object will begin. It is undefined until the header is durable. */
+  /**
+   * The WAL position (LSN) at which this replica's next object in the bucket will begin. It is undefined until the replica's header object
+   * is stored.
+   */
   #nextLsn: number | undefined;
   #waitingBytes = 0;
   #openObjects = 0;
@@ -183,7 +188,9 @@ export class BucketSide implements WalSide {
     const { store, walId, confirmByLog } = this.#options;
     const { description, listing } = this;
     if (this.#seal !== undefined) throw this.#seal;
-    // A closed replica has cancelled its PUTs, so it no longer knows which keys exist.
+    // Whether a failover has fenced this broker can be checked in the replica's own bucket only while the replica is open. A closed replica
+    // has cancelled its PUTs, and no longer knows which keys exist. It uses the metadata log instead, as does a replica in the cluster's
+    // main bucket.
     if (!isInOtherBucket(listing.place) || this.#nextLsn === undefined || this.#hasEnded) return confirmByLog();
     try {
       await checkUnsealed({
@@ -198,7 +205,8 @@ export class BucketSide implements WalSide {
       if (error instanceof Trouble && error.code === SIDE_SEALED && !this.#hasEnded) this.#noteSealed(error, []);
       throw error;
     }
-    // A PUT that met the fence just before the check began was no longer among the open ones.
+    // A PUT may have found that a failover has fenced this broker just before the check began. That PUT was no longer pending, so the check
+    // did not wait for it.
     if (this.#seal !== undefined) throw this.#seal;
   }
 
@@ -279,7 +287,8 @@ export class BucketSide implements WalSide {
   async #store(commits: readonly Waiting[]): Promise<void> {
     const { walId, crc32c } = this.#options;
     const key = commitsKey(walId, this.listing.number, commits[0]!.lsn);
-    // A takeover creates its fence at the key that the previous object names. Any other key would get past the fence.
+    // Each WAL object must be at the key that the previous object names. A failover fences this broker by creating an empty object at that
+    // key, and a PUT to any other key would get past that fence.
     assert(commits[0]!.lsn === this.#nextLsn, "an object is not at the next key", commits[0]!.lsn, this.#nextLsn);
     const sources = commits.map(({ bytes }) => bytes);
     const bytes = encodeObject(sources, (minBytes) => this.#pool.take(minBytes), crc32c);

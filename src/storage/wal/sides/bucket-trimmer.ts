@@ -68,7 +68,8 @@ export class BucketTrimmer {
 
   trim(lsn: Lsn): void {
     const dead = this.#stored.filter(({ endLsn }) => endLsn <= lsn);
-    // Recovery begins with the key at this position.
+    // No WAL object may span the position below which objects are deleted, because recovery begins with the object whose key has exactly
+    // that position.
     assert(dead.length === 0 || dead.some(({ endLsn }) => endLsn === lsn), "an object spans the trimmed position", lsn);
     this.#stored = this.#stored.filter(({ endLsn }) => endLsn > lsn);
     this.#trimmedLsn = lsn;

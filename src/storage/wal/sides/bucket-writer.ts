@@ -121,7 +121,7 @@ export class BucketWriter {
     return this.#unsettled.values().some(({ open }) => open.values().some(isSending));
   }
 
-  /** The outcomes of the objects that are not stored yet. */
+  /** The promises for the outcomes of all WAL objects whose PUT has not finished yet. */
   get openPuts(): readonly Promise<CreatedObject>[] {
     return Array.from(this.#unsettled, ({ promise }) => promise);
   }

@@ -186,7 +186,8 @@ export class RemoteSides {
   }
 
   noteCut(lsn: Lsn): void {
-    // An object that is sent already cannot be divided at the cut any more.
+    // A replica in a bucket must begin a new object at the WAL position where an upload ends. That is impossible if data beyond the
+    // position has already been sent.
     assert(lsn >= this.#listed.sentLsn, "a cut lies in what was sent to the side", lsn, this.#listed.sentLsn);
     this.#cuts.add(lsn);
     this.#listed.side.noteCut(lsn);

@@ -1,13 +1,15 @@
 /**
- * Proves, without the metadata log, that no failover had sealed a WAL replica in a bucket when the check began. So a broker keeps serving
- * while only the cluster's bucket is unavailable. `docs/decisions/0017-sides-and-takeovers-between-machines.md` has the proof.
+ * Proves, without the metadata log, that no failover had fenced (*sealed*) a WAL replica in a bucket when the check began. So a broker
+ * keeps serving while only the cluster's main bucket is unavailable. `docs/decisions/0017-sides-and-takeovers-between-machines.md` has the
+ * proof.
  *
  * For example, the broker has sent the objects 10 and 11, and its next key is 12. A failover creates its fence, an empty object, at the
  * first missing key. The check succeeds if all of these hold:
  * 1. The PUTs of 10 and 11 succeed. So neither key has a fence.
  * 2. Key 12 has no fence. No later key could have one when the check began, because key 12 was missing then.
- * 3. The highest key has no fence. Otherwise a failover has begun, and has not overtaken this broker's PUTs yet.
- * 4. After that, the header is still there. So the bucket has not lost a fence together with the other objects.
+ * 3. The key for HIGHEST_LSN has no fence. A fence there means that a failover has begun, but has not caught up with this broker's PUTs
+ * yet.
+ * 4. After that, the replica's header object is still there. So the bucket has not lost a fence together with the other objects.
  */
 import { Trouble } from "../../../base/trouble.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
@@ -18,15 +20,21 @@ import { sealedTrouble } from "./wal-side.ts";
 export interface SealCheck extends BucketSidePlace {
   /** The name of the WAL replica in error messages. */
   readonly description: string;
-  /** The LSN at which the next object will begin. */
+  /** The WAL position (LSN) at which the replica's next object in the bucket will begin. */
   readonly nextLsn: number;
-  /** The PUTs of earlier objects that have no outcome yet. Each rejects with the code SIDE_SEALED if its key has a fence. */
+  /**
+   * The pending PUTs of the replica's earlier objects. Each rejects with the code SIDE_SEALED if a failover has fenced its key with an
+   * empty object.
+   */
   readonly openPuts: readonly Promise<unknown>[];
 }
 
 const CALL = { deadlineMs: 5_000, isSingleAttempt: true };
 
-/** Rejects with the code SIDE_SEALED if a failover has begun, and with a retryable Trouble if there is no proof either way. */
+/**
+ * Checks that no failover has fenced a WAL replica in a bucket. Rejects with the code SIDE_SEALED if a failover has begun, and with a
+ * retryable Trouble if there is no proof either way.
+ */
 export async function checkUnsealed({ store, walId, sideNumber, description, nextLsn, openPuts }: SealCheck): Promise<void> {
   const refuseFence = async (lsn: number): Promise<void> => {
     const key = commitsKey(walId, sideNumber, lsn);

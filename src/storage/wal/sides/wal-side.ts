@@ -41,7 +41,10 @@ export interface SideCommit {
 /** The error code for a write to a WAL replica that a failover has fenced. That replica never accepts a write from the old broker again. */
 export const SIDE_SEALED = "wal-side-sealed";
 
-/** For a replica in a bucket that has a fence at `key`. */
+/**
+ * Builds the error for a broker whose WAL replica in a bucket was fenced by a failover. `key` is where the failover has created the empty
+ * object that blocks the broker's writes.
+ */
 export function sealedTrouble(description: string, key: string): Trouble {
   const message = `another broker has taken this WAL over: ${description} is sealed at ${key}`;
   return new Trouble({ code: SIDE_SEALED, message, retryable: false, exitCode: 70 });
@@ -111,7 +114,10 @@ export const tryHolderId = (place?: SidePlace): number | undefined => (place?.ki
 /** Returns the bucket that stores the WAL replica. Returns undefined if the replica is on a broker, or if there is no replica. */
 export const trySideStore = (place?: SidePlace): string | undefined => (place?.kind === "bucket" ? place.store : undefined);
 
-/** Whether the replica is in a bucket that may work while the cluster's bucket does not. */
+/**
+ * Returns whether a WAL replica is in a bucket other than the cluster's main one. Such a replica may keep working while the main bucket is
+ * unavailable.
+ */
 export const isInOtherBucket = (place?: SidePlace): boolean => place?.kind === "bucket" && place.store !== CLUSTER_STORE;
 
 export function describeSide({ number, place }: SideListing): string {
