@@ -33,9 +33,15 @@ import type { HttpListeners } from "./wire-http.ts";
 
 /** The longest time that a stopping broker waits for in-flight changes of the HTTP API. */
 const HTTP_CHANGES_MS = 2_000;
-/** The longest time that a stopping broker waits for the sessions and leaves of groups to reach their new coordinators. */
+/**
+ * The longest time that a stopping broker waits until the new coordinators of its consumer groups know the members' sessions, and which
+ * members have left.
+ */
 const GROUP_MOVES_MS = 2_000;
-/** The drain timeout of a broker that writes nothing to the object store, and so cannot finish a drain. */
+/**
+ * The shutdown timeout of a broker that has stopped writing to the object store because the store has failed a safety check. Such a broker
+ * cannot upload its WAL, so waiting longer would not help.
+ */
 const DISTRUSTING_DRAIN_MS = 2_000;
 
 /** The components that the drain and the readiness checks use directly. All others are among the `services`. */
@@ -67,15 +73,18 @@ export interface StartFacts {
   readonly advertisedBy: string;
   readonly walDescription: string;
   readonly walId: string;
-  /** WALs of this node that partitions wait for. */
+  /** The ids of this node's earlier WALs that are not attached. The partitions whose newest records they hold are offline. */
   readonly missingWalIds: readonly string[];
   /** The duration of each step of the start. */
   readonly steps: Readonly<Record<string, number>>;
 }
 
-/** The share of the drain's time in which requests in flight may end by themselves. */
+/** The fraction of the shutdown timeout for which the broker waits for requests in flight, before it closes their connections. */
 const REQUESTS_SHARE = 0.4;
-/** The share of the drain's time for other brokers to move their WAL replicas away or to fail over, and for clients to follow. */
+/**
+ * The fraction of the shutdown timeout for which the broker waits for others. In that time other brokers move their WAL replicas off this
+ * broker or are failed over, and clients move to the new leaders.
+ */
 const OTHERS_SHARE = 0.4;
 
 const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${formatHostAndPort(host, port)}`;
@@ -87,7 +96,7 @@ export class Broker {
   readonly whenFenced: Promise<Trouble>;
   readonly leaving: Cluster["leaving"];
   readonly machine: MachineReadiness;
-  /** After a drain: the metadata log says that this broker has stopped. */
+  /** True after a graceful shutdown if the metadata log records that this broker has stopped. */
   isStopRecorded = false;
   /** The advertised listeners. The list is empty before `start`. */
   listeners: readonly LocalListener[] = [];
@@ -114,7 +123,8 @@ export class Broker {
     });
     parts.fencing?.whenDeviceTaken.then((trouble) => this.fenceByWal(trouble));
     parts.owned.storage.whenUploadsFailed.then((reason) => {
-      // A drain ends by itself, and reports what stays in the WAL.
+      // // During a graceful shutdown a failed upload does not fence the broker. The shutdown ends by itself, and reports what stays in the
+      // WAL.
       if (!this.isFenced && !this.isDraining) this.fenceByWal(uploadsFailed(reason));
     });
   }
@@ -159,7 +169,8 @@ export class Broker {
     if (registry !== undefined) world.logger.info("registry.listening", describeConsole(config, registry.port, "registry"));
     services.start();
     metadata.keepProducerIds();
-    // Groups and transactions whose records are all in the WAL are found once their partitions are open.
+    // // Loads the coordinators again, because groups and transactions whose records are only in the WAL appear once their partitions are
+    // open.
     recovered.run(storage.getRecoveredStreams()).then(() => coordinators.loadOwned(), world.onBug);
   }
 
@@ -189,10 +200,11 @@ export class Broker {
     const distrust = storeChecks.getDistrust();
     if (distrust !== undefined) problems.push({ text: `nothing is acknowledged: ${distrust.message}`, cause: findStoreCause(distrust) });
     problems.push(...cluster.fitness.describe().problems);
-    // This is the last step of a start, and ends by itself.
+    // // Opening the recovered partitions is the last step of a start, and ends without an operator's action.
     const { count, trouble } = recovered.left;
     if (count > 0 && trouble === undefined) problems.push({ text: `${count} recovered partitions are not open yet` });
-    // These last until an operator acts. A rolling restart that waits for /readyz must stop before it does the same to the next broker.
+    // // A missing or damaged WAL lasts until an operator acts. It makes the broker unready, so that a rolling restart that waits for
+    // /readyz stops before it harms the next broker.
     if (this.missingWalIds.length > 0)
       problems.push({
         text: `partitions are offline because WAL ${this.missingWalIds.join(", ")} is not attached: see wal.missing in the log`,
@@ -203,8 +215,9 @@ export class Broker {
   }
 
   /**
-   * The parts of its work that fail while it serves clients. Each of them can hit all brokers at once, and a load balancer would then have
-   * no broker for a new client. So the broker stays ready, but the cluster is unhealthy, and a rolling restart must wait.
+   * Returns the failures during which the broker stays ready, such as an unavailable object store. Each of them can hit all brokers at
+   * once. If they made brokers unready, a load balancer would have no broker for a new client. They make the cluster unhealthy, so a
+   * rolling restart must wait.
    */
   getImpairments(): readonly Condition[] {
     const { owned, store, cluster, recovered } = this.parts;
@@ -270,7 +283,8 @@ export class Broker {
       waiters.drain();
       await answered;
       services.reach("answered");
-      // A broker that has left the cluster can commit nothing. Any records still in its WAL belong to deleted topics.
+      // // A broker that has left the cluster uploads nothing, because it may not write to the metadata log. Any records still in its WAL
+      // belong to deleted topics.
       await Promise.all([
         hasLeft ? undefined : storage.flushToObjects(abort.signal),
         relay?.writer.deleteAll(),
@@ -291,7 +305,8 @@ export class Broker {
     };
     const ended = await withDeadline(world.clock, deadlineMs, work(), giveUp).catch((error: unknown) => error);
     services.reach("ended");
-    // The kernel keeps the sockets of a process whose write hangs, so a client of this port would wait for an answer.
+    // // The HTTP port is closed even after a timeout. A process that hangs in a disk write cannot exit, so its port would stay open
+    // without answering.
     if (ended === "late") await http?.close();
     const remains = this.describeRemains(ended, isWalEmpty);
     const tookMs = Math.round(world.clock.monotonicMs() - startedMs);
@@ -326,7 +341,8 @@ export class Broker {
     this.parts.server.abort();
     this.parts.services.fenceOff();
     void this.parts.peers.close();
-    // The kernel keeps the sockets of a process whose write hangs.
+    // // The HTTP port is closed now, because a process that hangs in a disk write cannot exit, so its port would stay open without
+    // answering.
     void this.parts.http?.close();
     this.fence.resolve(reason);
   }

@@ -27,12 +27,12 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
 import type { World } from "./world.ts";
 
-/** Image hashes are written as hexadecimal in the WAL's header. */
+/** Formats a hash of the cluster metadata as the WAL's header stores it, in hexadecimal. */
 export const hashText = (hash: bigint): string => hash.toString(16);
 
 /**
- * Derives the size limits from the WAL's capacity, which is known from here on. Settings that ask for more worked as long as batches
- * fitted, and still do.
+ * Derives the size limits of record batches from the WAL's capacity, which is known only once its header is read. A higher
+ * `message.max.bytes` causes a warning and does not stop the start, because batches that fit the WAL still work.
  */
 export function limitSizes(config: LiveConfig, { logger }: World, { capacityBlocks }: WalHeader): void {
   const { ringCapacityBytes } = config;
@@ -51,13 +51,15 @@ export interface OpenWalStep {
   readonly metadata: BrokerMetadata;
   /** The metadata log knew this WAL before this process registered. */
   readonly wasKnown: boolean;
-  /** The volume's limits. Processes without clients omit them, because they have no acknowledgements to protect. */
+  /**
+   * The I/O limits of the WAL's volume. A process without clients omits them, because it has no produce latency to protect from throttling.
+   */
   readonly volume?: StatedVolumeLimits | undefined;
   /** The first remote replica of a new WAL. */
   readonly side?: WalSide | undefined;
   /**
-   * Whether the WAL has a remote replica and is opened only to be read. Different attempts may read different replicas, so the metadata log
-   * records none of these openings.
+   * True if a failover opens this WAL only to read it, and the WAL has a remote replica. Different failover attempts may read different
+   * replicas, so such an opening is not recorded in the metadata log.
    */
   readonly isTakenOver?: boolean;
 }
@@ -125,7 +127,8 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     damage,
     listStreams: () => ownership.list(),
     store: clusterStore,
-    // The image of a fenced process may already have its successor's position, which lies beyond this WAL's head.
+    // // The position at which the WAL was opened is used, and not the one in the current metadata. If this process was fenced meanwhile,
+    // that may be its successor's position, beyond the end of this WAL.
     committedPosition: opened.start,
     commits: metadata,
     ranges,
@@ -148,8 +151,8 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
 }
 
 /**
- * In a cluster of several brokers, an upload (cut) has at most this multiple of `upload.size.bytes`, because a takeover must read and
- * upload the tail.
+ * In a cluster of several brokers, one upload is at most this multiple of `upload.size.bytes`. That keeps failovers short, because a
+ * failover must read and upload all records that are only in the WAL.
  */
 const TAKEOVER_CUT_SHARE = 3;
 
@@ -160,14 +163,18 @@ const TAKEOVER_CUT_SHARE = 3;
 function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "image">): CutRoom | undefined {
   if (config.isSet("upload.size.bytes")) return undefined;
   const ringBytes = config.ringCapacityBytes;
-  // The rest of the WAL is for what arrives during uploads and outages. With `wal=s3:` this is a third of the ring.
+  // // One upload takes at most a quarter of the WAL. The rest is for records that arrive during uploads and outages. With `wal=s3:` the
+  // limit is a third of the WAL's memory buffer (ring).
   const maxBytes = Math.min(ringBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4);
   if (config.get("cluster.brokers") !== "many") return { ringBytes, maxBytes };
   const crowding = { maxBytes, getMsPerRange: () => getCutMsPerRange(metadata.image) };
   return { ringBytes, maxBytes: Math.min(maxBytes, TAKEOVER_CUT_SHARE * config.uploadSizeBytes), crowding };
 }
 
-/** An operator who sets `segment.zstd.level` expects that level even under load, unless `segment.zstd.yield` says otherwise. */
+/**
+ * Returns whether uploads may lower their zstd level while the CPU is busy. By default they may, unless the operator has set
+ * `segment.zstd.level`. `segment.zstd.yield` overrides that.
+ */
 function isYielding(config: Config): boolean {
   return config.isSet("segment.zstd.yield") ? config.get("segment.zstd.yield") === "true" : !config.isSet("segment.zstd.level");
 }

@@ -17,7 +17,7 @@ import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
 import type { World } from "./world.ts";
 
-/** These exist from step 1. */
+/** The parts that exist from step 1 of a broker's start (`wire-up.ts`), before the object store is opened. */
 export interface FirstParts {
   readonly config: LiveConfig;
   readonly world: World;
@@ -34,7 +34,7 @@ export interface FirstParts {
   readonly authenticator: HttpAuthenticator | undefined;
 }
 
-/** These exist from step 2. */
+/** The parts that exist from step 2 of a broker's start (`wire-up.ts`), when the object store is open. */
 export interface StoreParts {
   readonly store: GuardedStore;
   /** The cluster's folder in `store`. */
@@ -44,21 +44,24 @@ export interface StoreParts {
   readonly unwatchedStore: ObjectStore;
 }
 
-/** These exist from step 5, when the broker is registered. */
+/** The parts that exist from step 5 of a broker's start (`wire-up.ts`), when the broker is registered. */
 export interface RegisteredParts extends FirstParts, StoreParts {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
   readonly predecessor: Predecessor;
 }
 
-/** These exist from step 7, when the broker can own partitions. */
+/** The parts that exist from step 7 of a broker's start (`wire-up.ts`), when the broker can lead partitions. */
 export interface ServingParts extends RegisteredParts {
   readonly owned: OwnedPartitions;
   readonly fencing: Fencing | undefined;
   readonly decompress: Decompress;
 }
 
-/** What the constructors of most services take. It leaves out `peers`, because some services need confirmed replies. */
+/**
+ * Returns the options that the constructors of most services take. `peers` is left out on purpose, because some services need a wrapped
+ * version that replies only after confirming that this broker was not failed over.
+ */
 export function toCommonOptions({ config, world, metadata, isShared, owned, decompress, clientState }: ServingParts) {
   const ranges = metadata.committedRanges;
   const movingRanges = isShared ? ranges : undefined;

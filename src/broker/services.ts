@@ -16,11 +16,11 @@ const STAGES = ["begun", "handed-over", "answered", "uploaded", "ended"] as cons
 export type Stage = (typeof STAGES)[number];
 
 export interface Service {
-  /** Called when the broker serves. */
+  /** Called once, when the broker begins to serve clients. */
   start?(): void;
   /** What /readyz reports without making the broker unready. */
   getWarnings?(): readonly Condition[];
-  /** Called at the stage "begun", for a service that stops a part of its work early. */
+  /** Called when a graceful shutdown begins, for a service that stops a part of its work before it is closed. */
   beginDrain?(): void;
   /** It may be called twice, because a broker can be fenced during its drain. */
   close(): void;
@@ -29,7 +29,10 @@ export interface Service {
 export class Services {
   readonly #list: { readonly stage: Stage; readonly service: Service }[] = [];
 
-  /** Returns `service`. Undefined stands for one that this broker does not have. */
+  /**
+   * Registers a service, to be closed at `stage` of a graceful shutdown, and returns it. Pass undefined for a service that this broker does
+   * not have.
+   */
   add<Added extends Service | undefined>(stage: Stage, service: Added): Added {
     if (service !== undefined) this.#list.push({ stage, service });
     return service;
@@ -50,7 +53,10 @@ export class Services {
     }
   }
 
-  /** A fenced broker must write nothing more, and the services of the stage "handed-over" may store their last state when they close. */
+  /**
+   * Closes the services after the broker was fenced. Those of the stage "handed-over" are skipped, because they may store their last state
+   * when they close, and a fenced broker must write nothing.
+   */
   fenceOff(): void {
     for (const stage of STAGES) if (stage !== "handed-over") this.reach(stage);
   }

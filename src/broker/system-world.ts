@@ -63,7 +63,7 @@ export const WAL_WRITE_DEPTH = 4;
 
 /** The part of `cli/inheritance.ts` that a world needs. Child processes get all of it. */
 export interface WorldInheritance {
-  /** As in `World`. */
+  /** The command that an operator runs here to continue without the cluster's former machines. Error messages quote it. */
   readonly restoreCommand: string;
   readonly s3Access: S3Access;
 }
@@ -172,7 +172,7 @@ function loadSchemaDecoder(config: Config, parts: Pick<World, "clock" | "logger"
   return decoder.openSchemaDecoder({ ...parts, limits: { timeoutMs, memoryBytes, areSettings: true } });
 }
 
-/** As in `World`. */
+/** Implements `World.openWalDevice`. It opens the configured WAL, or `existing`, which is another broker's WAL and is never created. */
 function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOnly: boolean): Promise<WalDevice> {
   return getWalKind(existing ?? config.wal).open<Promise<WalDevice>>({
     openMemory: async () =>
@@ -182,7 +182,8 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
     openPath: async (kind, path, createSizeBytes) => {
       const addon = loadAddon();
       await awaitWalDevice(addon, path);
-      // Otherwise the broker's own commits would wait behind those of its replicas.
+      // // Allows more writes in flight for the WAL replicas of other brokers. Otherwise this broker's own WAL writes would wait behind
+      // theirs.
       const replicasDepth = usesPeers(config) ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
       const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + replicasDepth, writeMethod: config.walWriteMethod };
       const isNew = !existsSync(path);

@@ -5,7 +5,9 @@ import packageJson from "../../package.json" with { type: "json" };
 declare const BUILD_COMMIT: string | undefined;
 
 export const VERSION: string = packageJson.version;
-/** `scripts/lib/commit.ts` describes the formats of this value. */
+/**
+ * The git commit that this executable was built from, such as "1a2b3c4d" or "1a2b3c4d-dirty". `scripts/lib/commit.ts` lists all formats.
+ */
 export const COMMIT: string = typeof BUILD_COMMIT === "string" ? BUILD_COMMIT : "unknown";
 /** The Apache Kafka release whose protocol, defaults and behaviour this version follows. */
 export const KAFKA_VERSION = "4.4.0";

@@ -39,9 +39,9 @@ export interface BalanceInputs {
   readonly server: Pick<KafkaServer, "listReached" | "applications">;
   readonly moves: MoveQueue;
   readonly admin: ClusterAdmin;
-  /** As `LoopBusy.readShare`. */
+  /** Returns the fraction of recent time in which the event loop was busy, or undefined if that is not known. */
   readonly readBusyShare: () => number | undefined;
-  /** As in `LoadReport`. */
+  /** Returns why the balancer should not move more partitions to this broker, or undefined if there is no reason. */
   readonly getDoubt: () => string | undefined;
   readonly idleCores?: IdleCores;
 }
@@ -52,9 +52,9 @@ export interface Balance {
   readonly planner: Pick<Planner, "describe">;
   /** For /readyz and `weir cluster`. */
   getWarnings(): readonly string[];
-  /** Call it when the broker serves. */
+  /** Starts to measure the load and to plan moves. Call it when the broker begins to serve clients. */
   start(): void;
-  /** Stops planning on this broker. It still responds to the planner. */
+  /** Stops measuring the load and planning moves on this broker. It still answers the requests of the broker that plans. */
   close(): void;
 }
 

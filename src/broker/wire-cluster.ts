@@ -33,11 +33,14 @@ import { makeIdleCores, wireLoneSaturation } from "./wire-saturation.ts";
 
 export interface Membership {
   readonly offline: OfflinePartitions;
-  /** As in `Takeover`. */
+  /** Lists the WALs of unresponsive brokers whose failover is pending, with what this broker is doing about each. */
   readonly listWaits: () => readonly KnownWait[];
-  /** Until this is called, the broker neither yields its partitions nor avoids running takeovers. */
+  /**
+   * Lets failovers consider this broker's own access to the object store. Until this call, the broker never asks to be failed over, and
+   * considers itself able to fail over others.
+   */
   followFitness(fitness: Fitness["store"]): void;
-  /** As in `StoreFitness`. */
+  /** Returns whether this broker asks to be failed over, because it cannot write to the object store. */
   readonly isYielding: () => boolean;
   getWarnings(): readonly string[];
   /** After this call, the broker takes over no other broker. */
@@ -88,13 +91,13 @@ export interface Cluster extends Service {
   readonly admin: ClusterAdmin;
   readonly leaving: Pick<Leaving, "follow" | "avoidFor" | "whenDue" | "status">;
   readonly fitness: Pick<Fitness, "describe">;
-  /** As in `WorkMeter`. */
+  /** Counts the record bytes and requests that this broker has relayed as a zone proxy. They are part of the load that autoscalers see. */
   countRelayed(bytes: number, requests: number): void;
   readonly moves: Pick<MoveQueue, "renew" | "list">;
   /**
-   * Hands all partitions over to other brokers, and waits up to `withinMs` until no WAL depends on a replica here. Takeovers stop then.
-   * `drain.linger.ms` ends within that time too, and lasts longer while `isAwaited`. It does not leave before `whenRelayed`. Returns true
-   * if this broker has left the cluster.
+   * Hands all partitions over to other brokers, and waits up to `withinMs` until no other broker's WAL depends on a replica here. This
+   * broker runs no failovers after that. It keeps redirecting clients for `drain.linger.ms`, or longer while `isAwaited` returns true, but
+   * also within `withinMs`. It does not leave before `whenRelayed` has resolved. Returns true if this broker has left the cluster.
    */
   depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
@@ -163,7 +166,8 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
-      // The owner of a WAL may be dead, and only the broker that holds its replica can take it over.
+      // // Failovers stay enabled until the replicas here are released. A replica's broker may be dead, and only this broker can fail it
+      // over.
       const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())
         .finally(() => whenRelayed);

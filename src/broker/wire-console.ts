@@ -1,6 +1,6 @@
 /**
- * Gives the HTTP listeners the console, the registry, the catalog and the REST Proxy, and lets the users of other brokers reach this one's
- * handlers.
+ * Connects the HTTP listeners to the console, the schema registry, the Iceberg catalog and the REST Proxy. It also accepts the Kafka
+ * requests that other brokers forward for their HTTP users.
  */
 
 import { stackOf } from "../base/trouble.ts";
@@ -26,7 +26,10 @@ import type { Security } from "./wire-security.ts";
  */
 const FLEET_PENDING_LOGINS = 500;
 
-/** Each part's code is loaded for its first user, so a broker without one starts as fast and stays as small. */
+/**
+ * Returns the handlers of the HTTP listeners. The code of each application, such as the console, is loaded at its first request, so unused
+ * ones cost no startup time or memory.
+ */
 export function wireConsole(
   parts: RegisteredParts & Pick<ConsoleServices, "loadCatalog">,
   security: Security,

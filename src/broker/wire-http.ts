@@ -37,7 +37,7 @@ export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairme
   getMissingTopics?(): readonly Condition[];
   /** Undefined until the broker has registered. */
   readonly metadata?: Pick<BrokerMetadata, "image"> | undefined;
-  /** As in `HttpSources`. */
+  /** Lists why the other brokers on this machine are not ready. */
   listNeighbourProblems?(): Promise<readonly string[]>;
   /** Undefined until the broker serves. */
   readonly handlers?: HttpHandlers | undefined;
@@ -106,10 +106,11 @@ export function startHttp(
 }
 
 /**
- * Starts the HTTP listeners of a process without a broker. It knows no users, so with an authorizer it shows as little as during a start.
+ * Starts the HTTP listeners of a process that runs no broker, such as one that delays its start. It knows no users, so with an authorizer
+ * nobody can log in, as during a broker's start.
  */
 export function startHttpAlone(config: Config, world: World, getReadinessProblems: () => readonly string[]): { close(): Promise<void> } {
-  // The broker that follows declares these metrics itself.
+  // // No certificate metrics are declared here, because the broker that this process starts later declares them.
   const certificates = new CertificateWatch({ ...world, metrics: { observedSeries: () => {} } });
   const authenticator = makeHttpAuthenticator(config, world, { failures: { note: () => {}, isBanned: () => false } });
   const status = { getReadinessProblems: () => getReadinessProblems().map(toCondition), getImpairments: () => [], getWarnings: () => [] };

@@ -9,7 +9,10 @@ import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
 
-/** Undefined in a world without HTTP. There the sampler's timers and calls would change what each seed of the simulator does. */
+/**
+ * Returns undefined if there is no HTTP server, as in the simulator. The lag sampler's timers and calls would change the run of each
+ * simulator seed.
+ */
 export function wireLag(
   parts: ServingParts,
   { groups, transactions, shareState, shareOwners }: Coordinators,

@@ -12,7 +12,7 @@ import type { RecordHold } from "../partition/record-hold.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
 
-/** The work is scheduled within this call. */
+/** Constructs that background work and schedules it at once. It needs no call of `start`. */
 export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service {
   const common = { ...toCommonOptions(parts), hold };
   common.partitions.holdCopies(hold);

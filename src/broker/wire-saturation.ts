@@ -1,4 +1,7 @@
-/** Constructs the watch for a full event loop beside idle cores. A broker with a balancer has that watch in `wire-balance.ts`. */
+/**
+ * Constructs the warning that the event loop is saturated while other CPU cores are idle. With `cluster.brokers=many`, `wire-balance.ts`
+ * constructs it instead.
+ */
 import { PeriodicTasks } from "../base/periodic.ts";
 import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
 import { LOAD_WORK } from "../cluster/load/load-reporter.ts";

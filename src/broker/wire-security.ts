@@ -80,12 +80,15 @@ function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Aut
     server.endInvalidLogins();
     server.endMemberLogins(added);
   };
-  // Clients may have shown their certificates while the broker started.
+  // // Runs once now, because clients may have authenticated with certificates while the broker started, before it knew the tenants.
   endLogins();
   TENANTS.onChange(metadata, endLogins);
 }
 
-/** Logs the warning once, at the start or when the cluster gets its first user with a password. */
+/**
+ * Warns that SCRAM passwords still work over HTTP although no Kafka listener accepts passwords. It logs once, at the start or when the
+ * cluster gets its first user with a password.
+ */
 function warnOfHttpPasswords({ config, world, metadata }: RegisteredParts, logins: Logins): void {
   const listeners = listLastPasswordListeners(config);
   if (listeners.length === 0) return;

@@ -1,4 +1,7 @@
-/** Constructs what share groups need besides their members: windows, the stored state and dead letters. */
+/**
+ * Constructs the parts of share groups other than membership: the delivery state of in-flight records, the share coordinator that stores
+ * it, and dead-letter queues.
+ */
 import { makeContentCodecs } from "../api/produce/content-codecs.ts";
 import { planOwnTopic } from "../api/topics/topic-creation.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../coordinator/share-state-port.ts";
@@ -20,7 +23,7 @@ export interface WiredShares {
   readonly deadLetters: Pick<DeadLetters, "forwardWith">;
 }
 
-/** `peers` must send only confirmed replies. */
+/** `peers` must reply to other brokers only after confirming that this broker was not failed over (`confirmReplies`). */
 export function wireShares(parts: ServingParts, peers: PeerCalls): WiredShares {
   const common = toCommonOptions(parts);
   const { config, metadata, blockCodecs } = common;

@@ -19,8 +19,8 @@ import type { Cluster } from "./wire-cluster.ts";
 import type { HttpStatus } from "./wire-http.ts";
 
 /**
- * Returns undefined in a world without HTTP. Nobody could read the statistics there, and the sampler's timers would change what each seed
- * of the simulator does.
+ * Returns undefined if there is no HTTP server, as in the simulator. Nobody could read the statistics there, and the sampler's timers would
+ * change the run of each simulator seed.
  */
 export function wireStats(
   { world, metadata, owned, server, recovered }: ServingParts & { readonly recovered: Pick<RecoveredOpening, "left"> },

@@ -91,7 +91,10 @@ export interface StartOptions {
   readonly machineWals?: MachineWals | undefined;
   /** Called when the node id is known. A broker without `node.id` chooses it during the start. */
   readonly onNodeId?: (nodeId: number) => void;
-  /** Called when the start has learned whether records may depend on the device that it has found. */
+  /**
+   * Called when the start has learned whether the existing WAL device may hold records that are not yet in the bucket. It can be called
+   * twice.
+   */
   readonly onDeviceJudged?: (mayBeNeeded: boolean) => void;
 }
 
@@ -143,7 +146,7 @@ class Status implements HttpStatus {
   }
 }
 
-/** Rejects with a Trouble, and then nothing stays open. */
+/** Starts a broker, and resolves when it serves clients. If it rejects with a Trouble, everything that it opened is closed. */
 export async function buildBroker(startConfig: Config, world: World, options: StartOptions = {}): Promise<Broker> {
   const { clock, logger, onBug } = world;
   const { startedMs = clock.monotonicMs(), firstUsers = [] } = options;
@@ -184,7 +187,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
     const { stores, cluster, device, header, advertisedBy, formerNeighbours } = await prepareRegistration(first, lock, start);
 
-    // 5. The registration. Before it, nothing is written to a WAL that the log does not know.
+    // // 5. The registration. Before it, nothing is written to a WAL that the metadata log does not know.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown, formerNeighbours }, start);
@@ -274,7 +277,9 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   return { stores, cluster: cleared.cluster, device, header, advertisedBy, formerNeighbours };
 }
 
-/** Step 5. `wasKnown`: the metadata log knows the WAL already. */
+/**
+ * Step 5 of the start: opens the Kafka listeners, and registers the broker. `wasKnown` is true if the metadata log already knows the WAL.
+ */
 async function register(
   found: FirstParts & StoreParts,
   cluster: OpenedCluster,
@@ -317,7 +322,10 @@ interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease"
   readonly log: OpenedCluster["log"];
 }
 
-/** Step 7. Each service names the stage of a drain at which it is closed (`services.ts`). They start in this order. */
+/**
+ * Step 7 of the start: constructs the services, which later start in the order in which they are added. Each is added with the stage of a
+ * graceful shutdown at which it is closed (`services.ts`).
+ */
 function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const { world, metadata, owned, server } = early;
   const decompress: Decompress = (codec, bytes, start, end, maxBytes) =>
@@ -352,7 +360,8 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
     services,
   );
   metadata.onChange(() => {
-    // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.
+    // // Records the newest entry (slot) of the metadata log in the WAL's header. An error is ignored here, because it shows in the WAL's
+    // own state.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});
   });
   const stopGate = new StopGate(world.clock, server.closed);

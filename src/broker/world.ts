@@ -48,7 +48,7 @@ export interface World {
   readonly sendHttp: SendHttp;
   /** Kerberos. Its code is loaded at the first call. */
   readonly getGssapi: () => Gssapi;
-  /** The files and variables from which a running broker reads the logins of links. */
+  /** The files and environment variables from which a running broker reads the credentials of cluster links. */
   readonly secrets: ProviderWorld;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -57,24 +57,35 @@ export interface World {
   /** CRC32C of bytes[start, end), continuing from `seed`. */
   readonly crc32c: Crc32c;
   readonly blockCodecs: BlockCodecs;
-  /** A world may have the logs of coordinators rewritten at a smaller size than the default. */
+  /** For tests: the size above which the internal logs of coordinators are rewritten. It is smaller than the default. */
   readonly rewriteAboveBytes?: number | undefined;
-  /** A world may give all pages this many members, so that few objects make a deep tree. */
+  /**
+   * For tests: the number of entries in each index object (page) that lists old segment objects. A small value gives a deep tree with few
+   * objects.
+   */
   readonly pageWidth?: number | undefined;
-  /** A world may sweep tables more often than hourly, and keep the files of their replaced snapshots for less than 5 minutes. */
+  /**
+   * For tests: the interval between cleanups of Iceberg tables (by default an hour), and how long the files of replaced snapshots are kept
+   * (by default 5 minutes).
+   */
   readonly tableSweepMs?: number | undefined;
   readonly tableKeptMs?: number | undefined;
   /** Allocates the WAL's ring buffer. It is page-aligned, and its untouched pages are not resident. */
   allocateRing(capacityBytes: number): Uint8Array;
-  /** As in `Addon`. */
+  /** Asks a background thread to make this part of the WAL's ring buffer resident in memory. It is only a hint. */
   readonly populateRing?: ((part: Uint8Array) => void) | undefined;
   /** Rejects with a Trouble that names the setting. */
   openObjectStore(): Promise<ObjectStore>;
-  /** Opens a store for WAL replicas, with connections and request slots of its own. `store`: as in `SidePlace`. Rejects with a Trouble. */
+  /**
+   * Opens a bucket for WAL replicas, with its own connections and its own limit on concurrent requests. `store` is the bucket's URL, or ""
+   * for the cluster's bucket. Rejects with a Trouble.
+   */
   openSideStore(store: string): Promise<ObjectStore>;
-  /** A store for the files of tables. Its failures say nothing about the broker. Rejects with a Trouble. */
+  /**
+   * Opens the object store for the files of Iceberg tables. Its failures do not count against the broker's health. Rejects with a Trouble.
+   */
   openTableStore(place: StorePlace): Promise<ObjectStore>;
-  /** For the other services of AWS that tables use. */
+  /** The access settings for AWS services other than S3 that Iceberg tables use. */
   readonly s3Access?: S3Access;
   /** False when `openWalDevice` would create the WAL. */
   hasWal(): boolean;
@@ -110,13 +121,16 @@ export interface World {
   findNetworkFileSystem(path: string): Promise<string | undefined>;
   /** This is absent if the world has no real files. */
   readonly findMemoryStorage?: (config: Config) => MemoryStorage;
-  /** For a process that has to find out whether a broker lives, and is no peer of it. */
+  /**
+   * Creates a client for the peer listeners of brokers. It is for a process that checks whether a broker is alive, without being a cluster
+   * member.
+   */
   makePeerTransport(): Pick<PeerTransport, "connect">;
   /** The command that an operator runs here to continue without the cluster's former machines. */
   readonly restoreCommand: string;
   /** Listens for other brokers. Rejects with a Trouble. `meter` counts the connections that this process makes. */
   openPeers(config: Config, meter?: MeterPeer): Promise<PeerNetwork>;
-  /** Throws a Trouble. undefined in a world without HTTP. */
+  /** Opens an HTTP listener, or throws a Trouble. It is undefined if there is no HTTP server, as in the simulator. */
   startHttpServer: ((place: HttpPlace, sources: HttpSources) => HttpServer) | undefined;
   /** The text of /metrics, in parts. */
   renderMetrics(): Promise<readonly string[]>;

@@ -6,7 +6,10 @@ const MAX_CHARACTERS = 512 * 1024;
 /** The label that only client-pushed metrics have. They are left out, because clients choose their names. */
 const PUSHED = 'client_instance_id="';
 
-/** Every metric gets the same number of series, so a large one cannot push out those after it. */
+/**
+ * Selects the series of /metrics for a bug report. All metrics have the same limit on their series, so a large metric cannot push out later
+ * ones.
+ */
 export function pickSeries(text: string): ReportParts["metrics"] {
   const metrics = text.split("\n\n").flatMap((metric) => {
     const lines = metric.split("\n", SERIES_OF_METRIC + 3).filter((line) => line !== "" && !line.startsWith("#"));

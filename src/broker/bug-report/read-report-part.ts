@@ -27,7 +27,10 @@ function listStartSettings(config: Config): SettingFields[] {
   });
 }
 
-/** The console shows some settings and some words of a trace. A report has neither. */
+/**
+ * Reads the state of the Kafka Connect connectors for a bug report. Unlike the console, it takes only each connector's class from its
+ * settings, and only the exception names from its stack trace.
+ */
 async function readConnectors(config: Config, world: World): Promise<ReportParts["connectors"]> {
   const settings = readConnectSettings(config);
   if (settings === undefined) return { connectors: [] };

@@ -1,7 +1,7 @@
 /**
- * Makes a restarted broker prove that it can write to the bucket before it registers, if its previous process was failed over for failing
- * writes. Such a broker is restarted every few seconds. Each registration would make it the controller, and leave a node id and a WAL
- * behind. So it proves that write first.
+ * Makes a restarted broker prove that it can write to its WAL's bucket before it registers, if its previous process was failed over because
+ * such writes failed. That broker is restarted every few seconds. Without this probe, each registration would make it the controller, and
+ * would leave a node id and a WAL behind.
  */
 import { createAndDelete } from "../../cluster/fitness/store-probe.ts";
 import type { Config } from "../../config/config.ts";
@@ -13,7 +13,10 @@ import type { StartRetry } from "../start/start-retry.ts";
 import { chooseFirstSide } from "../wal/wire-sides.ts";
 import type { World } from "../world.ts";
 
-/** Waits for as long as a start waits for the object store. Rejects with a Trouble. */
+/**
+ * Creates and deletes a test object in the WAL's bucket if the broker is quarantined. It retries like the other requests of a start
+ * (`StartRetry`). Rejects with a Trouble.
+ */
 export async function probeAfterQuarantine(config: Config, world: World, image: ClusterImage, retry: StartRetry): Promise<void> {
   const place = chooseFirstSide(config)?.place;
   if (place?.kind !== "bucket" || readQuarantine(image, { listeners: config.advertisedListeners }) === undefined) return;

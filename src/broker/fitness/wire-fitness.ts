@@ -21,7 +21,10 @@ import type { OwnedPartitions } from "../owned-partitions.ts";
 import type { ServingParts } from "../parts.ts";
 import { respondsAt } from "../start/peer-check.ts";
 
-/** As in `Broker`. */
+/**
+ * The results of the health checks. `problems` make the broker unready. `impairments` are failures during which it stays ready, but the
+ * cluster is unhealthy.
+ */
 interface Findings extends Conditions {
   readonly impairments: readonly Condition[];
 }
@@ -29,7 +32,7 @@ interface Findings extends Conditions {
 export interface Fitness {
   /** This is undefined with `cluster.brokers=one`. */
   readonly store: Pick<StoreFitness, "isYielding" | "cannotEvacuate"> | undefined;
-  /** As in `LoadReport`. */
+  /** Returns why the balancer should not move more partitions to this broker, or undefined if there is no reason. */
   getDoubt(): string | undefined;
   describe(): Findings;
   /** Call it when the broker serves. */
@@ -157,7 +160,10 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   };
 }
 
-/** The bucket of a WAL is opened for the first probe, and stays open. */
+/**
+ * Provides the cluster's folder in each bucket that is probed. A bucket other than the cluster's is opened for its first probe, and stays
+ * open.
+ */
 function openFolders({ world, metadata, unwatchedStore }: ServingParts) {
   const sideStores = new Map<string, ObjectStore>();
   const open = async (place: string): Promise<ObjectStore> => {

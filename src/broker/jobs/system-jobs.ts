@@ -9,7 +9,7 @@ import { type JobTools, makeJobTools } from "./job-tools.ts";
 
 export interface ThreadSettings {
   readonly addonName: string;
-  /** As in `JobToolParts`. */
+  /** The amount of free memory that jobs keep for the blocks of the next segment object that they write. */
   readonly objectBytes: number;
 }
 

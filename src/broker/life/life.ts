@@ -2,10 +2,11 @@
  * Starts and stops a broker, and reacts to SIGTERM and to the cloud's notices that the machine will be terminated. `weir start` and the
  * simulator both run it.
  *
- *   held ──no notice for 60 s──> serving ──notice──> leaving ──> draining ──> "left": the process runs its program again, and is held
- *                                   └──────────SIGTERM──────────> draining ──> "stopped"
- *
- * A process that has left does not exit, because its supervisor would start it again. A start is held if it finds a notice.
+ * - Serving: the normal state.
+ * - After SIGTERM the broker shuts down gracefully (drains), and ends with "stopped".
+ * - After a termination notice the broker leaves the cluster, drains, and ends with "left". The process then does not exit, because its
+ *   supervisor would start it again. It executes its program again instead, and is held.
+ * - Held: the start is delayed until there has been no notice for 60 s. Any start that finds a termination notice is held too.
  */
 import type { Trouble } from "../../base/trouble.ts";
 import { NoticeWatch, type StandingNotice } from "../../cloud/notice-watch.ts";
@@ -16,7 +17,7 @@ import { type Broker, buildBroker, type StartOptions } from "../wire-up.ts";
 import type { World } from "../world.ts";
 
 export interface LifeOptions extends StartOptions {
-  /** Whether the previous run of this process ended with "left". */
+  /** True if this process has already run a broker, which left the cluster because of the cloud's termination notice. */
   readonly isAfterNotice?: boolean;
 }
 
@@ -49,7 +50,7 @@ export async function beginLife(config: Config, world: World, options: LifeOptio
   }
 }
 
-/** Resolves when no notice has been due for QUIET_MS. Only the HTTP listener is open meanwhile. */
+/** Delays the start until the cloud has shown no termination notice for `QUIET_MS`. Only the HTTP listener is open meanwhile. */
 async function hold(watch: NoticeWatch, config: Config, world: World): Promise<void> {
   const { clock, logger } = world;
   const describe = (): string =>
@@ -115,7 +116,8 @@ export class Life {
 
   #judgeDrain(isClean: boolean): LifeEnd {
     if (this.#isStopping) return { kind: "stopped", isClean };
-    // While the metadata log lists this process, it must exit. No broker on its machine would take over from a process that is still alive.
+    // // If the metadata log does not record the stop, the process must exit. Other brokers on its machine do not fail over a process that
+    // is alive.
     return isClean && this.broker.isStopRecorded ? { kind: "left" } : { kind: "stopped", isClean: false };
   }
 }

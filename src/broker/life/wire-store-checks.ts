@@ -29,7 +29,10 @@ export function wireStoreChecks(
 ): StoreWatchers {
   const { clusterId } = log.image;
   const folder = new ScopedStore(store.unguarded, clusterId);
-  /** Only the bucket in use is checked. The others are probed before the WAL replica returns to them. */
+  /**
+   * Returns the bucket that holds the WAL's replica now, if that is not the cluster's bucket. Only that one is checked periodically. The
+   * other zone buckets are probed before the replica moves to them.
+   */
   const findSideBucket = (): string | undefined => {
     const place = owned.wal.sides?.listed.side.listing.place;
     const stores = listOtherBuckets(config);
@@ -55,7 +58,7 @@ export function wireStoreChecks(
     },
     getProgress: () => owned.wal.headLsn + log.image.slot,
     countVersioned: () => Number(store.isVersioned) + sides.countVersioned(),
-    // Other brokers may start or take over at any time.
+    // // In a cluster of several brokers even an idle broker checks the store, because other brokers may start or take over at any time.
     checksWhenIdle: isShared,
     onDistrust(trouble) {
       store.distrust = trouble;

@@ -37,7 +37,7 @@ export interface LinkInputs extends ServingParts {
 
 const PEERS_DEADLINE_MS = 10_000;
 
-/** A part that runs in the background adds itself to `services`. */
+/** Constructs the services of cluster links. Those that run in the background are added to `services`. */
 export function wireLinks(inputs: LinkInputs, services: Services): LinkServices {
   const { world, config, metadata, owned, peers, security, registry } = inputs;
   const common = toCommonOptions(inputs);
@@ -89,8 +89,8 @@ async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]):
 }
 
 /**
- * Returns whether a broker runs a release before 0.2.0, which reports no commit. The controller passes a table on, so it must have
- * responded.
+ * Returns whether any broker runs a release before 0.2.0, whose resync of a link drops Iceberg tables. Such a release is recognized by
+ * reporting no git commit. Rejects if the controller has not responded, because it is the controller that carries a table over in a resync.
  */
 async function findsEarlyRelease({ cluster, metadata }: LinkInputs): Promise<boolean> {
   const brokers = await cluster.admin.describeBrokers(PEERS_DEADLINE_MS);

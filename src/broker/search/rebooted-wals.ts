@@ -1,8 +1,9 @@
 /**
  * Finds the unreplicated WALs of brokers that were not started again after this machine's reboot, so that their partitions can fail over.
  *
- * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a WAL is looked for only if
- * another WAL of the same boot is in use here (`metadata/maps/reboots.ts`). Its broker must also leave a suspicion unanswered.
+ * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a broker's WAL is looked for only
+ * if another WAL from the same earlier boot is in use on this machine (`metadata/maps/reboots.ts`). The failover also requires that the
+ * broker does not respond when it is suspected in the metadata log.
  */
 import type { Config } from "../../config/config.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -37,7 +38,10 @@ export class RebootedWals {
     return this.#searches.get(member)?.place;
   }
 
-  /** Called again and again for a broker that does not answer. */
+  /**
+   * Starts a background search for the broker's WAL on this machine, if one is due. It is called repeatedly while that broker does not
+   * respond.
+   */
   search(nodeId: number, member: MemberInfo): void {
     const { clock, onBug } = this.#world;
     const { image } = this.#metadata;

@@ -1,4 +1,4 @@
-/** Saves what only the volume of a broker that does not run may have. */
+/** Uploads the data that may exist only on the volume of a broker that is not running. */
 import { saveReplicas } from "../../cluster/replicas/found-replicas.ts";
 import { parseWal } from "../../config/storage-urls.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";

@@ -1,6 +1,7 @@
 /**
- * Looks for WALs on this machine. Paths only say where to look: devices get other names at a reboot, and containers use equal paths for
- * different volumes. The header says which WAL lies at a path, and the lock says whether a process uses it. The boot id is not asked.
+ * Looks for WALs on this machine. A path does not identify a WAL, because devices get other names at a reboot, and containers use equal
+ * paths for different volumes. The header says which WAL is at a path, and the lock says whether a process uses it. The machine's boot id
+ * plays no part.
  */
 
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -102,8 +103,8 @@ export async function peekHeader(world: SearchWorld, place: string): Promise<Wal
 }
 
 /**
- * Reads which node id owns each listed device, or the first file, for `brokers=N`. Brokers that choose their ids take them from any device,
- * so the result is empty for those.
+ * For `brokers=N`, reads from each configured WAL device (or the first WAL file) which node id it belongs to. The result is empty if the
+ * brokers choose their node ids, because each then takes the id of whichever device it gets.
  */
 export async function readDeviceOwners(config: Config, getWorld: () => SearchWorld): Promise<DeviceOwners> {
   const devices = listDevices(config);

@@ -17,8 +17,9 @@ export function getAskedId(config: Pick<Config, "get" | "isSet">): string | unde
 }
 
 /**
- * Compares the configured id with the bucket's, and records nothing. `store` is the whole prefix. Returns false if the bucket has no id to
- * compare with. Rejects with Trouble "cluster-id-mismatch", or with the store's error.
+ * Compares the configured `cluster.id` (`text`) with the id in the bucket, and writes nothing. `store` is the whole configured prefix, not
+ * the cluster's folder in it. Returns false if the bucket has no id to compare with. Rejects with Trouble "cluster-id-mismatch", or with
+ * the store's error.
  */
 export async function confirmAskedId(store: ObjectStore, clusterId: string, text: string, crc32c: Crc32c): Promise<boolean> {
   if (text === clusterId) return true;
@@ -27,7 +28,10 @@ export async function confirmAskedId(store: ObjectStore, clusterId: string, text
   return recorded !== undefined;
 }
 
-/** Rejects with Trouble "cluster-id-mismatch", or the store's. */
+/**
+ * Checks the `cluster.id` setting against the id in the bucket, and stores it there if the bucket has none. Rejects with Trouble
+ * "cluster-id-mismatch", or with the store's error.
+ */
 export async function checkAskedId(config: Config, world: World, cluster: OpenedCluster, header: WalHeader): Promise<void> {
   const { clusterStore, image } = cluster;
   const text = getAskedId(config);

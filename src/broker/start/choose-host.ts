@@ -1,8 +1,8 @@
 /**
- * Decides what `advertised.host=route` means on this machine.
+ * Chooses the advertised host for `advertised.host=route`: this machine's address on its route to the object store.
  *
- * It runs after the object store has answered. The network and the resolver are up by then, and the store knows which server it asked,
- * whether that came from `object.store`, from the environment or from the AWS SDK's own rules.
+ * It runs after the object store has answered. The network and DNS work by then. The store's client also knows its server by then, whether
+ * that came from `object.store`, from the environment or from the AWS SDK's own rules.
  */
 
 import type { LiveConfig } from "../../config/live-config.ts";
@@ -26,7 +26,7 @@ async function findAddress(routes: Routes, serverUrl: string | undefined): Promi
     const address = await routes.tryFindSource(proxy ?? url.hostname);
     const route = proxy === undefined ? `route to ${url.hostname}` : `route to the proxy ${proxy}`;
     if (address !== undefined && !isLoopbackHost(address)) return { address, reason: route };
-    // A proxy on this machine reaches the bucket by this machine's routes.
+    // // The object store itself is on this machine. If only a proxy is, the main network interface is used below, as that proxy would.
     if (address !== undefined && proxy === undefined) return { address: undefined, reason: `the ${route} is on loopback` };
   }
   const address = routes.tryFindMainAddress();

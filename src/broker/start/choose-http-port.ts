@@ -7,7 +7,9 @@ import { FALLBACK_HTTP_PORTS } from "../../config/http-fallback.ts";
 import type { HttpServer } from "../../console/http-listener.ts";
 import type { World } from "../world.ts";
 
-/** Whoever connects in the moment that the port is open receives nothing. */
+/**
+ * Listener events that close every connection at once. They are for a port that is opened only for a moment, to test whether it is free.
+ */
 export const NOBODY: AcceptEvents = {
   accept: (connection) => {
     connection.terminate();

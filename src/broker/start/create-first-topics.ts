@@ -25,7 +25,7 @@ export class FirstTopicCreation implements Service {
   readonly #parts: Parts;
   readonly #tasks: PeriodicTasks;
   readonly #mistakes: readonly string[];
-  /** The topics that this process has not seen yet. */
+  /** The topics of `create.topics` that this process has not yet created or found to exist. */
   readonly #missing: Set<FirstTopic>;
   readonly #reasons = new Map<string, string>();
 
@@ -67,7 +67,7 @@ export class FirstTopicCreation implements Service {
     );
   }
 
-  /** An empty list means that all topics exist, or have existed. */
+  /** Returns a warning for each invalid entry of `create.topics`, and for each of its topics that could not be created yet. */
   getWarnings(): readonly Condition[] {
     return [...this.#mistakes, ...[...this.#missing].map(({ name }) => this.#describe(name))].map(toCondition);
   }

@@ -15,8 +15,8 @@ export class DeviceLock {
   }
 
   /**
-   * Locks the WAL, and creates it if it does not exist. It waits for a locked WAL, because another broker may be handing over the
-   * partitions that this one left.
+   * Locks the WAL, and creates it if it does not exist. If the WAL is locked, it waits, because another broker may be recovering it to fail
+   * over this broker's partitions.
    */
   async take(): Promise<WalDevice> {
     const { config, world, hangs, isShared } = this.#parts;

@@ -1,9 +1,10 @@
 /**
- * Checks a disk whose broker did not stop, but ran on another machine or before a reboot. The disk's lock proves nothing then, and that
- * broker may be alive although its address does not answer. The check only reads, and comes before the registration. So a refusal fences
- * nobody, and the next start is refused again.
+ * Checks a WAL disk whose last broker did not stop cleanly, and ran on another machine or before a reboot. Holding the disk's lock then
+ * does not prove that this broker is gone, and it may be alive although its address does not answer. The check only reads, and comes before
+ * the registration. So a refused start fences nobody, and the next start is refused again.
  *
- * It cannot find a shared disk whose other broker writes nothing meanwhile, or a copy that was made since the last upload.
+ * The check cannot detect a shared disk whose other broker writes nothing during the check, or a copy of the disk that was made after the
+ * last upload.
  */
 import { mistake, nonRetryable } from "../../base/trouble.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
@@ -23,7 +24,10 @@ interface MoveStep extends Pick<ClusterStep, "config" | "world" | "header"> {
   readonly cluster: OpenedCluster;
 }
 
-/** Rejects like `checkDisk`. A WAL with a remote replica needs no check, because its takeover fences the former broker. */
+/**
+ * Rejects with Trouble "wal-shared" if another machine writes to the disk, or "wal-behind" if the disk is an old copy. A WAL with a remote
+ * replica needs no check, because its failover fences the former broker.
+ */
 export async function checkMovedDisk({ config, world, cluster, header }: MoveStep, device: WalDevice): Promise<void> {
   const { image, previous, nodeId } = cluster;
   const known = image.getWal(header.walId);
@@ -49,7 +53,7 @@ async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
     );
   }
   if (!first.continues) throw walBehind(device, header, committed);
-  // Each opening raises the epoch on the disk before it does so in the log.
+  // // Opening a WAL raises its epoch on the disk first, and then in the metadata log. So a lower epoch on the disk means an old copy.
   if (header.walEpoch < known.walEpoch) {
     throw mistake(
       "wal-behind",

@@ -1,9 +1,10 @@
 /**
- * Checks at the start whether the previous process with this node id is still alive at its registered addresses. Each listener gets an
- * ApiVersions v5 with cluster and node id (KIP-1242), which only the same node accepts. The request needs no login.
+ * Checks whether a broker is alive at its registered addresses. Each listener gets an ApiVersions v5 request with the cluster id and node
+ * id (KIP-1242), which only that node accepts. The request needs no login.
  *
- * A start asks before it registers and thereby fences that process: two machines configured alike would otherwise fence each other for ever. The recovery
- * commands ask before they give a WAL up (`liveness.ts`). Running brokers ask whether a new one's address works (`cluster/moves/arrival.ts`).
+ * A starting broker checks the previous process with its node id before it registers, which would fence that process. Otherwise two
+ * machines with the same configuration would fence each other for ever. The recovery commands check before they abandon a WAL
+ * (`liveness.ts`). Running brokers check whether a new broker's address works (`cluster/moves/arrival.ts`).
  */
 import { IDENTITY_CHECK_CLIENT_ID } from "../../api/handlers/18-api-versions.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -57,8 +58,9 @@ const MAX_ANSWER_BYTES = 64 * 1024;
 const TLS_ALERT = /alert/i;
 
 /**
- * Rejects with Trouble "broker-alive". A start replaces a process that does not answer, because its WAL stays untouched. `holdsWal`: this process has locked
- * the WAL of that registration, so a server that does not identify itself is something else.
+ * Rejects with Trouble "broker-alive" if the previous process with this node id still responds. If it does not, the start may replace it,
+ * which leaves its WAL untouched. `holdsWal` is true if this process has locked that process's WAL. A TLS server that rejects the check is
+ * then assumed to be another program.
  */
 export async function refuseLivingPeer(peer: PeerIdentity, asker: Asker, holdsWal: boolean): Promise<void> {
   for (const { host, port, state } of await askListeners(peer, asker, START_WAITS_MS)) {
@@ -102,7 +104,7 @@ export async function respondsAt(
   };
   const resolving = { clock: asker.clock, transport: { connect } };
   const states = await Promise.all(peer.listeners.map((listener) => ask(peer, toPlace(listener), resolving, withinMs)));
-  // A listener that requires a client certificate can say no more than that it is there.
+  // // A listener that requires a client certificate rejects the request without identifying itself, so that counts as a response.
   return states.every((state) => state === "same-node" || state === "tls-rejected");
 }
 

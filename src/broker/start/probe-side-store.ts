@@ -12,7 +12,10 @@ import type { StartRetry } from "./start-retry.ts";
 
 const CHANGING_DEADLINE_MS = 3_000;
 
-/** Rejects with a Trouble. A WAL that changes sides does not wait for an outage of such a bucket, because it can use the cluster's. */
+/**
+ * Probes the WAL's buckets for conditional writes. Rejects with a Trouble. If the WAL can move its replica, an outage of such a bucket is
+ * ignored, because the WAL can use the cluster's bucket instead.
+ */
 export async function probeSideStore(config: Config, world: World, clusterId: string, retry: StartRetry): Promise<void> {
   const probeFolder = async (scoped: ObjectStore): Promise<void> => {
     try {

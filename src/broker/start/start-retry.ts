@@ -1,11 +1,11 @@
 /**
- * How long a start waits for the object store.
+ * Decides how long a starting broker waits for the object store.
  *
- * A WAL that belongs to a cluster was used with this store before. Its broker waits as long as necessary for whatever can pass without a change of the
- * configuration: a network, a resolver, credentials or a clock that are not ready yet after boot. A broker that gave up would stay down, or restart in a loop.
+ * If the WAL already belongs to a cluster, the configuration has worked before. The broker then waits without limit for anything that can
+ * recover by itself after a boot: the network, DNS, credentials or the clock. A broker that gave up would stay down, or restart in a loop.
  *
- * A new WAL proves nothing, and its start is watched by the operator who wrote the configuration. An outage is waited for, but an endpoint where nothing ever
- * answered is a mistake after a short while, and so is a refusal.
+ * With a new WAL the configuration is untested, and its operator is watching. The broker still waits through an outage. But it fails after
+ * a short time if the endpoint has never answered, and at once if the store rejects its requests.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -44,7 +44,7 @@ export interface StartRetryOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** The WAL belongs to a cluster. */
+  /** True if the WAL already belongs to a cluster, which shows that the configuration has worked before. */
   readonly isWalClaimed: boolean;
   /** The log events. The default is those of a start. */
   readonly events?: RetryEvents;

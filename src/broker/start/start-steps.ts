@@ -73,7 +73,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   const isInMemory = isMemoryMode(config);
   const options: OpenClusterOptions = {
     ...(isInMemory && { garbageGraceMs: MEMORY_GARBAGE_GRACE_MS }),
-    // A world may also set options of the log, such as `snapshotEverySlots`.
+    // // `world` is spread in because the simulator's may also set options of the metadata log, such as `snapshotEverySlots`.
     ...world,
     store,
     found,
@@ -89,7 +89,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   };
   const cluster = await openClusterMetadata(options).catch((error: unknown) => {
     const trouble = keepTrouble(error);
-    // A folder is empty until its file system is mounted.
+    // // A missing cluster in a directory may only mean that its file system is not mounted yet, so a restart may succeed.
     throw trouble.code === "cluster-missing" && config.objectStore.keptIn === "directory" ? mayBeLate(trouble) : trouble;
   });
   refuseOtherNode(cluster.nodeId, config, header);
@@ -103,7 +103,10 @@ export async function openCluster({ config, world, store, header, found }: Clust
   return cluster;
 }
 
-/** Compares the other WALs that this node's partitions need before and after the registration. Returns the ids of the missing ones. */
+/**
+ * Logs the earlier WALs of this node that its partitions depended on before this registration. `after` lists those that they still depend
+ * on, which are missing. Returns the ids of those.
+ */
 export function reportOtherWals(
   before: readonly WalState[],
   after: readonly WalState[],
@@ -126,7 +129,10 @@ export function reportOtherWals(
   return [...missing];
 }
 
-/** This check runs before the registration, which would fence nobody and help nobody. `openWal` checks again. */
+/**
+ * Refuses the start if the WAL belongs to another node id. It runs before the registration, which would be useless with that WAL. `openWal`
+ * checks again.
+ */
 function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: WalHeader): void {
   if (claimedBy === undefined || claimedBy.nodeId === nodeId) return;
   const place = getWalKind(wal).describe();
@@ -138,8 +144,9 @@ function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: 
 }
 
 /**
- * Refuses the start before anything is written, if the WAL has seen a metadata slot that this bucket lacks or has with other content.
- * `openWal` checks again.
+ * Refuses the start if the bucket is an older copy or another bucket. The WAL's header records the last entry (slot) of the metadata log
+ * that its broker saw, and the bucket must have that entry with the same content. The check runs before anything is written, and `openWal`
+ * checks again.
  */
 function refuseBucketBehind({ image }: OpenedCluster, { walId, metadataSlot: seen }: WalHeader, store: ObjectStore): void {
   if (seen === undefined || seen.slot < image.slot) return;

@@ -1,10 +1,10 @@
 /**
  * Uploads the WALs that this machine has no broker for any more, because `brokers` was lowered. The machine's first broker does that in
  * step 4 of its start. For example, a machine with three brokers crashes, and is started with two. The file `wal-3` then has the newest
- * records of the third broker, and the replicas that this broker held for other machines.
+ * records of the third broker, and the WAL replicas that the third broker held for other machines.
  *
- * A file with the right header may also be an old copy. So a WAL is used only if its broker last ran on this machine, and that broker must
- * leave a suspicion unanswered unless its process is known to be gone. Nothing is deleted or formatted.
+ * A file with the right header may also be an old copy. So a WAL is used only if its broker last ran on this machine. Unless that broker's
+ * process is known to be gone, it must also fail to respond when it is suspected in the metadata log. Nothing is deleted or formatted.
  */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
@@ -18,9 +18,9 @@ import { peekHeader } from "../search/wal-search.ts";
 import type { StartRetry } from "./start-retry.ts";
 import { holdsRecords, isDeviceNeeded, isUnknownWal, type RenewalStep } from "./wal-renewal.ts";
 
-/** The places, as in `MemberInfo.walPlace`, that the configuration of a machine names. */
+/** The WAL locations that the configuration of a machine names, each as `file:PATH` or `block:PATH`. */
 export interface MachineWals {
-  /** One for each of its brokers. */
+  /** The WAL location of each broker that is started on this machine. */
   readonly used: readonly string[];
   /** The listed devices for which no broker is started. */
   readonly spare: readonly string[];
@@ -45,7 +45,7 @@ export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, re
     found.map((wal) =>
       retire(step, wal, retry).catch((error: unknown) => {
         const { code, message } = keepTrouble(error);
-        // A broker that was started separately has the lock.
+        // // A locked WAL is not reported, because it is in use by a broker that was started separately.
         if (code !== "wal-device-busy") reportNeeded(step, wal.place, message);
         return false;
       }),
@@ -88,7 +88,10 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
   });
 }
 
-/** Lists the brokers that last ran in this boot, or in the same boot as the former process on this broker's WAL. */
+/**
+ * Lists the other brokers of this machine. They last ran in the current boot, or in the same boot as the previous process on this broker's
+ * WAL.
+ */
 function listFormerNeighbours({ config, world, cluster: { image, previous }, header }: RenewalStep): readonly BrokerState[] {
   const getBootId = (nodeId: number): string => image.getMember(nodeId)?.machineId ?? "";
   const ownIds = [world.describeProcess(config).machineId, previous?.walId === header.walId ? getBootId(previous.nodeId) : ""];
@@ -96,7 +99,10 @@ function listFormerNeighbours({ config, world, cluster: { image, previous }, hea
   return image.brokers().filter(({ nodeId }) => isOwn(getBootId(nodeId)));
 }
 
-/** Returns the headers by place, of the files that follow the used ones and of the devices that no broker gets. */
+/**
+ * Reads the headers of this machine's WALs that no broker is started for, by location. These are the files numbered after the used ones,
+ * such as `wal-3` with two brokers, and the spare devices.
+ */
 async function readUnusedHeaders(
   { config, world, cluster: { image } }: RenewalStep,
   { used, spare }: MachineWals,
@@ -110,20 +116,24 @@ async function readUnusedHeaders(
     return header !== undefined && !(header instanceof Trouble);
   };
   for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe()); ) index++;
-  // A device may have been removed from the list, and a file may be missing in the middle of the series.
+  // // Also reads the locations that the machine's former brokers registered. A device may have been removed from the configuration, and a
+  // file may be missing in the middle of the series.
   const registered = neighbours
     .map(({ nodeId, walId }) => ({ place: image.getMember(nodeId)?.walPlace ?? "", walId }))
     .filter(({ place }) => place.startsWith("block:") || place.replace(/-\d+$/, "") === ownPlace);
   const isUnread = (place: string): boolean => !headers.has(place) && !used.includes(place);
   for (const place of [...spare, ...registered.map(({ place }) => place)]) if (isUnread(place)) await tryRead(place);
-  // A WAL with a replica is recovered from that.
+  // // An unreadable WAL is an error only if it has no remote replica, from which it could be recovered.
   for (const { place, walId } of registered)
     if (isUnread(place) && image.getRemoteWal(walId) === undefined)
       headers.set(place, failed("it is missing, or its WAL header is damaged"));
   return headers;
 }
 
-/** Returns false if the WAL's broker is alive. Rejects with a Trouble. */
+/**
+ * Uploads a WAL for which no broker is started, and the replicas on its device. Returns false if the WAL's broker is alive after all.
+ * Rejects with a Trouble.
+ */
 async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }: SurplusWal, retry: StartRetry): Promise<boolean> {
   const { clock, logger, evacuators } = world;
   await retry.run("uploading the replicas beside a surplus WAL", () => saveRemains(place, cluster, world));
@@ -146,7 +156,8 @@ async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }:
     if (exitCode !== 0) throw failed(stall.signal.aborted ? "its upload made no progress" : `its upload ended with exit code ${exitCode}`);
     await retry.run("reading the metadata log", () => cluster.log.readToEnd());
   }
-  // The records of an abandoned WAL were never uploaded.
+  // // If the broker's registration no longer names this WAL, it may have been abandoned without an upload, so the message must not promise
+  // one.
   const state = broker?.walId === walId ? "its records are in the object store" : "the cluster no longer uses its WAL";
   logger.info("wal.surplus", `no broker is started for ${place}; ${state}, so it may be deleted`, { walId, nodeId });
   return true;

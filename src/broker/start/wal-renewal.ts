@@ -1,7 +1,7 @@
 /**
  * Uploads the broker's previous WAL and begins a new one, between steps 4 and 5 of a start. A WAL with a remote replica is written by one
- * process only, so its replicas never have to be reconciled. A start therefore has the former WAL of its node id evacuated, and begins a
- * WAL with a new id. The same happens when the kind changes.
+ * process only, so its replicas never have to be reconciled. Each start therefore recovers and uploads (evacuates) the former WAL of its
+ * node id, and begins a WAL with a new id. The same happens when the `wal` setting changes to a kind with a remote replica.
  *
  * Invariant: the WAL's place on the device is formatted only when the metadata log shows that no record depends on it.
  */
@@ -48,8 +48,9 @@ const DEFAULT_REGION_BYTES = 4 * 1024 ** 3;
 const BACKOFF = { firstPauseMs: 250, maxPauseMs: 10_000 };
 
 /**
- * A used WAL with a remote replica may have to be evacuated, and only the metadata log says whether. So the evacuator starts and reads the
- * log beside this process. Returns the function that ends it, unless it has been used.
+ * Starts the child process that recovers a WAL (the evacuator) early, if the device has a used WAL with a remote replica. Only the metadata
+ * log says whether that WAL needs recovery, so the child reads the log in parallel with this process. Returns a function that ends the
+ * child if it was not needed.
  */
 export function prepareEvacuator(config: Config, { evacuators }: World, header: WalHeader | undefined): () => void {
   if (header === undefined || !hasRemoteSide(header) || !config.getBoolean("takeover.standby.enable")) return () => {};
@@ -57,7 +58,10 @@ export function prepareEvacuator(config: Config, { evacuators }: World, header: 
   return () => evacuators.standBy(undefined);
 }
 
-/** This check runs before anything is changed. A cluster that has no metadata slot yet begins with the newest format. */
+/**
+ * Refuses the start if the WAL settings need a newer cluster format than the cluster has. It runs before anything is changed. A new
+ * cluster, whose metadata log is empty, begins with the newest format.
+ */
 export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): void {
   if (image.slot === 0) return;
   const ofBucket = findBucketFormatTrouble(config, image);
@@ -71,9 +75,9 @@ export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): vo
 }
 
 /**
- * Uploads the replicas of other brokers' WALs on this device. This comes before the evacuation, which may wait for the broker that holds
- * this WAL's replica. After a power cut, that broker waits for this one too. An unreadable device does not abort the start, because the
- * running broker tries again.
+ * Uploads the replicas of other brokers' WALs that are on this device. This comes before the recovery of this broker's own WAL, which may
+ * wait for the broker that holds its replica. After a power cut, that broker may be waiting for this one in the same way. An unreadable
+ * device does not abort the start, because the running broker tries again.
  */
 export async function saveFoundReplicas({ world, cluster, header }: RenewalStep, device: WalDevice, retry: StartRetry): Promise<void> {
   if (!header.regionBlocks) return;
@@ -101,7 +105,8 @@ export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock
     await lock.release();
     const evacuated = await evacuateFormerWal(step, retry);
     const header = await readOrFormatHeader(step.config, step.world, await lock.take());
-    // Another process may have begun a WAL on the unlocked device. In an older image, that WAL looks like a removed one.
+    // // The metadata log is read again, because another process may have begun a WAL while the device was unlocked. In older metadata,
+    // that WAL would look like a removed one.
     const cluster = await retry.run("reading the metadata log", () => evacuated.reopenAs(evacuated.nodeId));
     step = { ...step, cluster, header };
     mustEvacuate = cluster.previous?.walId === header.walId && mustEvacuateFirst(step);
@@ -120,8 +125,8 @@ function mustEvacuateFirst({ config, world, cluster, header }: RenewalStep): boo
 }
 
 /**
- * The device must not be locked by this process. Waits for as long as it takes, and returns the cluster as it is then. Rejects with Trouble
- * "broker-alive" if the former process answers.
+ * Has a child process recover and upload this node's previous WAL, and retries until that succeeds. This process must not hold the device's
+ * lock. Returns the cluster with fresh metadata. Rejects with Trouble "broker-alive" if the former process answers.
  */
 async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<OpenedCluster> {
   const { config, world, header } = step;
@@ -145,7 +150,7 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
     const { previous, image } = cluster;
     if (exitCode === 0 || previous === undefined) continue;
     if (exitCode === WAL_IN_USE_EXIT_CODE && !isOnDevice && isRunning(previous)) throw alive(nodeId);
-    // The partitions of a device-only WAL elsewhere wait for it, as after any change of the device.
+    // // The previous WAL is on another device and has no replica, so the start goes on. Its partitions stay offline until it is attached.
     if (!isOnDevice && image.getRemoteWal(previous.walId) === undefined) break;
     await world.clock.sleep(longestPauseMs(BACKOFF, failures));
   }
@@ -158,7 +163,8 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
   const { image } = cluster;
   if (config.walRemote === undefined && !hasRemoteSide(header)) return header;
   if (isUnknownWal(image, header) || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
-  // A new device is claimed only after its registration, because another broker may get the chosen id first.
+  // // The new header keeps the old owner. A blank device gets its node id only after the registration, because another broker may take the
+  // chosen id first.
   const { claimedBy } = header;
   const regionBlocks = (await keepsRegions(step, device)) ? header.regionBlocks : chooseRegionBlocks(config, device);
   const tools = { ...world, store: cluster.clusterStore };
@@ -172,9 +178,9 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
 }
 
 /**
- * A WAL that is larger than the regions of all peers would find no holder. So the new WAL, which is empty, takes only as many bytes as the
- * largest of those. The device's own regions keep their size, and a later start uses the whole first one. Returns undefined if there is no
- * limit.
+ * Returns a size limit for the new WAL, or undefined if it needs none. Another broker stores the WAL's replica in one part (region) of its
+ * device, so the WAL must not be larger than the largest region of any peer. This device's own regions keep their size, so a later start
+ * can use the full size again.
  */
 function fitToPeers({ config, world, cluster }: RenewalStep, regionBlocks: number): number | undefined {
   if (!usesPeers(config) || config.isSet("wal.region.bytes")) return undefined;
@@ -212,7 +218,11 @@ export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHea
   return claimedBy !== undefined && (holdsRecords(image, walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0);
 }
 
-/** A retired WAL with a remote replica is removed from the metadata log after a while. A device-only WAL never is. */
+/**
+ * Returns whether this is a used WAL without a remote replica that the metadata log does not know. Such a WAL is never removed from the
+ * log, so it may hold records that are not in this bucket. A retired WAL with a remote replica is removed after a while, so its absence is
+ * normal.
+ */
 export function isUnknownWal(image: ClusterImage, header: WalHeader): boolean {
   return !hasRemoteSide(header) && header.walEpoch > 0 && image.getWal(header.walId) === undefined;
 }
@@ -224,7 +234,10 @@ export function holdsRecords(image: ClusterImage, walId: string): boolean {
   return image.hasPartitionsOf(walId) && (broker === undefined || !isEmptyWalNoted(image, broker));
 }
 
-/** The regions stay where they are while one of them has a replica that the log lists, or may yet list. */
+/**
+ * Returns whether the device's division into regions must not change, because a region holds another broker's WAL replica that the metadata
+ * log lists or may yet list.
+ */
 async function keepsRegions({ config, world, cluster, header }: RenewalStep, device: WalDevice): Promise<boolean> {
   for (const region of listRegions(device, header.regionBlocks)) {
     const replica = await readReplicaHeader(region, world.crc32c);
@@ -235,7 +248,10 @@ async function keepsRegions({ config, world, cluster, header }: RenewalStep, dev
   return false;
 }
 
-/** As `WalHeader.regionBlocks`. */
+/**
+ * Returns the size in blocks of each region, the equal parts of a device that store WAL replicas. Returns 0 if the device is not divided,
+ * and undefined if the WAL has no remote replica.
+ */
 function chooseRegionBlocks(config: Config, device: WalDevice): number | undefined {
   if (!usesPeers(config)) return config.walRemote && 0;
   return Math.floor(sizeRegions(config, device) / WAL_BLOCK_BYTES);

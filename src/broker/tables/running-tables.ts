@@ -53,7 +53,10 @@ export class RunningTables {
     for (const service of [this.catalogs, this.jobs, this.committers]) service.start?.();
   }
 
-  /** The committers commit their drafts while the partitions are handed over. The drain does not wait for them. */
+  /**
+   * Begins a graceful shutdown. Data files that are already written are committed to their Iceberg tables while the partitions move to
+   * other brokers. The shutdown does not wait for that.
+   */
   beginDrain(): void {
     for (const service of [this.committers, this.jobs, this.catalogs]) service.beginDrain?.();
   }
@@ -79,7 +82,10 @@ export class RunningTables {
     );
   }
 
-  /** The binding is removed last, so that a drop that has failed halfway can be retried. */
+  /**
+   * Drops a topic's Iceberg table. The metadata entry that links the topic to the table (its binding) is removed last, so that a drop that
+   * has failed halfway can be retried.
+   */
   async drop({ topicId }: TopicView, isDryRun: boolean): Promise<StoredTable | undefined> {
     const { image } = this.#metadata;
     const { builtIn } = this.catalogs;
@@ -87,7 +93,7 @@ export class RunningTables {
     const isOutside = binding !== undefined && binding.catalog !== builtIn.identity;
     const isOwn = (name: string): boolean => {
       const pointer = TABLE_POINTERS.get(image, name);
-      // A pointer that cannot be read belongs to the topic that is bound to its name.
+      // // If a table's catalog entry (pointer) cannot be read, the table counts as this topic's if the topic's binding has its name.
       return pointer === undefined ? name === binding?.name : pointer.topicId === topicId;
     };
     const names = isOutside ? [] : TABLE_POINTERS.resources(image).filter(isOwn).toArray();
@@ -102,7 +108,10 @@ export class RunningTables {
     return { name, mode: binding?.mode ?? "append", isOutside, mayLackSchemas };
   }
 
-  /** A table that cannot be loaded must still be droppable. */
+  /**
+   * Returns whether the table may have columns that came from a record schema. It returns true if the table cannot be loaded, so that it
+   * can still be dropped.
+   */
   async #mayBeTyped(name: string): Promise<boolean> {
     const table = await this.catalogs.builtIn.load(name).catch(ignoreTrouble);
     return table?.metadata.schemas.some(({ fields }) => fields.length > FIRST_SCHEMA.fields.length) ?? true;

@@ -19,7 +19,10 @@ export interface Catalogs extends Service {
   readonly builtIn: BuiltInCatalog;
 }
 
-/** The controller's work is scheduled within this call. Close it after the committers, whose last commits need the stores. */
+/**
+ * Constructs the catalog, and schedules the controller's cleanup of table folders. Close the result after the table committers, whose last
+ * Iceberg commits need the object stores.
+ */
 export function wireCatalog({ config, world, metadata }: Pick<RegisteredParts, "config" | "world" | "metadata">): Catalogs {
   const { clock, random, logger, onBug, openTableStore } = world;
   const { store, credentialsRole: role, catalog: outside, namespace } = config.table;

@@ -28,7 +28,7 @@ export interface TableInputs extends ServingParts {
 export interface TablePorts {
   readonly commands: TableCommands;
   readonly hold: RecordHold;
-  /** Rejects with a Trouble. */
+  /** Returns the built-in Iceberg catalog, and loads the code for tables if necessary. Rejects with a Trouble. */
   loadCatalog(): Promise<BuiltInCatalog>;
   /** Loads a topic's table for a resync, or returns undefined if it has none. Rejects with a Trouble. */
   loadOwn(topic: TopicView): Promise<ResyncedTable | undefined>;
@@ -38,7 +38,10 @@ const TRACES = [OwnResourceType.TABLE_POINTER, OwnResourceType.TABLE_BINDING, Ow
 
 const hasTable = (topic: TopicView | undefined): boolean => topic !== undefined && readTableMode(topic.configs) !== undefined;
 
-/** `topicIds`: as in `onChange`. */
+/**
+ * Returns whether the cluster has or had Iceberg tables. `topicIds` are the changed topics, whose settings are checked. "*" means all
+ * topics.
+ */
 function findsTables(image: ImageView, topicIds: ReadonlySet<string>): boolean {
   if (TRACES.some((type) => Iterator.from(image.configuredResources(type)).some(() => true))) return true;
   return topicIds.has("*")
@@ -46,7 +49,7 @@ function findsTables(image: ImageView, topicIds: ReadonlySet<string>): boolean {
     : topicIds.values().some((id) => hasTable(image.getTopicById(id)));
 }
 
-/** It adds itself to `services`. `getRegistry` is not called before they start. */
+/** Sets up the lazy loading of Iceberg tables, and adds it to `services`. `getRegistry` is not called before the services start. */
 export function wireTables(inputs: TableInputs, getRegistry: () => RegistryPort, services: Services): TablePorts {
   const { config, metadata, peers } = inputs;
   let running: RunningTables | undefined;

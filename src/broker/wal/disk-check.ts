@@ -1,6 +1,6 @@
 /**
- * Confirms that a disk which can move is still this broker's, and reports when it is not. After a forced attach to another machine its
- * reads fail. A broker that writes nothing must end then too, because its successor does not start while it answers.
+ * Checks that a WAL disk which can be moved between machines still belongs to this broker, by reading its header. After a forced attach to
+ * another machine, reads fail here. Even an idle broker must exit then, because its successor refuses to start while it responds.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -17,11 +17,14 @@ export interface DiskCheckOptions {
   readonly wal: Pick<Wal, "walId" | "walEpoch" | "submittedLsn">;
   readonly crc32c: Crc32c;
   readonly clock: Pick<Clock, "monotonicMs">;
-  /** May be called several times. */
+  /** Called when another process has taken the disk, or its header stays unreadable. It may be called several times. */
   readonly onLost: (trouble: Trouble) => void;
 }
 
-/** The check rejects like `confirmHeader`. */
+/**
+ * Returns a function that checks the disk once. It rejects with Trouble DEVICE_TAKEN if another process has the WAL, or with the error of
+ * the read.
+ */
 export function makeDiskCheck({ device, wal, crc32c, clock, onLost }: DiskCheckOptions): () => Promise<void> {
   let failing: { readonly sinceMs: number; readonly submittedLsn: number } | undefined;
   const noteUnreadable = (error: unknown): void => {

@@ -1,7 +1,7 @@
 /**
- * Keeps a WAL with `express:` out of its own zone when `zone.buckets` lists a bucket under the wrong name. Zone names differ between AWS
- * accounts, so the zone id in a bucket's name is compared with that of the machine. If that cannot be read, the bucket that is listed for
- * this broker's rack says which id it has, until a later read succeeds.
+ * Prevents a WAL with `express:` from keeping its replica in the broker's own availability zone, if `zone.buckets` lists a bucket under the
+ * wrong zone name. Zone names differ between AWS accounts, so the zone id in a bucket's name is compared with the machine's zone id. While
+ * the machine's id cannot be read, it is taken from the bucket that is listed for this broker's rack.
  */
 
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
@@ -60,7 +60,10 @@ class MachineZone {
     return this.#id === undefined && this.#failures > 0;
   }
 
-  /** Only the first read is awaited, so that a service that hangs does not delay the return to a bucket. */
+  /**
+   * Returns the machine's zone id, or undefined if it is unknown. Only the first read is awaited. Retries run in the background, so that a
+   * hanging cloud metadata service does not delay moving the WAL's replica to a bucket.
+   */
   async readId(): Promise<string | undefined> {
     this.#firstRead ??= this.#read(ATTEMPTS);
     await this.#firstRead;

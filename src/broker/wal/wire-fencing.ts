@@ -1,4 +1,7 @@
-/** Constructs the checks by which a broker notices its own failover before it responds to clients: confirmations and the lease. */
+/**
+ * Constructs the checks by which a broker notices that it was failed over, before it responds to clients. A confirmation is a fresh check
+ * for a request. The lease is the time after a successful check in which frequent responses need none.
+ */
 
 import type { Fencing } from "../../api/services.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -53,8 +56,9 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
   const listOthers = () => metadata.image.brokers().filter((broker) => broker.nodeId !== config.nodeId && isRunning(broker));
   const reachesPeer = (): boolean => listOthers().some(({ nodeId }) => isAnswering(peers.getState(nodeId)));
   lease?.onLost(() => {
-    // Requests that wait for the WAL would hold their clients here until they time out. In an outage of the bucket alone they may still
-    // succeed, and a producer without idempotence would write them twice.
+    // // A broker that has lost its lease and reaches no peer closes its client connections, because their requests would wait until they
+    // time out. If only the bucket is down they stay open: the requests may still succeed, and a producer without idempotence would write
+    // them twice.
     if (listOthers().length > 0 && !reachesPeer()) server.closeConnections("cut-off");
   });
   return {
@@ -66,8 +70,10 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
 }
 
 /**
- * While the replica is slow, fails or is being replaced, the metadata log confirms instead. No partition gets another leader before the log
- * has ended this epoch. In an outage of the cluster's bucket the replica may still answer, so a failure of the log alone does not reject.
+ * Confirms that this broker was not failed over, by checking that its WAL's remote replica is not fenced. While the replica is slow, fails
+ * or is being replaced, the metadata log is asked instead. That is as safe, because no partition gets another leader before the log has
+ * ended this broker's epoch. A failure of the log alone does not reject, because the replica may still answer during an outage of the
+ * cluster's bucket.
  */
 function confirmSides(sides: RemoteSides, metadata: BrokerMetadata, clock: Clock): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -78,7 +84,7 @@ function confirmSides(sides: RemoteSides, metadata: BrokerMetadata, clock: Clock
   };
   const timer = clock.schedule(ASK_LOG_AFTER_MS, () => void askLog());
   const fallBack = async (error: unknown): Promise<void> => {
-    // A replica in the cluster's bucket has asked the log already.
+    // // For a replica in the cluster's bucket, the failed check has already asked the metadata log, so it is not asked again.
     const isOfLog = trySideStore(sides.listed.side.listing.place) === CLUSTER_STORE;
     if (error instanceof Trouble && !isOfLog && !sides.isClosed) await withDeadline(clock, CONFIRM_WITHIN_MS, askLog());
     reject(error);

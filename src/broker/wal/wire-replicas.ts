@@ -17,9 +17,11 @@ export interface Replicas {
   /** Stores the WAL replicas of other brokers. It rejects every replica if the device has no regions. */
   readonly holder: RegionHolder;
   readonly peerSides: StreamSides;
-  /** The device for this broker's own WAL, which closes it. The writes of replicas end first. */
+  /** The device for this broker's own WAL. Closing it first ends the writes of other brokers' replicas on it. */
   readonly device: WalDevice;
-  /** From now on the writes of replicas count against the budget of that WAL's volume. */
+  /**
+   * Makes the writes of other brokers' replicas count against the I/O limits of the volume, which they share with this broker's own WAL.
+   */
   shareVolumeWith(wal: Pick<Wal, "countReplicaWrite">): void;
   /** Uploads the replicas when the broker stops. It resolves when the bucket has all replicas that the metadata log still lists. */
   uploadAll(): Promise<void>;

@@ -26,9 +26,12 @@ export interface Sides {
   readonly first: WalSide | undefined;
   /** Creates a replica in the cluster's bucket, or in one that `wal` or `zone.buckets` names. */
   makeSide(listing: SideListing): WalSide;
-  /** Proves that such a bucket takes conditional writes, with `races` also simultaneous ones. Rejects with a Trouble, or with the reason of `signal`. */
+  /**
+   * Probes that a bucket for WAL replicas supports conditional writes. With `races` it also tests simultaneous ones. Rejects with a
+   * Trouble, or with the reason of `signal`.
+   */
   probe(store: string, signal: AbortSignal, races?: boolean): Promise<void>;
-  /** How many of these buckets answer writes with a version id. */
+  /** Counts the buckets for WAL replicas that have versioning enabled, which shows in their responses to writes. */
   countVersioned(): number;
   /** This must be called after the WAL is closed. */
   close(): Promise<void>;
@@ -60,8 +63,8 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
     metadata.image
       .brokers()
       .some((other) => other.nodeId !== config.nodeId && isRunning(other) && !isAnswering(peers.getState(other.nodeId)));
-  // An overdue read of the metadata log alone only means a slow bucket. Brokers that still hear from this one wait longer than its lease
-  // lasts.
+  // // A failover is suspected only if a peer is silent too. An overdue read of the metadata log alone means a slow bucket, and brokers
+  // that still hear from this one wait longer than its lease lasts before they fail it over.
   const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && missesPeer();
   const makeSide = (listing: SideListing): WalSide => {
     assert(listing.place.kind === "bucket", "a peer side is made by its own factory");
