@@ -2,9 +2,11 @@
  * The equivalent of Kafka's StandardAuthorizer. Super users may do everything, and `acl-index.ts` decides for all others. With
  * `authorizer.log.only` everything is allowed, and denials are only logged.
  *
- * Tenants come before all of that (`tenants/tenant-boundary.ts`). What was read and decided counts until ACLs change.
+ * Tenant isolation is checked before all of that (`tenants/tenant-boundary.ts`). The index and the decisions are cached until the ACLs
+ * change.
  *
- * The groups of a principal count only in a cluster format that no earlier release can serve. Such a broker would ignore their DENY.
+ * A user's groups (`Group:` principals) count only once the cluster format is too new for releases without that feature. A broker of such a
+ * release would ignore a DENY for a group.
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { allows, type FormatSource } from "../metadata/cluster-format.ts";
@@ -20,16 +22,16 @@ import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
 /**
- * The number of denials that are remembered as logged with `authorizer.log.only`. Further ones are only counted, because clients choose the
- * names.
+ * With `authorizer.log.only`, each distinct denial is logged once. This is the maximum number of them, because clients choose the resource
+ * names. Further ones are only counted.
  */
 const MAX_LOGGED = 10_000;
 /** A resource name that nobody uses. As in Kafka, a principal that may use it may use some resource of the type. */
 const ANY_NAME = "hardcode";
-/** The most groups that the log line of a denied request names. */
+/** The maximum number of the user's groups that the log line of a denied request names. */
 const MAX_LOGGED_GROUPS = 20;
 
-/** The groups of a login that ACLs or `super.users` name. */
+/** Those groups of an authenticated user that ACLs name, and whether any of its groups is in `super.users`. */
 interface NamedGroups {
   readonly groups: readonly string[];
   /** Sessions of one user share their cached decisions only if this key is the same. */
@@ -54,7 +56,10 @@ export class AclAuthorizer implements Authorizer {
   readonly #reported = new WeakSet<Acl>();
   readonly #index = new AclIndex();
   readonly #verdicts = new VerdictCache();
-  /** By `Who.groups`, which is the same object for all requests of a login. */
+  /**
+   * Caches the relevant groups of each authenticated session. The key is `Who.groups`, which is the same array for all requests of a
+   * session.
+   */
   #namedGroups = new WeakMap<readonly string[], NamedGroups>();
   readonly #follow = ACLS.derive((image) => {
     this.#index.follow(image);
@@ -107,7 +112,10 @@ export class AclAuthorizer implements Authorizer {
     return this.#boundary.listAdministered(who);
   }
 
-  /** Every DENY counts, also an operator's for `User:*` or on a wider pattern. */
+  /**
+   * Returns whether another tenant has shared this topic with the user. Any matching DENY overrides the share, even an operator's for
+   * `User:*` or on a wider pattern.
+   */
   #isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     if (!this.#boundary.isShared(who, operation, type, name)) return false;
     return this.#current().findStated(this.#toCounted(who), operation, type, name, false) !== "denied";
@@ -125,7 +133,8 @@ export class AclAuthorizer implements Authorizer {
     if (known !== undefined) return known;
     const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
-    // A listing checks every name with `isQuiet`. Its decisions would evict those of producers and consumers from the cache.
+    // // Quiet checks are not cached, because a listing makes one for every name and would evict the decisions of producers and consumers.
+    // Users with groups are the exception.
     if (!isQuiet || named !== undefined) this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;
   }
@@ -214,7 +223,7 @@ export class AclAuthorizer implements Authorizer {
     return isLogOnly;
   }
 
-  /** The groups that may have affected the decision come first. */
+  /** Formats a user's groups for the log line of a denial. The groups that may have affected the decision come first. */
   #describeGroups(groups: readonly string[]): string {
     const rank = (group: string): number => (group === UNKNOWN_GROUPS ? 0 : this.#index.groups.has(group) ? 1 : 2);
     const shown = groups.toSorted((left, right) => rank(left) - rank(right)).slice(0, MAX_LOGGED_GROUPS);

@@ -4,10 +4,11 @@
  *
  * The rules are those of Kafka's StandardAuthorizerData:
  * - A DENY that applies wins over every ALLOW.
- * - Once a resource has an ACL, of whatever principal and operation, what nobody allows is denied there.
+ * - Once a resource has any ACL, every operation on it that no ACL allows is denied.
  * - ALLOW of READ, WRITE, DELETE or ALTER implies DESCRIBE, and ALTER_CONFIGS implies DESCRIBE_CONFIGS. DENY implies nothing.
  *
- * Beyond Kafka, the ACLs of the asker's groups count as its own. With `UNKNOWN_GROUPS`, so does the DENY of every group.
+ * Unlike in Kafka, the ACLs of a user's groups apply to the user. If some of its groups are unknown (`UNKNOWN_GROUPS`), the DENY of every
+ * group applies to it.
  */
 import { assert } from "../base/assert.ts";
 import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
@@ -56,7 +57,7 @@ interface TypeIndex {
   readonly byPrincipal: Map<string, Set<IndexedAcl>>;
 }
 
-/** A stored resource as it was read last. */
+/** The ACLs of one resource pattern as they were last read from the metadata, in stored and in parsed form. */
 interface ReadResource {
   readonly configs: ReadonlyMap<string, string>;
   readonly acls: ReadonlyMap<string, IndexedAcl>;
@@ -68,7 +69,7 @@ export class AclIndex {
   readonly #byType = new Map<number, TypeIndex>();
   readonly #read = new Map<string, ReadResource>();
   readonly #hostless = new Set<Acl>();
-  /** How many ACLs each group has. */
+  /** The number of ACLs for each `Group:` principal. */
   readonly #groupCounts = new Map<string, number>();
   #hostCount = 0;
   /** The change token of the ACLs that were indexed last. */
@@ -88,12 +89,12 @@ export class AclIndex {
     return this.#hostCount > 0;
   }
 
-  /** The groups that have an ACL. */
+  /** The `Group:` principals that have an ACL. */
   get groups(): Pick<ReadonlySet<string>, "has" | "size"> {
     return this.#groupCounts;
   }
 
-  /** Applies the changes in the metadata image. An unchanged resource has the same settings object as before. */
+  /** Updates the index from the current cluster metadata. Only resource patterns whose ACLs have changed are parsed again. */
   follow(source: MapSource): void {
     const before = this.#token;
     this.#token = ACLS.getToken(source);
@@ -181,7 +182,10 @@ export class AclIndex {
     return verdict === "unmatched" ? "denied" : verdict;
   }
 
-  /** See `Authorizer`. */
+  /**
+   * Returns what the ACLs alone say about the operation, or "silent" if none matches. With `isLiteral`, an ALLOW counts only if it has
+   * exactly this name.
+   */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral: boolean): StatedVerdict {
     let verdict = this.#judgePatterns(who, operation, type, name);
     if (verdict === "allowed" && isLiteral)
@@ -203,8 +207,8 @@ export class AclIndex {
   }
 
   /**
-   * Whether `who` may do it on some resource, which need not exist (Authorizer.authorizeByResourceType). As in Kafka, nothing is implied here: WRITE must be
-   * allowed by name, or ALL.
+   * Returns whether `who` may do the operation on at least one resource of the type, which need not exist (Kafka's
+   * Authorizer.authorizeByResourceType). As in Kafka, no operation implies another here. The ACL must name this operation or ALL.
    */
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource): boolean {
     const index = this.#byType.get(type);

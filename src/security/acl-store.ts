@@ -35,7 +35,10 @@ export function* readAcls(source: ResourceSource): Generator<Acl> {
   }
 }
 
-/** Only this file's functions write such names. An unreadable ACL must not be skipped, because it may be a DENY. */
+/**
+ * Parses the stored name of a resource pattern, such as `2:4:orders-`. Only this file writes such names, so a malformed one is a bug. It
+ * must not be skipped, because it may belong to a DENY.
+ */
 export function parsePattern(text: string): AclPattern {
   const [, resourceType, patternType, resourceName] = /^(\d+):(\d+):(.+)$/s.exec(text) ?? [];
   if (resourceName === undefined) return refuse(text);

@@ -11,12 +11,12 @@ export const WILDCARD = "*";
 export const EVERY_USER = "User:*";
 
 /**
- * The topic resource on which WRITE allows the subjects that Protobuf serializers register for imports
- * (`registry/registry-permissions.ts`).
+ * A pseudo topic name for ACLs. WRITE on it allows registering the schema subjects that Protobuf serializers create for imported `.proto`
+ * files (`registry/registry-permissions.ts`).
  */
 export const PROTO_IMPORTS = "subject:*.proto";
 
-/** "alice", or "User:alice" or "Group:admins" as in ACLs. */
+/** Converts a user name such as "alice" to the principal "User:alice". A text that begins with "User:" or "Group:" stays as it is. */
 export const toPrincipal = (user: string): string => (/^(?:User|Group):/.test(user) ? user : `User:${user}`);
 
 export interface AclPattern {

@@ -38,11 +38,17 @@ export const CLUSTER_NAME = "kafka-cluster";
 export interface User {
   /** "User:alice"; "User:ANONYMOUS" without a login. */
   readonly principal: string;
-  /** Set by `resolveUser` for a connection. A user of one request may omit it, so read it only with `getTenantName`. */
+  /**
+   * The tenant that the principal's name points to, precomputed by `resolveUser` for connections. It may be absent elsewhere, so read it
+   * only with `getTenantName`.
+   */
   readonly tenantName?: string;
 }
 
-/** A connection calls it once, when its principal is known. Re-authentication cannot change the principal. */
+/**
+ * Derives the tenant name from a principal. A connection calls this once its principal is known. Re-authentication cannot change the
+ * principal.
+ */
 export function resolveUser(principal: string): Required<User> {
   return { principal, tenantName: getTenantName({ principal }) };
 }
@@ -56,7 +62,8 @@ export interface Who extends User {
   /** IP address, without a port. */
   readonly host: string;
   /**
-   * The groups of its token as principals, such as "Group:kafka-admins". It is undefined if the login has none. See also `UNKNOWN_GROUPS`.
+   * The user's groups from its OAuth token, as principals such as "Group:kafka-admins". It is undefined if the user has none. It includes
+   * `UNKNOWN_GROUPS` if some could not be read.
    */
   readonly groups?: readonly string[] | undefined;
   /** Receives each denial that rejects a request, for `weir cluster clients`. */
@@ -86,11 +93,14 @@ export interface Authorizer {
   /** Whether `who` may do it on at least one resource of the type that there is or could be. */
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource, isQuiet?: boolean): boolean;
   /**
-   * What ACLs say, without super users and without the default for resources that have no ACL. It logs nothing. `isLiteral`: an ALLOW
-   * counts only if it has exactly this name.
+   * Returns what the ACLs alone say about the operation, ignoring super users and the default for resources without ACLs. It logs nothing.
+   * With `isLiteral`, an ALLOW counts only if it has exactly this name.
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
-  /** The tenant whose member `who` is. It may be closed. A member has no permission on the cluster, and outside it reads only shared topics. */
+  /**
+   * Returns the tenant that the user belongs to, even a closed one. A tenant's user has no permission on the cluster resource. Outside its
+   * tenant it can only read shared topics.
+   */
   findTenant(who: User): Tenant | undefined;
   /** The tenants in which `who` may do everything, and manages users and ACLs. */
   listAdministered(who: Who): readonly Tenant[];

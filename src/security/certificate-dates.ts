@@ -9,14 +9,14 @@ const RENEWAL_SHARE = 1 / 4;
 
 /** The validity dates of a certificate chain, as wall times. */
 export interface ChainDates {
-  /** The latest start of a certificate. */
+  /** The latest notBefore date of the chain's certificates. */
   readonly startsMs: number;
   /**
    * The time from which one of the certificates is due for renewal. A one-year certificate is due 14 days before its expiry, and a 7-day
    * one 42 hours before.
    */
   readonly dueMs: number;
-  /** The earliest end of a certificate. */
+  /** The earliest notAfter date of the chain's certificates. */
   readonly expiresMs: number;
 }
 

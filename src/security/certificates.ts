@@ -28,7 +28,10 @@ interface KeyPair {
   readonly issuers: readonly X509Certificate[];
 }
 
-/** `nowMs` decides between several keys of a store. Without it no certificate counts as expired. */
+/**
+ * Loads a listener's TLS settings. If the key store has several keys, one whose certificate is valid at `nowMs` is preferred. Without
+ * `nowMs` no certificate counts as expired.
+ */
 export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync, nowMs?: number): TlsSettings {
   const { clientAuth, minVersion, maxVersion, ciphers } = config;
   const identity = loadIdentity(config, readFile, nowMs);
@@ -63,7 +66,7 @@ export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readF
     return texts.join("\n");
   }
   const { keys, trusted } = openStore(content, password, "ssl.truststore.password");
-  // A certificate authority is not trusted merely because it has signed a key's certificate.
+  // // Of a private key's chain only the key's own certificate is trusted, and not the authorities that signed it.
   const anchors = [...trusted, ...keys.flatMap((entry) => entry.certificates.slice(0, 1))];
   if (anchors.length === 0) throw badCertificate(`${content.name} holds no certificate`, "add the authority with keytool -importcert");
   return joinCertificates(parseCertificates(anchors, content.name));
@@ -125,8 +128,9 @@ function pairUp(key: KeyObject, certificates: readonly X509Certificate[], name: 
 }
 
 /**
- * Java chooses among several keys at each handshake, and the runtime takes only one. This is the first usable key whose certificate is
- * valid now and has not signed that of another key. Some stores hold their certificate authority's key too.
+ * Chooses one key of a key store that has several. Java chooses at each handshake, but the runtime takes only one. The choice is the first
+ * usable key whose certificate is valid now and has not signed another key's certificate. That skips the certificate authority's key, which
+ * some stores also hold.
  */
 function chooseKeyPair({ keys }: KeyStore, passwords: KeyPasswords, name: string, nowMs: number | undefined): KeyPair {
   const pairs: KeyPair[] = [];

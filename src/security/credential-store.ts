@@ -49,7 +49,10 @@ export interface CredentialChange {
 export class CredentialStore {
   readonly #metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
   readonly random: Random;
-  /** The decoy key that this broker uses until the cluster has one, which it gets with its first user. */
+  /**
+   * The key from which fake SCRAM salts for unknown users are derived. This broker's random one is used until the cluster stores a shared
+   * one, together with its first user.
+   */
   #ownDecoyKey: Uint8Array | undefined;
   readonly #getUsualIterations = CREDENTIALS.derive(() => this.#countIterations());
 
@@ -88,8 +91,8 @@ export class CredentialStore {
   }
 
   /**
-   * Derives 32 bytes that change with each of the user's credentials, and that only the bucket's content reveals. Returns undefined if the
-   * user does not exist.
+   * Derives a secret key of 32 bytes for a user. It changes whenever one of the user's credentials does, and can be computed only with
+   * access to the bucket. Returns undefined if the user does not exist.
    */
   deriveKey(user: string): Uint8Array | undefined {
     if (!this.has(user)) return undefined;
@@ -115,7 +118,10 @@ export class CredentialStore {
     return FILE_CREDENTIALS.get(this.#metadata.image, [user, mechanism]);
   }
 
-  /** Returns "conflict" if a concurrent change came first. Rejects with a Trouble. */
+  /**
+   * Stores a credential of the password that the user's password-file had when it was last read. Returns "conflict" if a concurrent change
+   * came first. Rejects with a Trouble.
+   */
   async setOfFile({ user, mechanism, credential }: CredentialChange, deadlineMs: number): Promise<"done" | "conflict"> {
     const change = FILE_CREDENTIALS.change(this.#metadata.image, NOBODY, [[[user, mechanism], credential]]);
     const [outcome] = await this.#metadata.alterConfigs([change], deadlineMs);

@@ -43,7 +43,7 @@ const FORM = "write SCRAM-SHA-512=[name=USER,password-file=FILE], or salt= and s
 const KEYS: ReadonlySet<string> = new Set(["name", "password-file", "iterations", "salt", "saltedpassword"]);
 const BASE64 = /^[A-Za-z0-9+/]+={0,2}$/;
 
-/** Rejects with Trouble "usage", which never holds what may be a password. */
+/** Parses one value of `--add-scram`. Rejects with Trouble "usage", whose message never quotes anything that may be a password. */
 export async function readFirstUser(text: string, random: Random): Promise<FirstUser> {
   const match = /^([A-Za-z0-9-]+)=\[(.*)\]$/s.exec(text.trim());
   const mechanism = SCRAM_MECHANISMS.find((each) => each === match?.[1]?.toUpperCase());
@@ -76,7 +76,7 @@ export async function readFirstUser(text: string, random: Random): Promise<First
   return { user, mechanism, password, file, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
 }
 
-/** A user whose password is known. */
+/** Creates a user's SCRAM credential from its plain password, with a random salt. */
 export async function makeFirstUser(
   { user, password, mechanism: name }: ImageUser,
   random: Random,
@@ -132,8 +132,8 @@ export async function createMissingUsers(firstUsers: readonly FirstUser[], { cre
 }
 
 /**
- * Warns if the stored password differs, because an operator who has replaced a leaked password in a file or a variable must learn that the
- * old one still works.
+ * Warns if the user's stored password differs from the one that this broker was started with. An operator who has replaced a leaked
+ * password in a file or a variable must learn that the old one still works.
  */
 export async function warnIfOtherPassword({ user, mechanism, password }: FirstUser, { credentials, logger }: UserParts): Promise<void> {
   const stored = credentials.find(user, mechanism);

@@ -1,8 +1,9 @@
 /**
- * `scram.password.files.follow`: a user of `--add-scram` gets a new password when its password-file changes, also while no broker runs.
+ * Implements `scram.password.files.follow`: a user of `--add-scram` gets a new password when its password-file changes, even if no broker
+ * was running then.
  *
- * The cluster stores a credential of the file as it was last seen. Only a file that differs from that credential changes the user. Otherwise
- * a restart would undo `weir user set-password`, and so bring back a password that has leaked.
+ * The cluster stores a hash of the password that the file last had. The user's password changes only if the file differs from that hash.
+ * Otherwise a restart would undo `weir user set-password`, and so bring back a password that has leaked.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import { type FirstUser, makeFirstUser, readPassword, type UserParts, warnIfOtherPassword } from "./first-users.ts";
@@ -12,7 +13,10 @@ export const READ_EVERY_MS = 10_000;
 
 export class PasswordFiles {
   readonly #parts: UserParts;
-  /** The password that was last read and applied. Brokers get a changed Secret at different times, and must not undo each other's change. */
+  /**
+   * The password that this broker last read from each user's file and applied. It is not applied again, because brokers get a changed
+   * Kubernetes Secret at different times, and must not undo each other's change.
+   */
   readonly #applied = new Map<FirstUser, string>();
   readonly #failing = new Set<FirstUser>();
 
@@ -52,7 +56,7 @@ export class PasswordFiles {
       await warnIfOtherPassword({ ...first, password }, this.#parts);
       if (seen !== undefined) return true;
     }
-    // It is written last, so that the change is repeated after a crash.
+    // // The hash of the file's password is stored last, so that the password change is repeated after a crash.
     return (await credentials.setOfFile(await make(mechanism), deadlineMs)) === "done";
   }
 }

@@ -3,11 +3,11 @@ import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { QuotaKey, readQuotas } from "./quota-entity.ts";
 
-/** A name, or null for the default, or undefined if the quotas of this level ignore this part. */
+/** The user or the client id of a quota entity: a name, null for the default entity, or undefined if the entity does not have this part. */
 type Part = string | null | undefined;
 
 export interface ClientLimit {
-  /** What a client may use a second: bytes, percent of the time, or partitions. */
+  /** The quota per second: bytes, percent of request time, or partition mutations. */
   readonly rate: number;
   /** The user and the client id whose usage is counted together. Undefined means all users, or all client ids. */
   readonly user: string | undefined;

@@ -2,11 +2,12 @@
  * Enforces client quotas on this broker: bytes produced and fetched a second, the time that requests take, partitions created and deleted a
  * second, and new connections a second from an address. Each broker counts for itself, as in Kafka.
  *
- * A rate is kept on average over the quota windows (`quota.window.num`, `quota.window.size.seconds`). After a quiet time a client may send
- * ten seconds' worth at once, and then as fast as its quota allows. What a client has sent is always served. Its response has the time for
- * which it is above its quota, and its connection is not read during that throttle time.
+ * A rate is kept on average over the quota windows (`quota.window.num`, `quota.window.size.seconds`). After an idle time a client may send
+ * ten seconds' worth at once, and then as fast as its quota allows. A request that has arrived is always served. Its response carries the
+ * throttle time, and the connection is not read during that time.
  *
- * A member also counts for its tenant (`tenants/tenant-quotas.ts`), and receives the longer of the two throttle times.
+ * The requests of a tenant's user also count against the tenant's limits (`tenants/tenant-quotas.ts`), and get the longer of the two
+ * throttle times.
  *
  * Without any quota or tenant a request costs a few comparisons.
  */
@@ -29,7 +30,7 @@ export interface QuotaClient {
     pauseReading(delayMs: number): void;
     readonly activity?: { noteThrottled(throttleMs: number, throttling: Throttling): void } | undefined;
   };
-  /** The broker that has forwarded the request has counted it. */
+  /** Set if a zone proxy has forwarded the request. That broker has already counted it against the quotas. */
   readonly relayed?: unknown;
 }
 
@@ -77,7 +78,7 @@ export class Quotas {
     this.tenants = new TenantQuotas(options);
     this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#windowS = Math.max(1, config.getNumber("quota.window.num") - 1) * this.#sampleS;
-    // Kafka's bucket of mutations holds all windows, the current one too.
+    // // As in Kafka, the burst of the controller mutation quota covers all windows. The other quotas leave out the current one.
     this.#mutationWindowS = config.getNumber("controller.quota.window.num") * config.getNumber("controller.quota.window.size.seconds");
     this.#throttled = mapKinds((kind) => new ThrottleMetrics(metrics, kind));
   }
@@ -173,14 +174,17 @@ export class Quotas {
     return room >= 0 ? 0 : this.#throttle(client, (-room / limit.rate) * 1000, kind, limit, maxThrottleMs);
   }
 
-  /** No connection is paused, because its next request waits in the tenant's rate limiter. */
+  /**
+   * Counts usage against the limits of the client's tenant, and returns the throttle time in ms. It does not pause the connection, because
+   * the connection's next request waits in the tenant's rate limiter.
+   */
   #countForTenant(quota: TenantQuota, client: QuotaClient, amount: number): number {
     const use = this.tenants.find(client.connection);
     if (use === undefined || client.relayed !== undefined) return 0;
     const { limiter, counts } = use;
     counts[quota].amount += amount;
-    // The rate limiter has already counted a Produce request. One slow request, or a broker pause during it, stops a tenant for at most one
-    // window.
+    // // Produce bytes are not counted here, because the rate limiter counted them at admission. Request time is capped, so that one slow
+    // request, or a pause of the broker during it, blocks a tenant for at most one quota window.
     if (quota === "fetch") limiter.count(quota, amount);
     else if (quota === "request") limiter.count(quota, Math.min(amount, (limiter.getRate(quota) ?? 0) * this.#sampleS));
     const throttleMs = Math.min(limiter.getThrottleMs(quota), MAX_THROTTLE_MS);

@@ -17,7 +17,10 @@ interface Role {
   readonly summary: string;
   /** Operations by type of resource. */
   readonly permissions: ReadonlyMap<number, readonly Operation[]>;
-  /** The resource types that must be named explicitly, if necessary with "*", so that nobody gets all of them by accident. */
+  /**
+   * The resource types that must be named when the role is granted, if necessary with "*", so that nobody gets all such resources by
+   * accident.
+   */
   readonly needs: readonly number[];
 }
 
@@ -30,7 +33,8 @@ export const ROLES = {
     permissions: new Map([TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER].map((type) => [type, [ALL]])),
     needs: [],
   },
-  // Kafka asks for READ on a topic to reset offsets. ALTER on the cluster would let it give permissions.
+  // // The operator role has READ on topics, because Kafka requires it to reset offsets. It lacks ALTER on the cluster, which would let it
+  // create ACLs.
   operator: {
     summary: "create, change and delete topics and groups, reset offsets; no users, no ACLs, no writing of records",
     permissions: new Map<number, readonly Operation[]>([
@@ -82,7 +86,10 @@ export function expandRole(role: RoleName, principal: string, scope: readonly Ac
   return tenant === undefined ? all : all.filter(({ resourceType }) => resourceType !== CLUSTER).map((acl) => narrowToTenant(acl, tenant));
 }
 
-/** A producer has this ACL once, whatever its topics are. The role is recognized without it too. */
+/**
+ * Returns the ACL that lets a producer register the schemas of Protobuf imports. A producer has it once, however many topics it has. The
+ * producer role is recognized without it too.
+ */
 function makeImportsAcl(principal: string): Acl {
   return { ...IMPORTS_PATTERN, principal, host: WILDCARD, operation: WRITE, permission: Permission.ALLOW };
 }
@@ -126,12 +133,12 @@ export function findForeignType(role: RoleName, scope: readonly AclPattern[]): n
   return scope.find(({ resourceType }) => role === "admin" || !permissions.has(resourceType))?.resourceType;
 }
 
-/** What a user has on one pattern of resources. */
+/** The roles that a user has on one resource pattern. */
 export interface HeldRoles {
   readonly pattern: AclPattern;
   readonly principal: string;
   readonly roles: readonly RoleName[];
-  /** There are ACLs that no role explains: other operations, a DENY, a single host. */
+  /** True if the user has ACLs on this pattern that belong to no role, such as other operations, a DENY, or an ACL for a single host. */
   readonly hasOthers: boolean;
 }
 
@@ -144,12 +151,13 @@ export function findRoles(acls: readonly Acl[]): readonly HeldRoles[] {
   });
 }
 
-/** `held`: all ACLs of one user. */
+/** Finds the roles that one user's ACLs amount to, for each resource pattern. `held` has all ACLs of that user. */
 function explainUser(held: readonly Acl[]): readonly HeldRoles[] {
   const ofPatterns = [...Map.groupBy(held, keyOfPattern).values()];
   const isTelling = ([acl]: readonly Acl[]): boolean => acl?.resourceType === TOPIC || acl?.resourceType === GROUP;
   const telling = ofPatterns.filter(isTelling).map((each) => explain(each, ROLE_NAMES));
-  // On other resource types, several roles have the same operations. There the user is given the roles that its topic and group ACLs show.
+  // // On resource types other than topics and groups, several roles have the same operations. There only the roles that the user's topic
+  // and group ACLs show are considered.
   const names = ROLE_NAMES.filter((name) => telling.some(({ roles }) => roles.includes(name)));
   return [...telling, ...ofPatterns.filter((each) => !isTelling(each)).map((each) => explain(each, names))];
 }
@@ -169,7 +177,7 @@ export function summarizeRoles(acls: readonly Acl[]) {
   });
 }
 
-/** `held`: all ACLs of one user on one pattern. */
+/** Finds which of the `candidates` roles the ACLs amount to. `held` has all ACLs of one user on one resource pattern. */
 function explain(held: readonly Acl[], candidates: readonly RoleName[]): HeldRoles {
   const [{ principal, resourceType, patternType, resourceName }] = held as readonly [Acl];
   const plain = held.filter(({ host, permission }) => host === WILDCARD && permission === Permission.ALLOW);

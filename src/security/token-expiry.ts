@@ -34,7 +34,10 @@ export class TokenExpiry {
     this.tokensChanged();
   }
 
-  /** Tokens were created, renewed or removed, by any broker. */
+  /**
+   * Closes the connections of delegation tokens that are no longer valid, and schedules the next expiry. Call it whenever any broker has
+   * created, renewed or removed a token.
+   */
   tokensChanged(): void {
     const { tokens, clock, endLogins } = this.#options;
     if (!tokens.isEnabled) return;
@@ -57,7 +60,8 @@ export class TokenExpiry {
 
   async #removeExpired(): Promise<void> {
     const { tokens, clock, logger, deadlineMs } = this.#options;
-    // A token that only may have expired is rejected here but not removed, because other brokers may have a better clock.
+    // // A token is removed only when it has certainly expired. Within the clock's uncertainty it is rejected here, but other brokers may
+    // have a better clock.
     const nowMs = clock.earliestWallMs();
     const expired = [...tokens.list()].filter(([, token]) => token.expiresMs < nowMs).map(([tokenId]) => tokenId);
     if (expired.length === 0) return;

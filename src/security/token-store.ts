@@ -24,7 +24,10 @@ export interface DelegationToken {
   readonly expiresMs: number;
   /** It cannot be renewed beyond this time. */
   readonly maxMs: number;
-  /** Set if the session that requested the token had groups. The token has none of their permissions, and must not escape their DENY. */
+  /**
+   * Set if the user who requested the delegation token had groups. The token gets none of their permissions. The DENY of every group
+   * applies to it, so that it cannot be used to escape one.
+   */
   readonly hasUnknownGroups?: true;
 }
 
@@ -106,8 +109,8 @@ export class TokenStore {
   }
 
   /**
-   * Replaces the tokens as `find` returns them now, or removes them if `token` is undefined. Returns "conflict" if a concurrent change came
-   * first. Rejects with a Trouble.
+   * Stores `token` under each of the ids, or removes those tokens if it is undefined. Returns "conflict" if one of them was changed
+   * concurrently. Rejects with a Trouble.
    */
   async change(tokenIds: readonly string[], token: DelegationToken | undefined, deadlineMs: number): Promise<"done" | "conflict"> {
     const { metadata } = this.#options;

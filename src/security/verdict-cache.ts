@@ -13,7 +13,10 @@ export class VerdictCache {
   readonly #byPrincipal = new Map<string, Map<string, Verdicts>>();
   #count = 0;
 
-  /** `host` holds everything that distinguishes the connections of one principal, and may be empty. */
+  /**
+   * Returns a cached decision, or undefined. `host` is only a cache key here. It holds all that can make decisions differ between
+   * connections of one principal, such as the address and the groups, and may be empty.
+   */
   get({ principal, host }: Who, operation: Operation, type: AclResource, name: string): boolean | undefined {
     return this.#byPrincipal.get(principal)?.get(host)?.[type * OPERATIONS + operation]?.get(name);
   }

@@ -3,7 +3,7 @@
 /** For the log, beside the reason of a failure. */
 export interface LoginAdvice {
   readonly remedy: string;
-  /** What a library has said. */
+  /** The error text of a library, such as Kerberos. */
   readonly detail?: string;
 }
 
@@ -26,7 +26,10 @@ export interface LoginRefusal {
 export const WRONG_PASSWORD: LoginRefusal = { reason: "wrong password", fault: "wrong-password" };
 export const UNKNOWN_USER: LoginRefusal = { reason: "unknown user", fault: "unknown-user" };
 
-/** A final message for which nothing is sent after SaslHandshake v0. An ordinary empty message would be sent as its length. */
+/**
+ * The final server message of a mechanism that has none. After SaslHandshake v0 nothing is sent for it, whereas an ordinary empty message
+ * is sent as a length of 0. It is recognized by identity.
+ */
 export const NO_MESSAGE = new Uint8Array(0);
 
 export type SaslStep =
@@ -38,7 +41,7 @@ export type SaslStep =
       readonly message: Uint8Array;
       /** "User:alice" */
       readonly principal: string;
-      /** As in `Who`. */
+      /** The user's groups from its OAuth token, as principals such as "Group:kafka-admins". */
       readonly groups?: readonly string[] | undefined;
       /** The session's expiry by the wall clock. The client must re-authenticate before it. */
       readonly expiresAtMs?: number;
@@ -60,7 +63,7 @@ export type SaslStep =
 export interface SaslExchange {
   readonly mechanism: string;
   step(clientMessage: Uint8Array): Promise<SaslStep>;
-  /** The connection has ended before the login, perhaps during a step. */
+  /** Releases the exchange's resources if the connection ends before the authentication does. It may be called during a step. */
   close?(): void;
 }
 

@@ -34,10 +34,14 @@ export interface KerberosService {
   readonly toName: KerberosNames;
 }
 
-/** Tries the library, the rules and the keytab. Rejects with a Trouble that names the cause. */
+/**
+ * Prepares Kerberos for a listener, and checks that the library, the name rules and the keytab work. Rejects with a Trouble that names the
+ * cause.
+ */
 export async function openKerberosService(gssapi: Gssapi, listener: string, config: KerberosConfig): Promise<KerberosService> {
   const { principal, keytab, nameRules } = config;
-  // A broker never asks the KDC, so it works without krb5.conf.
+  // // Without krb5.conf the realm of the broker's principal is used. A broker needs nothing else from that file, because it never contacts
+  // the KDC.
   const realm = (await gssapi.findDefaultRealm()) || (principal.split("@")[1] ?? "");
   const toName = parseKerberosRules(nameRules, realm);
   const refuse = (problem: string, remedy: string): Trouble =>
@@ -104,7 +108,10 @@ export class GssapiExchange implements SaslExchange {
     return { kind: "continue", message: this.#context!.wrap(Uint8Array.of(NO_SECURITY_LAYER, 0, 0, 0)) };
   }
 
-  /** Keytabs for Active Directory are often made by hand, with another key version than the directory's. As in Java, the newest key is tried then. */
+  /**
+   * Verifies the client's ticket. If the keytab lacks the ticket's key version, the newest key is tried, as in Java. Keytabs for Active
+   * Directory are often made by hand, with another key version than the directory's.
+   */
   async #checkTicket(token: Uint8Array): Promise<GssStep> {
     const reasonOf = (error: unknown): string => explainRefusal(keepTrouble(error)).reason;
     try {

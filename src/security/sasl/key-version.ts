@@ -1,6 +1,6 @@
 /**
- * The key version in a client's first GSSAPI token (RFC 4121 and RFC 4120). It is only a hint for finding the key, and nothing signs it.
- * For version 0, MIT's library takes the principal's newest key of the ticket's encryption type.
+ * Clears the key version number (kvno) in a client's first GSSAPI token (RFC 4121 and RFC 4120). The number is only a hint for finding the
+ * key, and is not signed. For version 0, MIT's library takes the principal's newest key of the ticket's encryption type.
  */
 
 /** The DER tags from the token to the version. Each is searched among the elements inside the one before it. */
@@ -13,7 +13,7 @@ interface Span {
 
 /** A copy of the token whose ticket names version 0. Returns undefined if the token names no version. */
 export function tryClearKeyVersion(token: Uint8Array): Uint8Array | undefined {
-  // The two bytes 01 00 before the request are no DER, but read as an empty element.
+  // // A GSSAPI token has the two bytes 01 00 before the Kerberos request. They are not DER, but parse as an empty element and are skipped.
   let span: Span | undefined = { start: 0, end: token.length };
   for (const tag of PATH) span &&= findElement(token, span, tag);
   return span && Uint8Array.from(token).fill(0, span.start, span.end);

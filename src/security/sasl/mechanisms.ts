@@ -29,7 +29,7 @@ export interface MechanismWorld {
   readonly onBug: (error: unknown) => void;
 }
 
-/** Who can log in by a name and a password, or by a ticket. */
+/** The sources of the identities that can authenticate: SCRAM users, delegation tokens, Kerberos, and the OAuth clients of tenants. */
 export interface Accounts {
   readonly store: CredentialStore;
   readonly tokens: TokenStore;
@@ -56,7 +56,7 @@ export function tryOpenKerberos({ listeners }: Pick<Config, "listeners">, getGss
   });
 }
 
-/** Begins to read the keys of issuers. */
+/** Creates the SASL mechanisms, and begins to load the signing keys of OAuth issuers in the background. */
 export function makeMechanisms({ store, tokens, kerberos, listMembers }: Accounts, config: Config, world: MechanismWorld): Mechanisms {
   const hasher = new PasswordHasher();
   const listed = new Map(config.listeners.map(({ name, security }) => [name, readListedUsers(security?.sasl?.plainJaas ?? "")]));

@@ -61,7 +61,7 @@ export class PlainExchange implements SaslExchange {
   }
 }
 
-/** Digests have equal length, whatever the text. */
+/** Hashes a password, so that two passwords of different lengths can be compared in constant time. */
 const digest = (text: string): Uint8Array => new Bun.CryptoHasher("sha256").update(text).digest();
 
 function fail(reason: string, answer: string): SaslStep & { readonly kind: "failed" } {

@@ -1,9 +1,12 @@
 /**
- * SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel binding. The name can be the id of a delegation token; then the principal is its owner. Clients say
- * so with Kafka's extension `tokenauth=true`.
+ * SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel binding. The name can be the id of a delegation token, and the
+ * principal is then the token's owner. Clients announce that with Kafka's extension `tokenauth=true`.
  *
- * Beyond Kafka: a token is accepted without the extension too, because librdkafka and many others cannot send it. The header `y` is accepted, the client's part of the
- * nonce is compared too, and a name that does not exist is asked for a proof too.
+ * Differences from Kafka:
+ * - A delegation token is accepted without the extension too, because librdkafka and many others cannot send it.
+ * - The GS2 header `y` is accepted.
+ * - The client's part of the nonce is verified too.
+ * - An unknown user gets a challenge like a real one, and fails only after sending its proof.
  */
 
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";
@@ -14,9 +17,12 @@ import type { SaslExchange, SaslStep } from "./exchange.ts";
 import { type LoginRefusal, UNKNOWN_USER, WRONG_PASSWORD } from "./exchange.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 
-/** The groups are the GS2 header, the authorization id, the bare message, the name, the nonce and the extensions. */
+/**
+ * Matches SCRAM's client-first message. It captures the GS2 header, the authorization id, the bare message, the name, the nonce and the
+ * extensions.
+ */
 const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([\x21-\x2b\x2d-\x7e]+)((?:,[A-Za-z]+=[^,]*)*))$/;
-/** The groups are the message without its proof, the channel binding, the nonce and the proof. */
+/** Matches SCRAM's client-final message. It captures the message without its proof, the channel binding, the nonce and the proof. */
 const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]+),r=([\x21-\x2b\x2d-\x7e]+)(?:,[A-Za-z]+=[^,]*)*),p=([A-Za-z0-9+/=]+)$/;
 
 import { UNKNOWN_GROUPS } from "./token-groups.ts";
@@ -27,7 +33,10 @@ type Challenge = Pick<ScramCredential, "salt" | "iterations">;
 /** The user or delegation token that a name stands for. */
 interface Account {
   readonly principal: string;
-  /** For a delegation token, it is made when the proof has come. */
+  /**
+   * The user's stored credential. For a delegation token it is a function, which computes the credential only when the client's proof has
+   * arrived.
+   */
   readonly credential: ScramCredential | ((challenge: Challenge) => Promise<ScramCredential>);
   readonly isValid: () => boolean;
   /** These two fields are set only for a delegation token. */
@@ -85,7 +94,7 @@ export class ScramExchange implements SaslExchange {
     const { store, makeNonce = () => randomText(store.random) } = this.#options;
     const account = /,tokenauth=true(?:,|$)/i.test(extensions) ? this.#findToken(name) : (this.#findUser(name) ?? this.#findToken(name));
     const stored = typeof account?.credential === "object" ? account.credential : undefined;
-    // Tokens get a decoy salt, so the challenge does not reveal whether one exists.
+    // // Delegation tokens get the same fake salt as unknown users, so the challenge does not reveal whether a token exists.
     const { salt, iterations } = stored ?? store.makeDecoy(name, this.mechanism);
     const nonce = clientNonce + makeNonce();
     const answer = `r=${nonce},s=${Buffer.from(salt).toString("base64")},i=${iterations}`;

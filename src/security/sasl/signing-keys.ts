@@ -122,7 +122,10 @@ export class SigningKeys {
   }
 }
 
-/** Some issuers publish all uses of the key pair. WebCrypto refuses a public key for any other use than verifying. */
+/**
+ * Reduces the `key_ops` of each key to "verify". Some issuers list all uses of the key pair, and WebCrypto rejects a public key that has
+ * other uses.
+ */
 function keepVerifying(set: JSONWebKeySet): JSONWebKeySet {
   for (const key of Array.isArray(set?.keys) ? set.keys : []) {
     if (Array.isArray(key?.key_ops) && key.key_ops.includes("verify")) key.key_ops = ["verify"];

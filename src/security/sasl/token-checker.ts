@@ -65,8 +65,8 @@ export class TokenChecker {
       if (user === undefined) return { kind: "refused", reason: "the token does not name a user (sasl.oauthbearer.sub.claim.name)" };
       const groups = admitGroups(`User:${user}`, readGroups([payload], groupClaims), logger);
       const expiresAtMs = (payload.exp ?? 0) * 1000;
-      // A token that is accepted only because of the clock skew tolerance lasts as long as it is accepted. Otherwise the client would come
-      // back with it at once.
+      // // If the token has expired, and is accepted only within the clock skew tolerance, the session lasts until that tolerance ends.
+      // Otherwise the client would at once re-authenticate with the same token.
       return {
         kind: "valid",
         user,
@@ -85,7 +85,10 @@ export class TokenChecker {
     }
   }
 
-  /** A token without `kid` cannot name a key that is new, so its wrong signature makes the broker look for one. */
+  /**
+   * Verifies a token. If it has no key id (`kid`) and no known key fits its signature, the issuer's keys are reloaded, because it may have
+   * been signed with a new one.
+   */
   async #verify(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
     try {
       return await this.#verifyWithEachKey(token, options);
@@ -96,7 +99,10 @@ export class TokenChecker {
     }
   }
 
-  /** Several keys fit a token that has no `kid`, or one that they share. The claims are checked only when a signature is right. */
+  /**
+   * Verifies a token with each key that may have signed it. There are several if the token has no key id (`kid`), or if keys share one. The
+   * claims are checked only once a signature is valid.
+   */
   async #verifyWithEachKey(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
     try {
       return (await jwtVerify(token, this.#options.keys.find, options)).payload;

@@ -9,15 +9,21 @@ import { describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 
 export const GROUP_PREFIX = "Group:";
-/** Not of the form TYPE:NAME, so no ACL, super user or administrator can name it. */
+/**
+ * A pseudo group which means that some of the user's groups could not be read. It is not of the form TYPE:NAME, so no ACL, super user or
+ * administrator can name it.
+ */
 export const UNKNOWN_GROUPS = "(unknown)";
-/** The limit for the groups of a login, which must fit into one frame between brokers. Microsoft Entra ID sends at most 200. */
+/**
+ * The maximum number of groups of an authenticated user. They must fit into one message between brokers. Microsoft Entra ID sends at most
+ * 200.
+ */
 export const MAX_GROUPS = 500;
 const MAX_NAME_BYTES = 200;
 
 export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("groupAcls", "An ACL for a group")}`;
 
-/** Why groups are unknown. */
+/** The reasons why some of a user's groups can be unknown, each with its cause and remedy for the log. */
 const GAPS = {
   omitted: [
     "the issuer has left them out, as Microsoft Entra ID does above 200",
@@ -42,7 +48,10 @@ type Claims = Readonly<Record<string, unknown>>;
 
 export const isGroup = (principal: string): boolean => principal.startsWith(GROUP_PREFIX);
 
-/** `sources`: what the issuer has said about one account. `claims`: those of `GROUP_CLAIMS`. */
+/**
+ * Reads a user's groups. `sources` are the sets of claims that the issuer has sent about the user. `claims` names the claims that list
+ * groups, from the setting `GROUP_CLAIMS`.
+ */
 export function readGroups(sources: readonly Claims[], claims: readonly string[]): TokenGroups {
   const known = new Set<string>();
   let gap: GroupsGap | undefined;
@@ -68,7 +77,10 @@ export function admitGroups(principal: string, { known, gap }: TokenGroups, logg
   return [...known, UNKNOWN_GROUPS];
 }
 
-/** A dot leads into an object, or is part of a name: `realm_access.roles`, `https://example.com/groups`. The longest name wins. */
+/**
+ * Finds a claim by its path. A dot either selects a nested field, as in `realm_access.roles`, or is part of a name, as in
+ * `https://example.com/groups`. The longest matching name wins.
+ */
 function findClaim(object: unknown, path: string): unknown {
   if (typeof object !== "object" || object === null || Array.isArray(object)) return undefined;
   if (Object.hasOwn(object, path)) return (object as Claims)[path];

@@ -18,17 +18,18 @@ export interface KeyStore {
 export class UnsupportedEncryption extends Error {}
 
 /**
- * The passwords that a setting may stand for, the literal one first.
+ * Lists the variants of a configured password to try, the literal one first.
  *
- * Kafka trims a password, and `trim` also removes the byte-order mark and the line end of a password file. Java reads a UTF-8 properties
- * file as ISO-8859-1, and OpenSSL before 1.1 reads a password so, which leaves stores whose password has two characters for each umlaut.
+ * The trimmed variants exist because Kafka trims passwords, and a password file may have a byte-order mark or a line end. The others are
+ * the UTF-8 bytes read as ISO-8859-1. Java reads properties files like that, and OpenSSL before 1.1 reads passwords like that. A store that
+ * was made so has a password with two characters for each umlaut.
  */
 export function listSpellings(password: string): readonly string[] {
   const literal = [password, password.replace(/^\uFEFF|\r?\n$/g, ""), password.trim()];
   return [...new Set([...literal, ...literal.map((each) => Buffer.from(each).toString("latin1"))])];
 }
 
-/** UTF-16 with the high byte first, which both formats derive their keys from. */
+/** Encodes a password as big-endian UTF-16, from which both JKS and PKCS12 derive their keys. */
 export function toUtf16(password: string): Buffer {
   return Buffer.from(password, "utf16le").swap16();
 }

@@ -95,7 +95,7 @@ function deriveKeys(algorithm: Asn1, password: string): readonly CipherKey[] {
   });
 }
 
-/** OpenSSL takes the bytes of the terminal, which are UTF-8 or ISO-8859-1. */
+/** Returns the possible byte encodings of a password. OpenSSL uses the bytes that the terminal sent, which are UTF-8 or ISO-8859-1. */
 function encodeAsBytes(password: string): readonly Buffer[] {
   const utf8 = Buffer.from(password);
   return utf8.length === password.length ? [utf8] : [utf8, Buffer.from(password, "latin1")];

@@ -1,6 +1,7 @@
 /**
- * Reads the file or the text of one setting, and names what it is when it is the wrong thing. The content decides the format, not
- * `ssl.keystore.type`, because Java also reads PKCS12 under the type JKS and the reverse. No error repeats a text, which may be a key.
+ * Reads a key store or trust store from the file or the text that a setting gives. If it is something else, such as a DER certificate, the
+ * error says what it is. The content decides the format, not `ssl.keystore.type`, because Java also reads PKCS12 under the type JKS and the
+ * reverse. No error quotes the text, which may be a key.
  */
 
 import { decodeTextFile } from "../../base/text/text-file.ts";

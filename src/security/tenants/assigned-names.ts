@@ -1,13 +1,14 @@
 /**
- * The groups and OAuth clients that an operator has assigned to a tenant, because the identity provider does not name them with its prefix.
- * A pattern is a name, or a prefix with a star at its end. Only operators assign them, so an administrator cannot capture an outsider.
+ * Matches the user groups and OAuth clients that an operator has assigned to a tenant. Assignment is for names from an identity provider
+ * that do not begin with the tenant's prefix. A pattern is a name, or a prefix with a star at its end. Only operators can assign, so a
+ * tenant's administrator cannot pull an outside user into the tenant.
  */
 import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, Permission, WILDCARD } from "../acl.ts";
 import { GROUP_PREFIX, isGroup } from "../sasl/token-groups.ts";
 import { tryReadAclTenant, tryReadPrincipalTenant } from "./tenant-acls.ts";
 
-/** A stored tenant, or its report. */
+/** A tenant with its assigned user groups and OAuth clients. Both the stored tenant and its description in the API have these fields. */
 export type Assignee = Pick<Tenant, "name" | "groups" | "clients">;
 
 function matches(pattern: string, name: string): boolean {
@@ -26,18 +27,24 @@ export function findGroupTenant<Found extends Assignee>(tenants: readonly Found[
   return tenants.find(({ groups }) => groups?.some((pattern) => matches(pattern, group)));
 }
 
-/** As `tryReadPrincipalTenant`, with the assigned groups of `tenants`. */
+/** Returns the tenant that a principal belongs to: the one that it is assigned to as a group, or else the one whose prefix its name has. */
 export function findPrincipalTenant(tenants: readonly Assignee[], principal: string): string | undefined {
   return findGroupTenant(tenants, principal)?.name ?? tryReadPrincipalTenant(principal);
 }
 
-/** As `tryReadAclTenant`. The DENY of an assigned group stays the operator's, who may have added it before the assignment. */
+/**
+ * Returns the tenant that an ACL is inside of, so that its administrators may manage it. An ALLOW for a group that is assigned to the
+ * tenant counts. A DENY for such a group does not, because an operator may have added it before the assignment.
+ */
 export function findAclTenant(tenants: readonly Assignee[], acl: Acl): string | undefined {
   const tenant = acl.permission === Permission.ALLOW ? findGroupTenant(tenants, acl.principal) : undefined;
   return tryReadAclTenant(tenant === undefined ? acl : { ...acl, principal: `${GROUP_PREFIX}${toTenantPrefix(tenant.name)}assigned` });
 }
 
-/** The users that an OAuth client would be. There are several only if two brokers have assigned it at the same moment. */
+/**
+ * Returns the user name that an OAuth client gets in each tenant that it is assigned to, such as `shop.billing`. There are several only if
+ * two brokers have assigned it at the same moment.
+ */
 export function listClientMembers(tenants: readonly Assignee[], clientId: string): string[] {
   const prefixes = tenants
     .filter(({ clients }) => clients?.some((each) => matches(each, clientId)))

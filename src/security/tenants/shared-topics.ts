@@ -1,11 +1,11 @@
 /**
- * The topics that tenants share with each other. Nothing is stored but ACLs: READ or DESCRIBE on topics of one tenant, the owner, for a
- * principal of another one, the reader. `User:pay.*` stands for all members of `pay`.
+ * The topics that tenants share with each other. A share is stored as an ACL: READ or DESCRIBE on topics of one tenant, the owner, for a
+ * principal of another one, the reader. `User:pay.*` stands for all users of the tenant `pay`.
  *
- * Only these ACLs let a member leave its tenant. An ACL on `*`, for `User:*` or with another operation does not.
+ * Only these ACLs give a user access outside its tenant. An ACL on `*`, for `User:*` or with another operation does not.
  *
- * The owner's grant is only offered until the reader accepts it. An offered topic is served to a client that names it. It is in no list
- * that an application could act on, so the pattern `.*` does not find it. Acceptance never changes a permission.
+ * A share is only offered until the reader accepts it. A client can read an offered topic if it names it. But listings leave the topic out,
+ * so a subscription to the pattern `.*` does not find it. Accepting changes only that, and never a permission.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -27,7 +27,7 @@ export interface Sharing {
 
 /** The topics that are shared with one tenant. */
 interface Shared {
-  /** It also has the DENY entries. */
+  /** The index of the ACLs that share topics with this tenant, including DENY entries. */
   readonly index: AclIndex;
   readonly grants: readonly Acl[];
   /** The same data for the accepted grants alone, or undefined if all grants are accepted. */
@@ -45,7 +45,7 @@ const isOpen = (source: ConfigSource, tenant: string | undefined): boolean => TE
 
 export const isSharedOperation = (operation: number): boolean => operation === Operation.READ || operation === Operation.DESCRIBE;
 
-/** The two tenants that an ACL would be between, if they existed. */
+/** Returns the owning and the reading tenant if the ACL has the form of a topic share. It does not check that those tenants exist. */
 export function tryReadSharing({ resourceType, resourceName, principal }: Acl): Sharing | undefined {
   const member = tryReadMemberTenant(principal);
   const reader = member !== undefined && principal === toAllMembers(member) ? member : tryReadPrincipalTenant(principal);
@@ -74,7 +74,7 @@ function indexWithAccepted(source: SharingSource, acls: readonly Acl[]): Shared 
   return { ...indexShared(acls), ...(accepted.length < acls.length && { accepted: indexShared(accepted) }) };
 }
 
-/** Which grants count. */
+/** Which topic shares to consider: all of them, or only those that the reading tenant has accepted. */
 export type Grants = "all" | "accepted";
 
 function findShared(source: SharingSource, reader: string | undefined, grants: Grants = "all"): Shared | undefined {
@@ -98,7 +98,10 @@ export function mayUseShared(source: SharingSource, who: Who, operation: Operati
   return shared.index.judge(asker, operation, AclResource.TOPIC, topic) === "allowed";
 }
 
-/** Whether the principal of `acl` reads topics of the same owner by an accepted grant. Its patterns may be waiting for further ones. */
+/**
+ * Returns whether the ACL's principal already has an accepted READ share from the same owning tenant. Its pattern subscriptions may then be
+ * expecting further topics of that owner.
+ */
 export function isFromAcceptedOwner(source: SharingSource, acl: Acl): boolean {
   const { owner, reader } = tryReadSharing(acl) ?? {};
   const isAlike = ({ principal, operation, resourceName }: Acl): boolean =>

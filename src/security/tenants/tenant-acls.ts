@@ -1,6 +1,6 @@
 /**
- * Which users and ACLs are inside a tenant, and so its administrators' to see and change. An ACL is inside if its resource and its principal
- * both are. So an operator's ACL for an outsider, for `User:*` or on a wider pattern is not.
+ * Decides which users and ACLs are inside a tenant, so that the tenant's administrators may see and change them. An ACL is inside if its
+ * resource and its principal both are. So an operator's ACL for an outside user, for `User:*` or on a wider pattern is not.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -25,18 +25,23 @@ export function tryReadUserTenant(user: string): string | undefined {
   return tenant === undefined || ["", WILDCARD].includes(user.slice(toTenantPrefix(tenant).length)) ? undefined : tenant;
 }
 
-/** For `User:shop.x` and `Group:shop.x`. */
+/**
+ * Returns the tenant whose prefix a principal's name has, such as `shop` for `User:shop.x` and `Group:shop.x`. The tenant need not exist.
+ */
 export function tryReadPrincipalTenant(principal: string): string | undefined {
   return tryReadUserTenant(tryReadUserName(principal) ?? /^Group:(.*)$/s.exec(principal)?.[1] ?? "");
 }
 
-/** The tenant that this ACL would be inside of. */
+/** Returns the tenant whose prefix both the ACL's principal and its resource have, or undefined. The tenant need not exist. */
 export function tryReadAclTenant({ resourceType, resourceName, principal }: Acl): string | undefined {
   const [tenant, start] = [tryReadPrincipalTenant(principal), NAME_STARTS[resourceType]];
   return tenant !== undefined && start !== undefined && resourceName.startsWith(start + toTenantPrefix(tenant)) ? tenant : undefined;
 }
 
-/** Inside a tenant, `*` stands for the prefix, and the imports of Protobuf schemas are the tenant's own. Other patterns stay. */
+/**
+ * Restricts a resource pattern to a tenant. For the tenant `shop`, the literal `*` becomes the prefix `shop.`, and the pseudo topic for
+ * Protobuf imports gets that prefix. Other patterns stay as they are.
+ */
 export function narrowToTenant<Pattern extends AclPattern>(pattern: Pattern, tenant: string): Pattern {
   const { resourceType, patternType, resourceName } = pattern;
   const start = NAME_STARTS[resourceType];
@@ -48,7 +53,10 @@ export function narrowToTenant<Pattern extends AclPattern>(pattern: Pattern, ten
     : pattern;
 }
 
-/** A client with short names sees the pattern of the whole tenant as `*`. Any other pattern stays the same object. */
+/**
+ * Converts the pattern that covers a whole tenant, such as the prefix `shop.`, to `*`, for a client that sees names without its tenant's
+ * prefix. Any other pattern is returned unchanged.
+ */
 export function widenFromTenant<Pattern extends AclPattern>(pattern: Pattern, prefix: string): Pattern {
   const isAll = pattern.patternType === PatternType.PREFIXED && pattern.resourceName === NAME_STARTS[pattern.resourceType] + prefix;
   return isAll ? { ...pattern, patternType: PatternType.LITERAL, resourceName: WILDCARD } : pattern;

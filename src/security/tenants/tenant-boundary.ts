@@ -53,8 +53,8 @@ export class TenantBoundary {
   }
 
   /**
-   * Checks a resource that is "outside" the tenant. Administrators see each topic that their members may read, and so the lag of their
-   * groups.
+   * Returns whether a resource outside the user's tenant is a topic that is shared with the user. A tenant's administrator may describe
+   * every topic that is shared with any of the tenant's users, so that it can see the lag of their consumer groups.
    */
   isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     if (type !== AclResource.TOPIC) return false;

@@ -1,20 +1,24 @@
 /**
- * Enforces one tenant's rate limits on this broker. Its members' requests wait here, in order of arrival, before they take memory or are
- * decoded.
+ * Enforces one tenant's rate limits on this broker. The requests of its users wait here, in order of arrival, before they take memory or
+ * are decoded.
  *
- * A client quota pauses a connection after its request, and allows ten seconds' worth at once. That would give each further connection a
- * request for free, and neighbours would feel the burst. Here the largest burst is `BURST_S` of the rate and one request.
+ * It does not work like a client quota, which pauses a connection only after its request, and allows a burst of ten seconds' worth. With
+ * that, each further connection would get one request for free, and the burst would slow down other tenants. Here the largest burst is
+ * `BURST_S` seconds' worth plus one request.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { RateMeter } from "../../base/rates/rate-meter.ts";
 import type { TenantLimits } from "../../metadata/maps/tenants.ts";
 
 export const TENANT_QUOTAS = ["produce", "fetch", "request"] as const;
-/** The quota that a request needs besides "request", which all need. */
+/** A kind of tenant limit. Every request counts against "request". Produce and fetch requests also count against their byte limit. */
 export type TenantQuota = (typeof TENANT_QUOTAS)[number];
 
 export const BURST_S = 0.1;
-/** A fetch that would wait longer is served at once, and gets no records but its throttle time. */
+/**
+ * The longest time that a fetch waits for its tenant's fetch limit. One that would wait longer is answered at once, with a throttle time
+ * and no records.
+ */
 export const LONGEST_FETCH_WAIT_MS = 1_000;
 /** The longest interval between checks of the queues, so that waiting requests notice a changed limit. */
 const RECHECK_MS = 100;
@@ -76,7 +80,7 @@ export class TenantLimiter {
     const rate = this.getRate(quota);
     if (rate === undefined) return;
     const nowMs = this.#clock.monotonicMs();
-    // A meter forgets its level when it learns of a new rate, so it must learn before it counts.
+    // // `getRoom` sets the meter's rate. A change of rate resets the meter, so it must come before the amount is counted.
     this.#meters[quota].getRoom(nowMs, rate, BURST_S);
     this.#meters[quota].count(nowMs, amount);
   }
@@ -127,7 +131,7 @@ export class TenantLimiter {
       this.remove(next.begin);
       if (next.quota === "produce") this.count("produce", next.bytes);
       next.begin();
-      // The bytes of a fetch are known only after this event-loop iteration.
+      // // After a fetch, the next request waits for the next event-loop iteration, because only then are the fetch's bytes counted.
       if (next.quota === "fetch" || this.#clock.monotonicMs() >= endMs) {
         this.#clock.defer(this.#release);
         return;

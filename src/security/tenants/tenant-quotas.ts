@@ -1,6 +1,6 @@
 /**
- * The rates of all tenants on this broker, and their metrics. What counts is the traffic of a tenant's members, whichever users, client ids
- * and connections they have. Other users have their own quotas, also on a tenant's topics.
+ * The rate limits of all tenants on this broker, and their metrics. All traffic of a tenant's users counts, whatever their client ids and
+ * connections. Traffic of users outside the tenant does not count, even on the tenant's topics.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -64,7 +64,7 @@ export class TenantQuotas {
 
   #makeUse(name: string): TenantUse {
     const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
-    // A request may still wait when the tenant is deleted.
+    // // The limits default to none, because a request may still be waiting when its tenant is deleted.
     const limiter = new TenantLimiter(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
     return { limits: {}, limiter, counts: { produce: none(), fetch: none(), request: none() } };
   }
