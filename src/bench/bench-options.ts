@@ -22,9 +22,9 @@ export interface BenchLoad {
   /** The client's `batch.size` and `linger.ms`, if they are set. */
   readonly batchBytes?: number | undefined;
   readonly lingerMs?: number | undefined;
-  /** The names of the client's properties that the load does not obey. */
+  /** The names of the client properties that the user has set, but that have no effect on the bench. */
   readonly ignoredProperties?: readonly string[];
-  /** A record that waits at least this long counts as part of a stall. */
+  /** The latency from which a record's acknowledgement or delivery is reported as a stall. */
   readonly stallMs: number;
   /** Settings of the topic. */
   readonly topicConfigs: readonly (readonly [string, string])[];
@@ -33,7 +33,7 @@ export interface BenchLoad {
 export interface BenchWorld {
   readonly client: KafkaClientOptions;
   readonly codecs: BlockCodecs & { readonly crc32c: Crc32c };
-  /** For how long the event loop has run, or has waited for a core. */
+  /** Returns the total time in which the bench's event loop has been running, or has been waiting for a CPU core. */
   readBusyMs(): number;
 }
 

@@ -1,4 +1,7 @@
-/** What a run has found. It is the output of `weir bench --output json`, so its fields stay. Times are milliseconds since the start. */
+/**
+ * The result of a `weir bench` run. It is the output of `--output json`, so its fields must stay compatible. Times are milliseconds since
+ * the start.
+ */
 import type { BenchLoad } from "./bench-options.ts";
 
 export interface Percentiles {
@@ -15,7 +18,7 @@ export type ViolationKind = RecordViolationKind | "data-loss";
 
 export interface Violation {
   readonly kind: ViolationKind;
-  /** Empty if no group has found the violation. */
+  /** The consumer group that found the violation, or "" if something else did, such as the reading after the load. */
   readonly group: string;
   readonly partition: number;
   /** The offset of the first record. */
@@ -25,7 +28,10 @@ export interface Violation {
   readonly message: string;
 }
 
-/** A time in which records waited at least `stallMs`. It begins at the planned time of the first of them. */
+/**
+ * A period in which records waited at least `stallMs` for their acknowledgement or delivery. It begins at the planned send time of the
+ * first such record.
+ */
 export interface Stall {
   readonly startMs: number;
   readonly lengthMs: number;
@@ -62,7 +68,9 @@ export interface TimelinePoint {
   readonly busyShare: number;
 }
 
-/** A limit of -1 means no limit. The flags stand for the values of `cleanup.policy`. */
+/**
+ * The retention settings of the bench's topic. A limit of -1 means no limit. The flags say whether `cleanup.policy` has delete and compact.
+ */
 export interface RetentionSettings {
   readonly retentionMs: number;
   readonly retentionBytes: number;
@@ -70,7 +78,7 @@ export interface RetentionSettings {
   readonly isCompacted: boolean;
 }
 
-/** The reading of the whole topic after the load. It counts acknowledged records. */
+/** The result of reading the whole topic once more after the load has ended. Its counts cover only acknowledged records. */
 export interface SecondReading {
   readonly read: number;
   /** The number of those records that are known to be at their acknowledged offsets. */
@@ -79,7 +87,7 @@ export interface SecondReading {
   readonly deleted: number;
   readonly unfinishedPartitions: number;
   readonly elapsedMs: number;
-  /** The records that another reader has read again during the load. */
+  /** The number of records that were read again during the load, by an extra reader that stays far behind the producers. */
   readonly readFarBehind: number;
 }
 
@@ -113,13 +121,19 @@ export interface BenchResult {
     readonly unsent: number;
   };
   readonly secondReading: SecondReading;
-  /** `settings` are the last ones that the server has reported, the latest last. */
+  /**
+   * `settings` are the most recent versions of the topic's retention settings on the server, the newest last. `unknownReason` says why they
+   * could not be read.
+   */
   readonly retention: { readonly settings: readonly RetentionSettings[]; readonly unknownReason: string | null };
   /** `maxBytes` is measured before compression. `meanRecords` is the mean over the acknowledged batches. */
   readonly batches: { readonly maxBytes: number; readonly lingerMs: number; readonly meanRecords: number };
   /** Acknowledged records, and the bytes of their values before compression. */
   readonly rate: { readonly recordsPerSecond: number; readonly bytesPerSecond: number };
-  /** Latency counts from a record's planned time. With transactions, the acknowledgement is that of the commit. */
+  /**
+   * The latency until the acknowledgement, from each record's planned send time. With transactions it lasts until the transaction has
+   * committed.
+   */
   readonly acknowledgementMs: Percentiles | null;
   readonly deliveryMs: Percentiles | null;
   /** The longest stalls, in chronological order. */

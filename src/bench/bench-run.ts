@@ -21,7 +21,10 @@ import type { BenchNames } from "./permissions.ts";
 import { Rereading } from "./rereading.ts";
 import { findAskedRetention } from "./topic-numbers.ts";
 
-/** How long the run waits for the next sign of progress, before the load and after it. Kafka's producers give up after the same time. */
+/**
+ * How long the run waits without any progress before it fails, while it connects and after the planned end of the load. Kafka's producers
+ * give up after the same time.
+ */
 const PATIENCE_MS = 120_000;
 /** With `--rate max`, producers wait while a group's lag is above this number of bytes. */
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
@@ -46,7 +49,7 @@ export interface BenchProgress {
 
 export interface ReadingProgress {
   readonly atMs: number;
-  /** How many of the acknowledged records the second reading has passed. */
+  /** The number of acknowledged records that the reading after the load has dealt with: read, skipped as deleted, or reported missing. */
   readonly passed: number;
   readonly total: number;
   readonly violationCount: number;
@@ -56,7 +59,7 @@ export interface ReadingProgress {
 
 export interface RunListener {
   onProgress(progress: BenchProgress): void;
-  /** The groups have read everything, and the second reading begins. */
+  /** Called when the consumer groups have read everything. The whole topic is read again after it resolves. */
   onLoadEnd(): Promise<void>;
   onReadingProgress(progress: ReadingProgress): void;
   onViolation(violation: Violation): void;
@@ -80,7 +83,7 @@ export class BenchRun {
   #failure: Trouble | undefined;
   #isInterrupted = false;
   #producedMs: number | undefined;
-  /** It is set when the load has ended, because the second reading is no part of the figures. */
+  /** The latency and rate results. They are set when the load has ended, so that reading the topic again does not affect them. */
   #figures: ReturnType<Measurements["finish"]> | undefined;
   #progressMs = 0;
 
@@ -241,7 +244,10 @@ export class BenchRun {
     listener.onProgress({ recent, waitingMs, unread, stallCount, violationCount, isFinishing });
   }
 
-  /** The timeout starts at the end of the plan, and restarts with each record that is acknowledged or read. */
+  /**
+   * Waits until `isOver` returns true, and fails the run after `PATIENCE_MS` without progress. That timeout starts at the planned end of
+   * the load, and restarts with each record that is acknowledged or read.
+   */
   async #awaitEnd(isOver: () => boolean, describeFailure: () => string): Promise<void> {
     let [count, sinceMs] = [-1, 0];
     while (!isOver() && !this.#ending.signal.aborted) {
@@ -274,7 +280,7 @@ export class BenchRun {
     const isUnread = this.#readers.some(({ check }) => check.readCount === 0 && check.skippedCount > 0);
     const failure = this.#failure?.message ?? doubt ?? (isUnread ? "all records were deleted before a group had read one" : null);
     const [load, { acknowledgedCount, abortedCount, batchCount }, violations] = [this.#load, this.#writes, this.#violations];
-    // The last record of a slow plan is due well before the plan's end.
+    // // A complete run counts at least its planned duration, because at a low rate the last record is due well before the end.
     const elapsedMs = Math.round(isLoadComplete ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);
     const recordsPerSecond = (1000 * acknowledgedCount) / Math.max(1, elapsedMs);
     return {

@@ -23,7 +23,10 @@ export function nameRun(run: string, { groups, producers, transactions }: BenchL
   return { topic, groups: list(groups, "group"), transactionalIds: transactions ? list(producers, "producer") : [] };
 }
 
-/** Fills in what depends on the cluster. With three replicas, Apache Kafka needs two in sync to lose nothing in a failover. */
+/**
+ * Fills in the defaults that depend on the cluster: the replication factor and the topic's settings. With three replicas it sets
+ * `min.insync.replicas=2`, which Apache Kafka needs to lose nothing in a failover.
+ */
 export function completeLoad(load: BenchLoad, brokerCount: number): BenchLoad & { readonly replicationFactor: number } {
   const { replicationFactor = Math.min(REPLICAS, brokerCount) } = load;
   const defaults: (readonly [string, string])[] = [
@@ -36,8 +39,9 @@ export function completeLoad(load: BenchLoad, brokerCount: number): BenchLoad & 
 }
 
 /**
- * Rejects with a Trouble. The name is random, so a topic that exists was created by an attempt whose response was lost. Resolves with the
- * load, which gets the cluster's `max.message.bytes` if that limits the batches or rejects the records.
+ * Creates the run's topic, or rejects with a Trouble. "Already exists" counts as success, because the name is random, so an earlier attempt
+ * whose response was lost has created it. Resolves with the load, to which the cluster's `max.message.bytes` is added if that limits the
+ * batches or rejects the records.
  */
 export async function createBenchTopic(client: KafkaClient, name: string, load: BenchLoad): Promise<BenchLoad> {
   const wanted = { name, partitions: load.partitions, replicationFactor: load.replicationFactor, settings: load.topicConfigs };
@@ -64,8 +68,8 @@ function fitsRecord(load: BenchLoad): boolean {
 }
 
 /**
- * Resolves with the Trouble of each topic or group that could not be removed. Weir would otherwise keep a deleted topic's records for a
- * day.
+ * Deletes the run's topic and consumer groups. Resolves with a Trouble for each that could not be deleted. The topic is deleted without an
+ * undo, because Weir would otherwise keep its records for a day.
  */
 export async function removeNames(patient: PatientClient, { topic, groups }: BenchNames): Promise<Trouble[]> {
   const remove = async (isGone: string, body: (client: KafkaClient) => Promise<void>): Promise<Trouble[]> => {

@@ -77,7 +77,10 @@ export class Bench {
     }
   }
 
-  /** The first call ends the load, and the second ends the check. The topic is removed in any case. */
+  /**
+   * Handles an interrupt. The first call stops the producers, and the second also stops the verification of the records. The topic is
+   * removed in any case.
+   */
   stop(): void {
     // The deletion of the topic could overtake its creation, so the first call lets the creation finish.
     if (!this.#isCreating || this.#stopCount > 0) this.#preparing.abort();
@@ -85,7 +88,7 @@ export class Bench {
     else this.#run?.fail(interrupted("before all records were read"));
   }
 
-  /** The process is about to end. The listener learns what is left behind. */
+  /** Tells the listener which topic and consumer groups are left behind, because the process is about to exit without removing them. */
   abandon(): void {
     if (this.#names !== undefined) this.#listener.onLeftOver(this.#names, interrupted("before they were removed"));
   }

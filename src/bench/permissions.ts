@@ -21,7 +21,10 @@ import { TRANSACTION_TIMEOUT_MS } from "./load/transactions.ts";
 
 type Name = keyof typeof Operation;
 
-/** CREATE may also be granted on the cluster, so a dry run checks it. Each of these includes DESCRIBE. */
+/**
+ * The operations that the bench needs on its topic. Each implies DESCRIBE. CREATE is checked separately by a dry run, because it may also
+ * be granted on the cluster.
+ */
 const TOPIC_NEEDS: readonly Name[] = ["WRITE", "READ", "DELETE"];
 const GROUP_NEEDS: readonly Name[] = ["READ", "DELETE"];
 /** The value with which a server reports that it has omitted the authorized operations. */
@@ -52,7 +55,7 @@ export async function checkPermissions(
   ] as const;
   const lacking = missing.filter(([, , names]) => names.length > 0);
   if (lacking.length === 0) return { mayReadSettings: !onTopic.includes("DESCRIBE_CONFIGS") };
-  // The ACLs of a tenant's member have stored names.
+  // // For a tenant's user, the suggested ACLs must include the tenant's prefix, because ACLs are stored with full names.
   const tenant = await findOwnTenant(client).catch(ignoreTrouble);
   const prefix = tenant === undefined ? BENCH_PREFIX : `${tenant.name}.${BENCH_PREFIX}`;
   const needs = lacking.map(([noun, , names]) => `${names.join(", ")} on ${noun}`).join("; ");
@@ -68,7 +71,7 @@ export async function checkPermissions(
 const listMissing = (needs: readonly Name[], allowed: number): Name[] =>
   allowed === NOT_TOLD ? [] : needs.filter((name) => (allowed & (1 << Operation[name])) === 0);
 
-/** The real creation reports every other obstacle. */
+/** Checks the CREATE permission with a dry run of CreateTopics. Other errors are ignored here, because the real creation reports them. */
 async function findMissingToCreate(client: KafkaClient, name: string): Promise<Name[]> {
   const wanted = { name, partitions: 1, replicationFactor: 1, settings: [] };
   const trouble = await requestTopic(await client.controller(), wanted, `topic ${name}`, true).then(() => undefined, keepTrouble);
@@ -76,14 +79,17 @@ async function findMissingToCreate(client: KafkaClient, name: string): Promise<N
   return trouble?.code.endsWith("-authorization-failed") === true ? ["CREATE"] : [];
 }
 
-/** A run works without DESCRIBE_CONFIGS. */
+/** Lists the operations that the user lacks on the topic. That includes DESCRIBE_CONFIGS, although a run works without it. */
 async function findMissingOnTopic(client: KafkaClient, name: string): Promise<Name[]> {
   const topic = await describeTopic(await client.any(), name);
   if (topic?.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) return ["DESCRIBE", ...TOPIC_NEEDS];
   return listMissing([...TOPIC_NEEDS, "DESCRIBE_CONFIGS"], topic?.topicAuthorizedOperations ?? NOT_TOLD);
 }
 
-/** The topic does not exist yet. That is routine for DescribeTopicPartitions, and a producer's mistake for Metadata. */
+/**
+ * Describes the topic, which does not exist yet, to get its authorized operations. It prefers DescribeTopicPartitions, because Weir reports
+ * a Metadata request for an unknown topic as a producer's mistake.
+ */
 async function describeTopic(connection: ClientConnection, name: string) {
   if (connection.versions.apiKeys.some(({ apiKey }) => apiKey === describeTopicPartitionsApi.key)) {
     const [topic] = (await connection.request(describeTopicPartitionsApi, newDescribeTopicPartitionsRequest({ topics: [{ name }] })))
@@ -111,7 +117,10 @@ async function findMissingOnGroup(client: KafkaClient, group: string): Promise<r
   return listMissing(GROUP_NEEDS, described?.authorizedOperations ?? NOT_TOLD);
 }
 
-/** No response lists the operations on a transactional id. Any broker checks WRITE before it finds that it is not the coordinator. */
+/**
+ * Checks WRITE on a transactional id by sending InitProducerId, because no response lists the authorized operations for one. Any broker
+ * will do, because it checks the permission before it finds that it is not the coordinator.
+ */
 async function findMissingToTransact(client: KafkaClient, transactionalId: string): Promise<Name[]> {
   const request = newInitProducerIdRequest({ transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS });
   const { errorCode } = await (await client.any()).request(initProducerIdApi, request, { max: 4 });

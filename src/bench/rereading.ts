@@ -27,7 +27,7 @@ export class Rereading {
     );
   }
 
-  /** The records that the second reading no longer waits for. Undefined: it has not begun. */
+  /** The number of records that the reading after the load has moved past, or undefined if that reading has not begun. */
   get passedCount(): number | undefined {
     return this.#second?.check.passedCount;
   }
@@ -47,7 +47,7 @@ export class Rereading {
     (this.#second ?? this.#farBehind).tick();
   }
 
-  /** The producers have ended. */
+  /** Begins to read the whole topic again. Call it after the producers have ended. */
   beginSecond(): void {
     const { writes, retention, measurements } = this.#options;
     this.#following.abort();
@@ -101,7 +101,10 @@ export class Rereading {
     return new GroupCheck("", { ...this.#options, ...listeners, measurements: timeOnly });
   }
 
-  /** A record is due when half of its retention has passed, by time or by size. */
+  /**
+   * Returns whether the reader that stays far behind may read this offset now. It may when half of the record's retention has passed, by
+   * time or by size, and after `MAX_BEHIND_MS` at the latest.
+   */
   #isDue(partition: number, offset: number): boolean {
     const { writes, retention, leaders, load } = this.#options;
     const behind = writes.ledger.getEnd(partition) - offset;

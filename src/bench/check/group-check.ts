@@ -33,7 +33,10 @@ export interface GroupCheckOptions {
   onSkipped?(partition: number, from: number, to: number): void;
 }
 
-/** The log begins at `start`. The next record of each of these writers may follow a gap. */
+/**
+ * Notes that a reader has skipped deleted records of a partition, and continues at the log start offset `start`. The next record of each of
+ * `writers` may therefore skip sequence numbers.
+ */
 interface Skip {
   readonly start: number;
   readonly writers: Set<number>;
@@ -50,19 +53,19 @@ interface Missing {
 }
 
 export class GroupCheck {
-  /** Empty for a reader that reads records a second time. */
+  /** The name of the consumer group. It is "" for a reader that reads records a second time. */
   readonly group: string;
   readCount = 0;
-  /** The number of records that the reader no longer waits for. */
+  /** The number of records that the reader has moved past: read, skipped as deleted, or found missing. */
   passedCount = 0;
   /** The number of records that were deleted before the reader reached them. */
   skippedCount = 0;
   readonly #options: GroupCheckOptions;
   /** The next expected sequence, by writer and partition. */
   readonly #next: Float64Array[] = [];
-  /** The oldest first. */
+  /** The ranges of sequence numbers that were skipped and may still arrive out of order, the oldest first. */
   readonly #missing: Missing[] = [];
-  /** By partition. */
+  /** For each partition, the last jump over deleted records, until every writer's next record has been read. */
   readonly #skips: (Skip | undefined)[] = [];
   #changedCount = 0;
 
@@ -88,13 +91,19 @@ export class GroupCheck {
     if (!isIntact && this.#changedCount === changedBefore) this.report("changed", partition, baseOffset);
   }
 
-  /** The reader continues at `start`, because the records from `offset` on were deleted. `Retention` has judged that. */
+  /**
+   * Notes that the reader continues at `start`, because the records from `offset` on were deleted. `Retention` has already checked whether
+   * that deletion was allowed.
+   */
   skip(partition: number, offset: number, start: number): void {
     this.#skips[partition] = { start, writers: new Set(this.#options.writes.writers.keys()) };
     this.#options.onSkipped?.(partition, offset, start);
   }
 
-  /** Notes that the log has no batch from `from` up to `to`. Right after a deletion, the sequences would not show that. */
+  /**
+   * Reports acknowledged records between the offsets `from` and `to` as lost, because the log has no batch there. It applies only right
+   * after a jump over deleted records, when a gap in the sequence numbers is expected and proves nothing.
+   */
   noteHole(partition: number, from: number, to: number): void {
     const { writes, retention } = this.#options;
     const skip = this.#skips[partition];
@@ -103,7 +112,7 @@ export class GroupCheck {
     if (lost !== undefined && retention?.excusesGap(partition) !== true) this.report("lost", partition, lost.offset, lost.count);
   }
 
-  /** Whether an acknowledged record of the partition has not been passed yet. */
+  /** Returns whether the partition has an acknowledged record that this reader has not reached yet. */
   awaits(partition: number): boolean {
     return this.#options.writes.writers.some((writer) => this.#countAwaited(writer, partition) > 0);
   }
@@ -131,14 +140,17 @@ export class GroupCheck {
     this.#options.violations.add(kind, this.group, partition, offset, records);
   }
 
-  /** After a deletion, it knows only how many records fit between the log's start and the writer's last one. */
+  /**
+   * Counts the writer's acknowledged records in the partition that the reader still expects. After a deletion that is only an upper bound:
+   * the offsets between the log start and the writer's last record.
+   */
   #countAwaited({ id, acknowledged, ends }: Writer, partition: number): number {
     const skip = this.#skips[partition];
     const unread = acknowledged[partition]! - this.#getNext(id)[partition]!;
     return Math.max(0, skip?.writers.has(id) === true ? Math.min(unread, ends[partition]! - skip.start) : unread);
   }
 
-  /** It allocates nothing, which `iterateRecords` would. */
+  /** Parses and checks one record of a batch. It does not use `iterateRecords`, which would allocate memory for each record. */
   #checkRecord(reader: Reader, view: DataView, partition: number, baseOffset: number, fromOffset: number, nowMs: number): void {
     const { values, writes, measurements } = this.#options;
     const { bytes } = reader;

@@ -1,9 +1,9 @@
 /**
- * Tracks at which offsets records were acknowledged, and when. It keeps sums for spans of offsets, and doubles their width when there are
- * too many.
+ * Remembers at which offsets records were acknowledged, and when, in bounded memory. It keeps sums for ranges of offsets (spans), and
+ * doubles their width when there are too many.
  *
- * A span has the sum of a hash of each record's writer, sequence and offset. The second reading subtracts the hash of each record that it
- * finds. So a sum of 0 shows that the span's records are at their offsets, without a list of them.
+ * Each span has the sum of the hashes of its records' writer, sequence number and offset. When the topic is read again after the load, the
+ * hash of each record that is found is subtracted. So a sum of 0 shows that the span's records are at their acknowledged offsets.
  */
 import { mix } from "./record-values.ts";
 
@@ -32,7 +32,7 @@ export interface Span {
   newestMs: number;
   hash: number;
   foundCount: number;
-  /** Some of its records were deleted before the second reading reached them. */
+  /** True if retention deleted some of the span's records before the reading after the load reached them. */
   isCut: boolean;
 }
 
@@ -68,7 +68,7 @@ export class OffsetLedger {
     this.#maxSpans = Math.max(SPANS_OF_PARTITION.least, Math.min(SPANS_OF_PARTITION.most, Math.floor(ALL_SPANS / partitions)));
   }
 
-  /** Nothing is added after the second reading has begun. */
+  /** Records an acknowledged batch. It must not be called once the topic is being read again after the load. */
   add(writer: number, { partition, firstSequence, count, baseOffset, timestampMs, bytes }: AcknowledgedBatch): void {
     const own = this.#partitions[partition]!;
     if (baseOffset < 0) {
@@ -108,7 +108,10 @@ export class OffsetLedger {
     return [...this.#partitions[partition]!.spans.values()].sort((left, right) => left.first - right.first);
   }
 
-  /** The acknowledged records from `from` to before `to`. The count can be too high if markers lie between them. */
+  /**
+   * Returns the first offset and the number of the acknowledged records in [from, to). The number can be too high if transaction markers
+   * lie between them.
+   */
   findBetween(partition: number, from: number, to: number): { readonly offset: number; readonly count: number } | undefined {
     const spans = from < to ? this.listSpans(partition).filter(({ first, last }) => last >= from && first < to) : [];
     if (spans.length === 0) return undefined;
@@ -125,7 +128,7 @@ export class OffsetLedger {
     return span.oldestMs + share * (span.newestMs - span.oldestMs);
   }
 
-  /** Makes room, so that the spans of the retained records stay narrow. */
+  /** Drops the spans below the log start offset `start`. That makes room, so the spans of the retained records need not be widened. */
   forgetBelow(partition: number, start: number): void {
     const { spans } = this.#partitions[partition]!;
     for (const [key, { last }] of spans) if (last < start) spans.delete(key);
@@ -145,7 +148,10 @@ export class OffsetLedger {
     for (const span of this.#partitions[partition]!.spans.values()) span.isCut ||= span.last >= from && span.first < to;
   }
 
-  /** After the second reading of the partition: the records that are at their offsets, and the spans that differ. */
+  /**
+   * Compares what was acknowledged with what the reading after the load found in the partition. Returns the number of records that are at
+   * their acknowledged offsets, and the ranges of offsets that differ.
+   */
   compare(partition: number): { readonly matchingCount: number; readonly differing: Span[] } {
     const { hasUnknownOffsets } = this.#partitions[partition]!;
     const spans = this.listSpans(partition).filter(({ isCut, count, foundCount }) => !isCut && !(hasUnknownOffsets && foundCount > count));

@@ -37,7 +37,10 @@ export class RecordValues {
     this.#sample = makeSample(values, SAMPLE_BYTES + recordBytes, seed);
   }
 
-  /** The record's key lies at `keyAt`, and ends at `keyEnd`. */
+  /**
+   * Completes the value that begins at `at` with its hash and its filler. The other fields must be written already. The record's key lies
+   * from `keyAt` to `keyEnd`.
+   */
   write(bytes: Uint8Array, view: DataView, at: number, partition: number, keyAt: number, keyEnd: number): void {
     const hash = this.#hash(bytes, view, at, partition, keyAt, keyEnd);
     const from = hash % SAMPLE_BYTES;
@@ -55,7 +58,7 @@ export class RecordValues {
     return this.#sample.compare(bytes, at + LEAST_RECORD_BYTES, end, from, from + this.sizeBytes - LEAST_RECORD_BYTES) === 0;
   }
 
-  /** Each step is a bijection, so a change within one word always changes the hash. */
+  /** Hashes a record's partition, fields and key. Each mixing step is a bijection, so a change within one word always changes the hash. */
   #hash(bytes: Uint8Array, view: DataView, at: number, partition: number, keyAt: number, keyEnd: number): number {
     let hash = mix(this.#seed, partition);
     for (let word = at + WRITER_AT; word < at + LEAST_RECORD_BYTES; word += 4) hash = mix(hash, view.getInt32(word, true));
@@ -69,7 +72,7 @@ export function mix(hash: number, word: number): number {
   return product ^ (product >>> 15);
 }
 
-/** JSON compresses to about a fifth with zstd. */
+/** Generates the text from which the filler of record values is cut: random bytes, or JSON that zstd compresses to about a fifth. */
 function makeSample(values: BenchLoad["values"], lengthBytes: number, seed: number): Buffer {
   let state = seed | 1;
   const draw = (bound: number): number => {

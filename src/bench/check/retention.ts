@@ -1,6 +1,7 @@
 /**
- * Judges the deletion of records by the topic's settings that were in effect on the server. A deletion is judged once, when a reader first
- * sees that a log's start has moved. An hour later, the age of the records would explain any deletion.
+ * Checks that deleted records were due for deletion, by the retention settings that were in effect on the server. Each deletion is checked
+ * once, when a reader first sees that the log start offset has moved. A later check would be useless, because after an hour the records'
+ * age would justify any deletion.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { RetentionSettings } from "../bench-result.ts";
@@ -32,7 +33,10 @@ export class Retention {
   unknownReason: string | undefined;
   /** Why the run cannot pass, although no loss is proven. */
   doubt: string | undefined;
-  /** False once the second reading needs all spans of the ledger. */
+  /**
+   * Whether `OffsetLedger` may drop its data about deleted offsets. It becomes false when the reading after the load begins, which needs
+   * all of it.
+   */
   mayForget = true;
   readonly #options: RetentionOptions;
   /** For each partition, the offset below which deletions have been judged. */
@@ -63,7 +67,10 @@ export class Retention {
     return this.#starts[partition]!;
   }
 
-  /** Brokers can have different defaults. The settings that delete most apply, of the brokers that `isLeader` accepts. */
+  /**
+   * Records the retention settings that one broker has reported. Brokers can have different defaults, so the settings that delete most
+   * apply, among the brokers that `isLeader` accepts.
+   */
   take(nodeId: number, settings: RetentionSettings, isLeader: (nodeId: number) => boolean): void {
     for (const known of this.#ofBrokers.keys()) if (!isLeader(known)) this.#ofBrokers.delete(known);
     const all = [...this.#ofBrokers.set(nodeId, settings).values()];
@@ -87,7 +94,10 @@ export class Retention {
     return this.#findUnexplained(partition, start) === undefined;
   }
 
-  /** The log begins at `start`. Unless `explains` is true, the caller has just read the settings. */
+  /**
+   * Checks a new log start offset, and reports a violation if the retention settings do not justify it. If `explains` returned false, the
+   * caller must first read the current settings.
+   */
   judge(partition: number, start: number): void {
     if (start <= this.#starts[partition]!) return;
     const { violations, writes } = this.#options;
@@ -99,7 +109,10 @@ export class Retention {
     else this.doubt ??= `records of partition ${partition} were deleted, and the topic's settings are unknown: ${this.unknownReason}`;
   }
 
-  /** Compaction can remove any record that has a successor, and the bench does not remember keys. */
+  /**
+   * Returns whether missing records may be due to log compaction, and then marks the run as undecided. Compaction can remove any record
+   * whose key has a newer one, and the bench does not remember keys.
+   */
   excusesGap(partition: number): boolean {
     if (this.#wasCompacted)
       this.doubt ??= `records of partition ${partition} are gone, which may be correct, because cleanup.policy was changed to compact`;
@@ -111,7 +124,10 @@ export class Retention {
     return this.#options.writes.ledger.findBetween(partition, from, start);
   }
 
-  /** A span of the ledger may be deleted as a whole if its first record may be. */
+  /**
+   * Returns the offset below which retention may have deleted the partition's records. A range of offsets (span) counts as deletable as a
+   * whole if its first record is.
+   */
   #findAllowedEnd(partition: number): number {
     const { clock, writes, recordBytes } = this.#options;
     const { limitMs, limitBytes } = this;

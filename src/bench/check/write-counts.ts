@@ -11,7 +11,7 @@ import { type AcknowledgedBatch, OffsetLedger } from "./offset-ledger.ts";
 const REMEMBERED_BATCHES = 65_536;
 const [WRITER, PARTITION, SEQUENCE, COUNT, OFFSET, FIELDS] = [0, 1, 2, 3, 4, 5];
 
-/** Each array has a count of records for each partition. */
+/** The record counts of one producer id. Each array has one count for each partition. */
 export class Writer {
   readonly id: number;
   readonly written: Float64Array;

@@ -26,7 +26,7 @@ const ROUND_MS = 8_000;
  * steady load.
  */
 const WARM_UP_MS = 10_000;
-/** The minimum measuring time for costs. It covers two uploads of each broker. */
+/** The minimum time for which costs must be measured before a monthly bill is estimated. It covers two uploads of each broker. */
 const LEAST_MEASURED_MS = 19_000;
 const MAX_CHARACTERS = 300;
 const MAX_VERSIONS = 5;
@@ -43,7 +43,7 @@ export interface BrokerFacts {
   readonly wal: string | null;
   readonly walReplicas: readonly string[];
   readonly survives: Survival | null;
-  /** What limits `survives`, such as a WAL in memory. */
+  /** What limits the durability that `survives` claims, such as a WAL in memory. */
   readonly caveat: string | null;
   /** Whether the broker was no longer in the metadata at the end. */
   readonly isGone: boolean;
@@ -97,7 +97,7 @@ export class ClusterWatch {
     this.#everyMs = durationMs <= 600_000 ? 5_000 : 10_000;
   }
 
-  /** The load begins when this resolves. */
+  /** Reads the cluster's facts for the first time, and starts to poll them. The load begins when this resolves. */
   async begin(): Promise<void> {
     const { clock } = this.#client.options;
     this.#events = new RunEvents(clock.wallMs());
@@ -142,7 +142,7 @@ export class ClusterWatch {
     });
   }
 
-  /** Rounds do not overlap. */
+  /** Reads all facts about the cluster once more, after the previous reading has ended. */
   #startRound(): Promise<void> {
     this.#openRounds++;
     this.#round = this.#round.then(async () => {
@@ -153,7 +153,7 @@ export class ClusterWatch {
   }
 
   async #readAll(): Promise<void> {
-    // The first attempt can use the connection to a broker that has just failed.
+    // // The request is retried once, because the first attempt can use the connection to a broker that has just failed.
     const nodeIds = await this.#readMetadata()
       .catch((error: unknown) => (keepTrouble(error).retryable ? this.#readMetadata() : Promise.reject(error)))
       .catch(keepTrouble);
@@ -194,7 +194,7 @@ export class ClusterWatch {
     const answer = isOffered ? await askBroker(connection, call, question, "the cluster cannot be described") : undefined;
     if (answer !== undefined) this.#about = { ...this.#about, server: "weir" };
     else if (this.#about.server === "weir") throw NOT_REPORTED;
-    // Every release of Weir reports its brokers.
+    // // Every release of Weir answers the call that lists its brokers, so a server that does not is not Weir.
     else throw (call as unknown) === BROKERS_CALL ? NOT_WEIR : NOT_REPORTED;
     return answer;
   }
@@ -227,7 +227,7 @@ export class ClusterWatch {
   async #readCosts(nodeIds: readonly number[]): Promise<void> {
     const { clock } = this.#client.options;
     const askedMs = clock.monotonicMs();
-    // A timer can fire a little early.
+    // // Costs are read only after the warm-up. The factor 0.9 allows for a timer that fires a little early.
     if (askedMs - this.#loadStartMs < 0.9 * WARM_UP_MS) return;
     this.#meter ??= new CostMeter(askedMs);
     const meter = this.#meter;

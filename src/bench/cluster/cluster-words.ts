@@ -1,4 +1,4 @@
-/** The cluster's facts in sentences, for the terminal and for the report. The caller escapes them. */
+/** Formats the facts about the cluster as sentences, for the terminal and for the HTML report. The caller must escape them. */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { countOf, showBytes } from "../result-words.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -16,7 +16,7 @@ const KAFKA_RELEASES = [
   [15, "3.7"],
   [1, "3.6 or earlier"],
 ] as const;
-/** The run time after which costs count as steady. Merges and their requests begin late. */
+/** The run time after which the measured costs count as steady. The merging of objects, with its requests, begins only late. */
 const STEADY_MS = 3_600_000;
 const FACT_NAMES = { brokers: "the brokers", versions: "versions and WALs", events: "events", bill: "the monthly bill" } as const;
 
@@ -45,7 +45,7 @@ export function listBrokerCaveats({ brokers }: ClusterFacts): string[] {
   });
 }
 
-/** One sentence for each reason. */
+/** Lists which facts about the cluster could not be read, with one sentence for each reason. */
 export function listMissing({ missing, events }: ClusterFacts): string[] {
   return [...Map.groupBy(missing, ({ reason }) => reason)].map(([reason, facts]) => {
     const names = facts.map(({ fact }) => (fact === "events" && events.length > 0 ? "the last events" : FACT_NAMES[fact])).join(", ");

@@ -66,7 +66,7 @@ export class CostMeter {
   readonly #startMs: number;
   readonly #sum: Totals = { requests: 0, zoneBuckets: 0, zoneTraffic: 0, unknownZone: 0, batchBytes: 0, objectBytes: 0, storage: 0 };
   readonly #last = new BoundedMap<number, SampleTime & { elapsedMs: number; totals: Totals }>(MAX_BROKERS);
-  /** For each broker, whether a part of its time is permanently missing. */
+  /** For each broker, whether its costs are unknown for a part of the run, for example because it restarted. */
   readonly #brokers = new BoundedMap<number, boolean>(MAX_BROKERS);
   #endMs: number;
   #service = "S3";

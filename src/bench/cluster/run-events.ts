@@ -1,4 +1,7 @@
-/** The cluster's events during a run. An event belongs to the run if it was not listed before, so the brokers' clocks may be wrong. */
+/**
+ * Collects the cluster's events during a run. An event belongs to the run if it was not listed before the load began. That works even if
+ * the brokers' clocks are wrong.
+ */
 import { cutText } from "../../base/text/cut-text.ts";
 import type { EventReport } from "../../protocol/broker-report.ts";
 import type { BenchResult, Stall, Violation } from "../bench-result.ts";
@@ -37,7 +40,10 @@ export class RunEvents {
   count = 0;
   /** The events by id, with wall-clock times. */
   readonly #kept = new Map<string, RunEvent>();
-  /** A broker whose metadata is behind lists fewer events, so the ids outlast one response. */
+  /**
+   * The ids of the events that were listed recently. They are kept across responses, because a broker whose metadata lags lists fewer
+   * events.
+   */
   readonly #seen = new Set<string>();
   readonly #startMs: number;
   #hasEarlier = false;
@@ -66,7 +72,7 @@ export class RunEvents {
     return [...this.#kept.values()].map((event) => ({ ...event, atMs: Math.round(event.atMs - startedAtMs) }));
   }
 
-  /** Routine events are dropped before failures, and failures before losses. */
+  /** Drops one event to make room: the oldest routine event, or else the oldest failure, and a data loss only as a last resort. */
   #dropOne(): void {
     const all = [...this.#kept];
     this.#kept.delete((all.find(([, { severity }]) => severity === "info") ?? all.find(([, event]) => !isLoss(event)) ?? all[0]!)[0]);

@@ -1,10 +1,12 @@
 /**
- * Sends the batches of one producer id with acks=all, as Java's idempotent producer does. A leader has up to five requests, and records
- * gather in batches meanwhile. `client/producer.ts` has one batch in flight, and would measure the round trip.
+ * Sends the batches of one producer id with acks=all, as Java's idempotent producer does. Up to five requests are in flight to each leader,
+ * and new records collect in batches meanwhile. `client/producer.ts` is not used, because it has only one batch in flight, so the
+ * round-trip time would limit the rate.
  *
- * Invariants
+ * Invariants:
  * - A partition's batches in flight are the first ones of its queue, and all went over one connection.
- * - After a failure nothing more is sent to the partition until those have ended. Then it begins again with its first batch.
+ * - After a failure nothing more is sent to the partition until its batches in flight have ended. Sending then restarts with its first
+ *   batch.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
@@ -42,11 +44,14 @@ class PartitionQueue {
   readonly batches: OutgoingBatch[] = [];
   inFlight = 0;
   sentTo: LeaderConnection | undefined;
-  /** When the first batch in flight was sent, or the batch before it ended. It uses the monotonic clock, as `retryMs` does. */
+  /** The monotonic time since which the oldest batch in flight has been waited for: when it was sent, or when the batch before it ended. */
   sentMs = 0;
   retryMs = 0;
   hasFailed = false;
-  /** A leader accepts any first sequence of a new producer. So a second batch could overtake a first one that is retried. */
+  /**
+   * True once a batch of this partition is stored. Until then only one batch is in flight. A leader accepts any first sequence number of a
+   * new producer, so a second batch could overtake a first one that is retried.
+   */
   hasStored = false;
   nextSequence = 0;
 }
@@ -86,7 +91,7 @@ export class BatchSender {
     return [...this.#options.leaders.listNodeIds()].filter((nodeId) => this.#connections.tryGet(nodeId) === undefined).length === 0;
   }
 
-  /** Returns whether the record's batch has room for another one. */
+  /** Adds a record to its partition's open batch. Returns whether that batch has room for another record. */
   add(partition: number, key: Uint8Array | undefined, sequence: number, plannedMs: number): boolean {
     const { format, leaders, lingerMs } = this.#options;
     const queue = this.#queues.get(partition) ?? this.#queues.getOrInsert(partition, new PartitionQueue());
@@ -206,7 +211,7 @@ export class BatchSender {
     this.send();
   }
 
-  /** `result` is undefined if there was no response. */
+  /** Completes a batch that was stored, or schedules its retry. `result` is undefined if there was no response. */
   #settle(batch: OutgoingBatch, result: PartitionProduceResponse | undefined): void {
     const { leaders, onStored } = this.#options;
     const { clock } = leaders.options;

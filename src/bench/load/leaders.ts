@@ -1,6 +1,6 @@
 /**
- * The leaders of the run's topic. It asks one broker after the other, and never waits for one. So a lost machine, which sends no reset, does
- * not hide the failover, and a stall is as long as the cluster makes it.
+ * Tracks the leaders of the run's topic. It sends Metadata requests to the brokers in turn, and never waits for one before it asks the
+ * next. So a lost machine, which sends no TCP reset, does not delay noticing a failover, and the bench does not lengthen a stall.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import { ClientConnection, formatPlace, type Place } from "../../client/client-connection.ts";
@@ -96,7 +96,10 @@ export class Leaders {
     if (places.length > 0) void this.#ask(places[this.#turn++ % places.length]!);
   }
 
-  /** A broker's metadata can be older than another's. */
+  /**
+   * Applies a Metadata response. A leader with an older epoch than the known one is ignored, because one broker's metadata can lag behind
+   * another's.
+   */
   take({ brokers, topics }: MetadataResponse): void {
     const sinceMs = this.options.clock.monotonicMs();
     if (topics[0]?.errorCode === ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && this.hasAll()) this.#noteUnknown(sinceMs);
@@ -109,7 +112,7 @@ export class Leaders {
         continue;
       if (known!.push({ nodeId, epoch, sinceMs }) > REMEMBERED_CHANGES) known!.shift();
     }
-    // Brokers without a fixed node id come back under a new one.
+    // // Forgets the addresses of node ids that are gone, because brokers without a fixed node id come back under a new one.
     const used = new Set([...brokers.map(({ nodeId }) => nodeId), ...this.#leaders.map((known) => known.at(-1)!.nodeId)]);
     for (const nodeId of this.#places.keys()) if (!used.has(nodeId)) this.#places.delete(nodeId);
   }

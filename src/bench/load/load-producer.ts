@@ -56,7 +56,7 @@ export interface LoadProducerOptions {
   readonly pool: BufferPool;
   /** Ends all waiting. */
   readonly signal: AbortSignal;
-  /** With `--rate max`, returns whether the groups have fallen behind. */
+  /** Returns whether the producers are too far ahead of the consumer groups. With `--rate max` they then wait. */
   isAhead(): boolean;
 }
 
@@ -211,8 +211,8 @@ export class LoadProducer {
   }
 
   /**
-   * A transaction takes all records that are due. Before every tenth one, a few further records are written and aborted. It returns false
-   * if the plan has not ended, and the producer needs a new epoch.
+   * Produces in transactions, each with all records that are due. After every tenth one, a further transaction with a few records is
+   * aborted on purpose. Returns true when the load has ended, and false if the producer needs a new epoch to continue.
    */
   async #transact(session: Session, transactions: Transactions): Promise<boolean> {
     const { measurements, writes } = this.#options;
@@ -244,8 +244,8 @@ export class LoadProducer {
   }
 
   /**
-   * Returns false if an earlier attempt got no response. That request can still arrive, and would end the next transaction of this epoch
-   * (KIP-890).
+   * Commits or aborts the transaction. Returns false if an attempt got no response. That EndTxn request can still arrive, and would end the
+   * next transaction of this producer epoch (KIP-890).
    */
   async #end({ identity }: Session, transactions: Transactions, committed: boolean): Promise<boolean> {
     let isSettled = true;
@@ -294,8 +294,9 @@ export class LoadProducer {
   }
 
   /**
-   * Returns whether it has stopped at `maxBytes`. Records without a key stay in one partition for one event-loop iteration or one batch.
-   * With `batch.size` or `linger.ms`, they stay for the bytes of a full batch, as in Java's producer (KIP-794).
+   * Adds the records that are due to batches, and returns whether it has stopped at `maxBytes`. Records without a key stay in one partition
+   * for one event-loop iteration or one batch. With `batch.size` or `linger.ms`, they stay for the bytes of a full batch, as in Java's
+   * producer (KIP-794).
    */
   #writeDue(session: Session, maxBytes: number): boolean {
     const { measurements, values, load } = this.#options;

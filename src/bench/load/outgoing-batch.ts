@@ -16,7 +16,10 @@ const MAX_KEY_BYTES = 13;
 /** The size of the marker that ends a transaction in a partition. */
 const MARKER_BYTES = 80;
 
-/** Half of `max.message.bytes` leaves room for a codec that enlarges random bytes. */
+/**
+ * Returns the maximum batch size before compression. It is at most half of `max.message.bytes`, because a codec can enlarge random bytes.
+ * With an explicit `batch.size` and no compression it may be all of it.
+ */
 export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs" | "batchBytes" | "compression">): number {
   const limit = findTopicNumber(load, "max.message.bytes") ?? Number.POSITIVE_INFINITY;
   const isExact = load.batchBytes !== undefined && load.compression === "none";
@@ -46,10 +49,10 @@ export interface BatchFormat extends ProducerIdentity {
 
 export class OutgoingBatch {
   readonly partition: number;
-  /** The first record's sequence, as `WriteCounts` numbers it. */
+  /** The bench's own sequence number of the first record (`WriteCounts`). Unlike Kafka's, it does not count aborted records. */
   readonly firstSequence: number;
   readonly plannedMs: number[] = [];
-  /** Once it is set, no record is added, and every attempt sends these bytes. */
+  /** The finished batch. Once it is set, no record is added, and every attempt sends these bytes. */
   sealed: Uint8Array | undefined;
   length = header.BATCH_HEADER_BYTES;
   readonly timestampMs: number;
@@ -100,7 +103,7 @@ export class OutgoingBatch {
     this.plannedMs.push(plannedMs);
   }
 
-  /** `baseSequence` is Kafka's, which counts aborted records too. */
+  /** Compresses the batch and writes its header. `baseSequence` is Kafka's producer sequence number, which counts aborted records too. */
   seal(baseSequence: number): void {
     const { codec, codecs, isTransactional, producerId, producerEpoch } = this.#format;
     if (codec !== 0) {

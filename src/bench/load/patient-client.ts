@@ -23,7 +23,10 @@ export class PatientClient {
     signal.addEventListener("abort", () => this.#client?.close(), { once: true });
   }
 
-  /** Rejects with a Trouble that is not retryable, or with any after the signal. After a failure, `body` gets another client. */
+  /**
+   * Runs `body`, and retries it with a new client after each retryable failure. Rejects with a Trouble that is not retryable, or with any
+   * Trouble once the signal has aborted.
+   */
   async call<Result>(body: (client: KafkaClient) => Promise<Result>): Promise<Result> {
     const { options } = this.#leaders;
     for (;;) {
@@ -48,7 +51,10 @@ export class PatientClient {
     return new KafkaClient({ ...options, bootstrap, requestTimeoutMs: this.#timeoutMs, connectTimeoutMs: this.#timeoutMs });
   }
 
-  /** A cluster that is only slow gets a longer timeout with each attempt. */
+  /**
+   * Discards the client after a failure. After a timeout the next client's timeout is doubled, so that a cluster that is only slow can
+   * answer.
+   */
   #replaceClient(trouble: Trouble, tookMs: number): void {
     this.#onError(trouble);
     const hasTimedOut = tookMs >= this.#timeoutMs;

@@ -1,6 +1,6 @@
 /**
- * When the records of one producer are due, and where they go. The plan does not depend on the cluster. Records that are overdue are only a
- * number here, so a long stall takes no memory. Times are milliseconds since the start of the run.
+ * The schedule of one producer: when its records are due, and to which partitions they go. It does not depend on the cluster's speed.
+ * Overdue records are only counted and not built, so a long stall takes no memory. Times are milliseconds since the start of the run.
  */
 import { partitionOfKey } from "../../client/partitioner.ts";
 import type { BenchLoad } from "../bench-options.ts";

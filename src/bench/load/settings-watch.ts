@@ -37,7 +37,8 @@ export class SettingsWatch {
   }
 
   /**
-   * The leader has reported that the log begins at `start`. Returns false if its settings could not be read, so the caller retries later.
+   * Checks that retention justifies the log start offset `start`, which the leader has reported. Returns false if the leader's settings
+   * were needed and could not be read, so the caller retries later.
    */
   async judgeStart(leader: LeaderConnection, partition: number, start: number): Promise<boolean> {
     if (!this.#retention.explains(partition, start) && !(await this.#ask(leader))) return false;

@@ -1,6 +1,6 @@
 /**
- * Reads all partitions of the run's topic with read_committed, and gives each batch to its check exactly once. Each leader has one fetch
- * at a time. The groups, the reader that follows far behind and the second reading each have one.
+ * Reads all partitions of the run's topic with read_committed, and passes each batch to its `GroupCheck` exactly once. It has one fetch at
+ * a time in flight to each leader. Each consumer group has such a reader, and so do the two readings of `rereading.ts`.
  */
 import { ignoreTrouble, keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { freeAnswer } from "../../client/client-connection.ts";
@@ -27,7 +27,10 @@ const MAX_PARTITION_BYTES = 1024 * 1024;
 /** The Fetch versions that identify topics by name and support transactions. */
 const FETCH_VERSIONS = { min: 4, max: 12 };
 const READ_COMMITTED = 1;
-/** A reader that follows far behind discards the batches that are not due. So it asks for few bytes, and not often. */
+/**
+ * The fetch size and the pause of the reader that stays far behind the producers. It discards batches that are still too recent, so it
+ * fetches few bytes, and not often.
+ */
 const FAR_BEHIND = { partitionBytes: 64 * 1024, pauseMs: 1_000 };
 /** With these errors, the leader has the partition but cannot read it. */
 const STORAGE_ERRORS: ReadonlySet<number> = new Set([
@@ -50,7 +53,10 @@ export interface TopicReaderOptions {
   readonly signal: AbortSignal;
   /** Whether the batch at the offset may be read now. If absent, the reader reads each batch as soon as it can. */
   isDue?(partition: number, offset: number): boolean;
-  /** Whether the reader requests each log start offset before it reads. Weir would list a fetch below that as an application's mistake. */
+  /**
+   * Whether the reader looks up each log start offset before its first fetch. Weir would report a fetch below that offset as a client's
+   * mistake.
+   */
   readonly asksForStarts?: boolean;
   /** Called when the reader has read records. */
   onProgress(): void;
@@ -58,7 +64,7 @@ export interface TopicReaderOptions {
   onFailure(trouble: Trouble): void;
 }
 
-/** Times are since the start of the run. */
+/** The read position of one partition, and the state of its fetches. Times are milliseconds since the start of the run. */
 class PartitionPosition {
   readonly partition: number;
   offset = 0;
@@ -71,7 +77,7 @@ class PartitionPosition {
   wasAsked = false;
   /** Since when its leader has reported storage errors for this offset. */
   unreadableSinceMs: number | undefined;
-  /** Since when its leader has answered, after the producers' end, that there is nothing more. */
+  /** The time since which the leader has returned no more records, after the producers had finished. */
   emptySinceMs: number | undefined;
   isFinished = false;
 
@@ -80,7 +86,10 @@ class PartitionPosition {
   }
 }
 
-/** A damaged length makes the rest of a response meaningless. The records there then count as missing. */
+/**
+ * Cuts fetched records at the first batch with an invalid length, after which nothing can be parsed. The records that are cut off count as
+ * missing.
+ */
 function cutAtDamage(records: PartitionData["records"]): PartitionData["records"] {
   if (!(records instanceof Uint8Array)) return records;
   for (let at = 0; records.length - at > BATCH_LOG_OVERHEAD; at += batchSizeBytes(records, at))
@@ -205,8 +214,9 @@ export class TopicReader {
   }
 
   /**
-   * A server that joins batches can begin with one that contains the asked offset. Only its earlier records are skipped, so a batch that a
-   * leader sends twice is a violation. `mayBeCut`: a quota or the records of other partitions may have left no room for this one.
+   * Checks the fetched batches of one partition, and advances its position. A server that merges batches can begin with one that contains
+   * the fetch offset. Only that batch's earlier records are skipped, so a whole batch that a leader sends twice is a violation. `mayBeCut`
+   * is true if a quota or the records of other partitions may have left no room for this partition.
    */
   #take(position: PartitionPosition, data: PartitionData, mayBeCut: boolean): void {
     const { partition, offset: askedOffset } = position;

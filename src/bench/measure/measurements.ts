@@ -54,7 +54,7 @@ export class Measurements {
     return this.#options.clock.monotonicMs() - this.#startMs;
   }
 
-  /** `plannedMs` has the records of one batch, the earliest first. */
+  /** Records the acknowledgement latency of one batch. `plannedMs` has the planned send time of each of its records, the earliest first. */
   noteAcknowledged(partition: number, plannedMs: readonly number[]): void {
     const { nowMs } = this;
     for (const each of plannedMs) this.#second.acknowledgements.add(nowMs - each);
@@ -66,7 +66,7 @@ export class Measurements {
     this.noteWait("deliveryMs", partition, plannedMs, nowMs);
   }
 
-  /** It is also called for a record that still waits when the run ends. */
+  /** Records a stall if a record has waited at least `stallMs`. It is also called for a record that still waits when the run ends. */
   noteWait(kind: WaitKind, partition: number, plannedMs: number, nowMs: number): void {
     const { stallMs, findLeader } = this.#options;
     if (nowMs - plannedMs >= stallMs)

@@ -19,7 +19,10 @@ export class Stalls {
   readonly #stalls: OpenStall[] = [];
   #lastPause = { startMs: 0, endMs: 0 };
 
-  /** The bench's own event loop did not run. Records that waited meanwhile are noted before or after this. */
+  /**
+   * Notes a period in which the bench's own event loop did not run, so that a stall is not blamed on the cluster. `noteWait` may be called
+   * for that period before or after this.
+   */
   noteOwnPause(startMs: number, endMs: number): void {
     this.#lastPause = { startMs, endMs };
     const last = this.#stalls.at(-1);

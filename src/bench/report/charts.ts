@@ -10,7 +10,7 @@ import { Html, html } from "./html.ts";
 const [WIDTH, HEIGHT] = [1_000, 170];
 const MAX_TIME_TICKS = 5;
 const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 10_800, 21_600, 43_200, 86_400];
-/** Events within this share of the width have one label. */
+/** Events that are closer together than this fraction of the chart's width share one label. */
 const LABEL_SHARE = 0.1;
 
 interface Series {
@@ -69,7 +69,7 @@ function toPath(points: readonly TimelinePoint[], { read }: Series, { toShare }:
   return new Html(steps.join(""));
 }
 
-/** The stalls and the events, which all charts have. Events have their numbers in the report's table. */
+/** Draws the stalls and the cluster's events, which appear in every chart. Each event is labelled with its number in the report's list. */
 function renderMarks({ stalls }: BenchResult, events: readonly RunEvent[], endMs: number): Html {
   const toShare = (ms: number): number => Math.min(1, Math.max(0, ms / endMs));
   const toPercent = (ms: number): string => `${round(100 * toShare(ms))}%`;
