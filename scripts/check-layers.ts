@@ -106,6 +106,7 @@ const SHARED_WITH_PAGES = [
   "src/base/text/schema-text.ts",
   "src/client/records/key-holders.ts",
   "src/client/records/plain-decoders.ts",
+  "src/config/findings/finding-codes.ts",
   "src/config/topics/cleanup-policy.ts",
   "src/config/topics/topic-names.ts",
 ];

@@ -393,6 +393,13 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           runbook: docs/alerts.md#group-lagging
+      - alert: WeirApplicationFinding
+        expr: sum by (job, code) (weir_findings{severity="warning"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} warnings {{ $labels.code }} about applications"
+          runbook: docs/alerts.md#application-finding
 
   - name: weir-queues
     rules:

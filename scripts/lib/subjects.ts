@@ -19,14 +19,14 @@ export const SETTING_SUBJECTS: Subjects = {
   "Schema registry": "schema.",
   "Iceberg tables": "table.",
   "Cluster links": "link.",
-  "Logging and metrics": "logger. client. exporter.",
+  "Logging and metrics": "logger. client. exporter. findings.",
   "Prices for cost estimates": "cost. zone.price",
 };
 
 /** The prefixes leave out `weir_`. */
 export const METRIC_SUBJECTS: Subjects = {
   "Requests and connections": "request produce fetch waiting_fetches accept_ connections client_state_ quota_ telemetry_",
-  "Consumer groups and streams groups": "group consumer_groups streams_ coordinator_ kafka_consumergroup_lag",
+  "Consumer groups and streams groups": "findings group consumer_groups streams_ coordinator_ kafka_consumergroup_lag",
   "Share groups": "share_",
   Transactions: "transaction",
   "Write-ahead log": "wal_ held_",

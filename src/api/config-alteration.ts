@@ -9,6 +9,7 @@
 import { findRepeated } from "../base/collections/lists.ts";
 import { findBrokerConfigError, findGroupConfigError } from "../config/checks/setting-errors.ts";
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";
+import { SILENCED } from "../config/findings/silences.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/stored-names.ts";
 import { findInternalSettingError, findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
@@ -227,5 +228,6 @@ function findValuesError(
 export function getListDefault(services: Services, type: number, name: string): string {
   const setting = type === ConfigResourceType.TOPIC ? getTopicSetting(name) : undefined;
   if (setting !== undefined) return getBrokerDefault(services.config, setting);
-  return SETTINGS.get(name)?.default ?? "";
+  // One more silence must not end those of the configuration file.
+  return (name === SILENCED ? services.config.getStatic(name) : SETTINGS.get(name)?.default) ?? "";
 }

@@ -1,7 +1,8 @@
-/** Constructs what measures the lag of groups, what finds the open transactions that cause it, and kafka_exporter's metrics. */
+/** Constructs what measures the lag of groups, what finds the open transactions that cause it, and the metrics of findings and of kafka_exporter. */
+import type { Applications } from "../api/applications/applications.ts";
 import { declareExporterMetrics } from "../api/exporter/exporter-metrics.ts";
+import { FindingMetrics } from "../api/findings/finding-metrics.ts";
 import type { LagSources } from "../api/services.ts";
-import type { FetcherSource } from "../group/lag/fetch-probes.ts";
 import { declareLagMetrics } from "../group/lag/lag-metrics.ts";
 import { LagSampler } from "../group/lag/lag-sampler.ts";
 import { OpenTransactions } from "../transaction/open-transactions.ts";
@@ -17,14 +18,16 @@ export function wireLag(
   parts: ServingParts,
   { groups, transactions, shareState, shareOwners }: Coordinators,
   { admin }: Cluster,
-  fetchers: FetcherSource,
-): LagSources | undefined {
+  applications: Applications,
+): (LagSources & { readonly findings: FindingMetrics }) | undefined {
   if (parts.world.startHttpServer === undefined) return undefined;
   const common = { ...toCommonOptions(parts), peers: parts.peers };
   const listShards = () => groups.listShards();
+  const fetchers = applications.fetchPositions;
   const sampler = new LagSampler({ ...common, shareState, shareOwners, listShards, fetchers, history: groups.history });
   declareLagMetrics(common.metrics, sampler);
   if (parts.config.getBoolean("exporter.metrics.enable")) declareExporterMetrics(common.metrics, { ...common, admin, listShards, sampler });
   groups.getSampled = (topicId, partition) => sampler.getPartition(topicId, partition);
-  return { sampler, transactions: new OpenTransactions({ ...common, transactions }) };
+  const sources = { sampler, transactions: new OpenTransactions({ ...common, transactions }) };
+  return { ...sources, findings: new FindingMetrics({ ...common, ...sources, applications, history: groups.history }) };
 }

@@ -349,8 +349,9 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));
   services.add("ended", relay?.zoneStores);
-  const lag = wireLag(parts, coordinators, cluster, server.applications.fetchPositions);
+  const lag = wireLag(parts, coordinators, cluster, server.applications);
   services.add("begun", lag?.sampler);
+  services.add("begun", lag?.findings);
   const stats = wireStats({ ...parts, recovered }, cluster, status, coordinators.groups, lag);
   services.add("handed-over", stats?.sampler);
   services.add("begun", stats?.faults);

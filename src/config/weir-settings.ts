@@ -1,5 +1,6 @@
 /** The settings that Kafka does not have. `settings.ts` joins them with Kafka's. */
 
+import { SILENCED_SETTING } from "./findings/silences.ts";
 import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS, MOST_BROKERS } from "./limits.ts";
 import { REST_PROXY_SETTING } from "./rest-proxy-setting.ts";
 import { type GroupSetting, ours } from "./setting.ts";
@@ -219,6 +220,7 @@ export const WEIR_SETTINGS = [
     "false",
     "Collects client metrics (KIP-714) and shows them in /metrics. `kafka-client-metrics.sh` selects them. See docs/operations.md.",
   ),
+  SILENCED_SETTING,
   ours(
     "exporter.metrics.enable",
     "boolean",

@@ -2,7 +2,7 @@
  * Real clients make the mistakes of `applications/mistakes.ts` at three brokers, all at once. The brokers must name each one's application.
  * Needs Kafka's jars and the Python clients.
  *
- *   bun test/chaos/silent-mistakes.ts [--executable FILE] [--only REGEX] [--minutes 8] [--stay]
+ *   bun test/chaos/silent-mistakes.ts [--executable FILE] [--only REGEX] [--minutes 9] [--stay]
  *
  * --only picks cases by their titles, such as "expired offsets (Java)". With --stay, everything keeps running after the report, until
  * SIGINT or SIGTERM. The run takes its full time, because a wrong finding can come late.
@@ -176,7 +176,7 @@ if (import.meta.main) {
     options: {
       executable: { type: "string", default: weirExecutable },
       only: { type: "string", default: "" },
-      minutes: { type: "string", default: "8" },
+      minutes: { type: "string", default: "9" },
       stay: { type: "boolean", default: false },
     },
   });

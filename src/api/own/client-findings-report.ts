@@ -14,12 +14,13 @@ import {
 } from "../../protocol/clients/client-findings-report.ts";
 import { listMetadataOnly, listOldTimestamps, listUnevenTopics, listWriters, reportWrites } from "../applications/client-signs.ts";
 import { sampleKeys } from "../applications/key-samples.ts";
+import { Silenced } from "../findings/silenced.ts";
 import { PERMISSIONS, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getApplicationVisibility } from "./clients-report.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
-type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "decompress" | "metadata" | "partitions">;
+type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "config" | "decompress" | "metadata" | "partitions">;
 
 /** Only the owner of a shared topic may see how it is written. Its readers may not. */
 const DESCRIBE_OWN_TOPIC: Right = { ...PERMISSIONS[60].topic, isNeverShared: true };
@@ -43,6 +44,12 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
     const oldTimestamps = candidates === undefined ? [] : listOldTimestamps(applications);
     const uneven = candidates === undefined ? [] : listUnevenTopics(applications);
 
+    const silenced = new Silenced(services);
+    const isUnevenSilenced = (name: string): boolean =>
+      silenced
+        .listApplications("topic-uneven")
+        .some(({ topics }) => (topics.get(name) ?? topics.get(findTopic(name)?.topicId ?? ""))?.produced !== undefined);
+
     const partitions: PartitionWritersFields[] = [];
     const untilMs = clock.monotonicMs() + SAMPLES_WITHIN_MS;
     const slices = startReport(services);
@@ -58,14 +65,19 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
       if (slices.isOver) await slices.next();
     }
     return {
-      metadataOnly: takeFirst(metadataOnly.filter(({ application }) => maySee(application))),
-      oldTimestamps: takeFirst(oldTimestamps.filter(({ topic }) => isWanted(topic))).map((each) =>
-        maySee(each.application) ? each : { ...each, application: null },
+      metadataOnly: takeFirst(
+        metadataOnly.filter(({ application }) => maySee(application) && !silenced.hasClient("client-only-metadata", application.clientId)),
       ),
+      oldTimestamps: takeFirst(
+        oldTimestamps.filter(
+          ({ topic, application }) => isWanted(topic) && !silenced.hasClient("topic-old-timestamps", application.clientId),
+        ),
+      ).map((each) => (maySee(each.application) ? each : { ...each, application: null })),
       uneven: takeFirst(uneven.filter(isWanted)),
       isWorking: (request.applications ?? []).map((name) => maySee(name) && applications.find(name)?.isWorking === true),
       writes: (request.topics ?? []).flatMap((name) => {
-        const topic = findTopic(name);
+        // A topic is judged only if all brokers report its writes.
+        const topic = isUnevenSilenced(name) ? undefined : findTopic(name);
         return (topic && reportWrites(applications, topic)) ?? [];
       }),
       partitions,

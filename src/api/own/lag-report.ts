@@ -2,6 +2,7 @@
 
 import { collectInSlices, filterInSlices } from "../../base/collections/in-slices.ts";
 import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
+import { type Grade, gradeGroupFinding, gradeHistoryFinding, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
 import {
   type FindingKind,
   type FindingsRequest,
@@ -19,13 +20,14 @@ import {
   weighTransaction,
 } from "../../protocol/lag/lag-report.ts";
 import { TRANSACTION_OUTCOME_CALL, type TransactionOutcome, type TransactionPlace } from "../../protocol/transaction-abort.ts";
+import { Silenced } from "../findings/silenced.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { listHistoryFindings } from "./group-history.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "groups" | "lag">;
+type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "config" | "groups" | "lag">;
 
 /** The most findings of each kind in one response. */
 const FINDINGS_MAX = 50;
@@ -79,23 +81,28 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
     const mayDescribe = getVisibility(services, context);
     const isWanted = (name: string | undefined): boolean => (topic ?? name) === name && (name === undefined || mayDescribe(name));
     const omitted: Partial<Record<FindingKind, number>> = {};
-    const cut = <Item>(kind: FindingKind, items: readonly Item[]): Item[] => {
+    const silenced = new Silenced(services);
+    const cut = <Item>(kind: FindingKind, items: readonly Item[], grade: (item: Item) => Grade): Item[] => {
       if (items.length > FINDINGS_MAX) omitted[kind] = (omitted[kind] ?? 0) + items.length - FINDINGS_MAX;
-      return items.slice(0, FINDINGS_MAX);
+      const rank = (item: Item): number => Number(grade(item).severity === "info");
+      return items.toSorted((left, right) => rank(left) - rank(right)).slice(0, FINDINGS_MAX);
     };
     const visible = services.lag.sampler
       .listFindings()
       .filter((each) => (group ?? each.group) === each.group && isWanted("topic" in each ? each.topic : undefined))
-      .filter((each) => isAllowed(services, context, PERMISSIONS[60].group, each.group, true));
-    const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind));
+      .filter((each) => !silenced.hasGroupFinding(each) && isAllowed(services, context, PERMISSIONS[60].group, each.group, true));
+    const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind, gradeGroupFinding));
     // With a topic filter, the history of its groups is still needed to decide which of two findings is more informative.
     const named = new Set(group === undefined ? visible.map((each) => each.group) : [group]);
-    const ofHistory = listHistoryFindings(services, context).filter((each) => (group ?? topic) === undefined || named.has(each.group));
-    const history = [...Map.groupBy(ofHistory, toFindingKind)].flatMap(([kind, all]) => cut(kind, all));
+    const ofHistory = listHistoryFindings(services, context).filter(
+      (each) => ((group ?? topic) === undefined || named.has(each.group)) && !silenced.hasHistoryFinding(each),
+    );
+    const history = [...Map.groupBy(ofHistory, toFindingKind)].flatMap(([kind, all]) => cut(kind, all, gradeHistoryFinding));
     const old = group === undefined ? await services.lag.transactions.list(isWanted, OLD_TRANSACTION_MS) : [];
     old.sort((left, right) => right.ageMs - left.ageMs);
     const worst = groupTransactions(old).map((parts) => parts.reduce((a, b) => (weighTransaction(b) > weighTransaction(a) ? b : a)));
-    const transactions = cut("transaction", worst).map((each) => hideProducer(services, context, each));
+    const reported = worst.filter((each) => !silenced.hasTransaction(each));
+    const transactions = cut("transaction", reported, gradeTransaction).map((each) => hideProducer(services, context, each));
     return { groups, history, transactions, omitted, isFiltered: true };
   },
 };

@@ -261,6 +261,39 @@ function addChecklist(cluster: Command, run: Run): void {
     });
 }
 
+const SILENCE_NOTES = `
+Examples:
+  weir cluster silence                                    list the silenced findings
+  weir cluster silence group-stuck --group billing
+  weir cluster silence topic-old-timestamps --client-id backfill
+  weir cluster silence group-stuck --group billing --undo
+
+It changes the setting findings.silenced, and needs DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster.
+\`weir cluster clients --output json\` shows the code of each finding.`;
+
+function addSilence(cluster: Command, run: Run): void {
+  addRemote(cluster, "silence [code]", "stop reporting one kind of finding for a group or an application")
+    .option("--group <id>", "the group")
+    .option("--client-id <id>", "the application's client id; this applies to all users")
+    .option("--undo", "report the finding again", false)
+    .addHelpText("after", SILENCE_NOTES)
+    .action(
+      (code: string | undefined, flags: BrokerFlags & { readonly group?: string; readonly clientId?: string; readonly undo: boolean }) => {
+        const { group, clientId, undo } = flags;
+        const [name, command] = [group ?? clientId, () => import("./clients/silence-command.ts")];
+        if (code === undefined && name === undefined && !undo)
+          return run(flags, async (session) => (await command()).listSilences(session));
+        if (code === undefined || name === undefined || (group !== undefined && clientId !== undefined))
+          throw usage(
+            "a silence needs a code, and either --group or --client-id",
+            "for example: weir cluster silence group-stuck --group billing",
+          );
+        const silence = { code, scope: group === undefined ? "application" : "group", name } as const;
+        return run(flags, async (session) => (await command()).changeSilence(session, silence, undo));
+      },
+    );
+}
+
 export function addClusterSubcommands(program: Command, run: Run): void {
   const cluster = program
     .command("cluster")
@@ -286,6 +319,7 @@ export function addClusterSubcommands(program: Command, run: Run): void {
     .action((flags: BrokerFlags & ClientsOptions) =>
       run(flags, async (session) => (await import("./clients/clients-command.ts")).listClients(session, flags)),
     );
+  addSilence(cluster, run);
   addRemote(cluster, "events", "show broker events: starts, stops, failures and failovers")
     .option("--last <count>", "how many of the newest events to show", parseNumber("--last"), 50)
     .option("--broker <id>", "only the events of this broker", parseNumber("--broker"))

@@ -7,7 +7,7 @@ import type { VitalFields } from "../../protocol/stats-report.ts";
 import { DEGRADATION_OUTLOOKS, judgeRecovered, judgeWaiting, partitionsHave, SIDE_OUTLOOKS } from "./wal-attention.ts";
 
 export interface Attention {
-  /** An error makes the cluster unhealthy, and a warning makes it degraded. */
+  /** An error makes the cluster unhealthy, and a warning makes it degraded. An application's findings do neither. */
   readonly severity: "error" | "warning" | "info";
   /** A stable identifier of the kind of problem. */
   readonly code: string;
@@ -106,15 +106,17 @@ export function judgeCluster({ offlinePartitions, restoring = [], missing, findi
   if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
   for (const [id, { recovered }] of cluster?.vitals ?? []) attention.push(...judgeRecovered(id, recovered));
   const areBrokersWell = attention.every(({ severity }) => severity === "info");
+  // Brokers write the tables, so a table's trouble is the cluster's own.
+  const own = [...attention, ...findings.filter(isAboutTable)].filter(({ severity }) => severity !== "info").sort(bySeverity);
   attention.push(...findings);
   attention.sort(bySeverity);
-  const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
-  const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
+  const reasons = own.map(({ message }) => message);
+  const status = own[0]?.severity === "error" ? "unhealthy" : own.length > 0 ? "degraded" : "healthy";
   if (cluster === undefined)
     return { attention, health: { status: "unknown", headline: "The cluster's health is hidden from you", reasons } };
   const isPartial = status === "healthy" && attention.some(({ code }) => code === "figures-partial");
   const verdict = isPartial ? "The brokers that have responded are healthy" : `The cluster is ${status}`;
-  const headline = areBrokersWell && status !== "healthy" ? nameSufferers(findings) : verdict;
+  const headline = areBrokersWell && !isPartial && findings.some(({ severity }) => severity !== "info") ? nameSufferers(findings) : verdict;
   return { attention, health: { status, headline, reasons } };
 }
 
@@ -129,8 +131,10 @@ function judgeRestoring(topics: readonly string[]): Attention[] {
   });
 }
 
+const isAboutTable = ({ code }: Attention): boolean => code.startsWith("table");
+
 function nameSufferers(findings: readonly Attention[]): string {
-  const areTables = findings.every(({ severity, code }) => severity === "info" || code.startsWith("table"));
+  const areTables = findings.every((each) => each.severity === "info" || isAboutTable(each));
   return `The brokers are healthy, but ${areTables ? "a table" : "an application"} needs attention`;
 }
 

@@ -4,6 +4,7 @@ import { REST_PROXY_MODE, REST_PROXY_SETTING } from "../../config/rest-proxy-set
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
 import {
+  type AlterableConfig,
   incrementalAlterConfigsApi,
   newAlterableConfig,
   newAlterConfigsResource,
@@ -35,7 +36,7 @@ export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "nam
   return source !== "default" || (name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default);
 }
 
-const Operation = { SET: 0, DELETE: 1 } as const;
+const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
 export interface ConfigResource {
   /** The resource's name in messages, such as "topic orders". */
@@ -105,7 +106,6 @@ export async function changeConfigs(
   changes: SettingChanges,
   validateOnly = false,
 ): Promise<void> {
-  const { title, resourceType, resourceName } = resource;
   const configs = changes.map(([name, value]) =>
     newAlterableConfig({
       name,
@@ -113,6 +113,27 @@ export async function changeConfigs(
       configOperation: value === null ? Operation.DELETE : Operation.SET,
     }),
   );
+  await alterConfigs(client, resource, configs, validateOnly);
+}
+
+/** The broker edits the list, so the items that others add meanwhile stay. */
+export function changeListConfig(
+  client: KafkaClient,
+  resource: ConfigResource,
+  name: string,
+  operation: "APPEND" | "SUBTRACT",
+  items: readonly string[],
+): Promise<void> {
+  return alterConfigs(client, resource, [newAlterableConfig({ name, value: items.join(), configOperation: Operation[operation] })], false);
+}
+
+async function alterConfigs(
+  client: KafkaClient,
+  resource: ConfigResource,
+  configs: AlterableConfig[],
+  validateOnly: boolean,
+): Promise<void> {
+  const { title, resourceType, resourceName } = resource;
   const resources = [newAlterConfigsResource({ resourceType, resourceName, configs })];
   const request = newIncrementalAlterConfigsRequest({ resources, validateOnly });
   const [answer] = (await (await connect(client, resource)).request(incrementalAlterConfigsApi, request)).responses;

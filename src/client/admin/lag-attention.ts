@@ -1,6 +1,7 @@
 /** Reads the findings about groups and transactions. The brokers detect them in the background, and filter them by the client's ACLs. */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
+import { dropExplained, GROUP_CODES, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 import {
   countHeldBack,
@@ -16,7 +17,7 @@ import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { tryInTime } from "./ask-brokers.ts";
 import type { Attention } from "./attention.ts";
-import { describeGroupFinding, GROUP_CODES } from "./findings/describe-group-findings.ts";
+import { describeGroupFinding } from "./findings/describe-group-findings.ts";
 import { describeHistoryFinding } from "./findings/describe-history-findings.ts";
 import type { FindingFilter } from "./findings/finding.ts";
 import { countOf, quote } from "./findings/finding-words.ts";
@@ -60,7 +61,7 @@ export function judgeLag(reports: readonly LagFindings[], { group, topic }: Find
     .filter((each) => group === undefined && (topic === undefined || each.topic === topic))
     .sort((left, right) => weighTransaction(right) - weighTransaction(left) || comparePartitions(left, right));
   const ofGroups = describeGroups(
-    reports.flatMap((report) => report.groups).filter(({ kind }) => kind in GROUP_CODES),
+    reports.flatMap((report) => report.groups).filter(isKnown),
     reports.flatMap((report) => report.history ?? []),
   ).filter((each) => (group === undefined || each.group === group) && (topic === undefined || each.topic === topic));
   const omitted = new Map<string, number>();
@@ -71,21 +72,15 @@ export function judgeLag(reports: readonly LagFindings[], { group, topic }: Find
   return shortenFindings([...groupTransactions(open).map(([first]) => describeTransaction(first!)), ...ofGroups], shown, omitted);
 }
 
-/** A group's offsets and its history often show the same trouble. The finding that says more about its cause stays. */
+/** Other releases have other rules. */
+const isKnown = (finding: GroupFindingFields): boolean =>
+  finding.kind in GROUP_CODES && (finding.kind !== "rebalancing" || "restarts" in finding);
+
 function describeGroups(ofOffsets: readonly GroupFindingFields[], ofHistory: readonly HistoryFindingFields[]): UnnamedFinding[] {
-  const rebalancing = ofHistory.filter(({ kind }) => kind !== "offsets-expired");
-  const slow = new Set(rebalancing.filter((each) => each.kind === "rebalances" && each.pattern === "slow").map(({ group }) => group));
-  const restarting = new Set(ofOffsets.filter((each) => "restarts" in each && !slow.has(each.group)).map(({ group }) => group));
-  const explained = new Set(rebalancing.map(({ group }) => group).filter((group) => !restarting.has(group)));
   const weightOf = (finding: GroupFindingFields): number => (finding.kind === "deleted" ? finding.records : finding.forMs);
-  const isRepeated = ({ kind, group }: GroupFindingFields): boolean =>
-    (kind === "rebalancing" && explained.has(group)) || (kind === "stuck" && slow.has(group));
   return [
-    ...ofHistory
-      .filter((each) => each.kind !== "rebalances" || each.pattern === "fencing" || !restarting.has(each.group))
-      .map((each) => ({ ...describeHistoryFinding(each), clientIds: each.member === null ? [] : [each.member.clientId] })),
-    ...ofOffsets
-      .filter((each) => !isRepeated(each))
+    ...ofHistory.map((each) => ({ ...describeHistoryFinding(each), clientIds: each.member === null ? [] : [each.member.clientId] })),
+    ...dropExplained(ofOffsets, ofHistory)
       .sort((left, right) => weightOf(right) - weightOf(left) || (left.group < right.group ? -1 : 1))
       .map((each) => ({ ...describeGroupFinding(each), clientIds: each.clients?.map(({ clientId }) => clientId) })),
   ];
@@ -105,10 +100,9 @@ function describeTransaction(open: OpenTransactionFields): Attention {
   const { state, topic, partition, transactionalId } = open;
   const { remedy, command } = adviseOnTransaction(open);
   return {
-    severity: "warning",
-    code: state === "hanging" ? "transaction-hanging" : "transaction-old",
+    ...gradeTransaction(open),
     message: describeOpenTransaction(open),
-    remedy: command === null ? remedy : `${remedy} To abort it, run: ${command}`,
+    remedy: state === "hanging" ? `${remedy} To abort it, run: ${command}` : remedy,
     broker: null,
     topic,
     partition,

@@ -53,12 +53,15 @@ export async function countOfflinePartitions(client: KafkaClient, topics: readon
   return found.flatMap(({ partitions }) => partitions).filter(({ leaderId }) => leaderId < 0).length;
 }
 
-/** The command names no transactional id, so it has no text that a client has chosen, and cannot end a later transaction. */
+/**
+ * The command names no transactional id, so it has no text that a client has chosen, and cannot end a later transaction. Texts offer it only
+ * for a hanging transaction, because the producer of an ongoing one may still commit.
+ */
 export function adviseOnTransaction(open: OpenTransactionFields): { readonly remedy: string; readonly command: string | null } {
   const command = `weir transaction abort --topic ${open.topic} --partition ${open.partition} --offset ${open.firstOffset}`;
   switch (open.state) {
     case "ongoing":
-      return { remedy: "Let its producer commit, or restart the producer. An abort discards the records of the transaction.", command };
+      return { remedy: "That is normal for a producer that commits seldom. If it should have committed by now, read its log.", command };
     case "hanging":
       return { remedy: "No coordinator knows it, so it never times out. An abort discards the records of the transaction.", command };
     case "ending":

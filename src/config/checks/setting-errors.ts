@@ -5,6 +5,7 @@
 
 import { LISTENER_LIMITS, listenerKeyOf } from "../accept-limits.ts";
 import type { Config } from "../config.ts";
+import { findSilencesError, SILENCED } from "../findings/silences.ts";
 import { KAFKA_GROUP_SETTINGS } from "../kafka-group-settings.ts";
 import type { KafkaSettingName } from "../kafka-settings.ts";
 import { REST_PROXY_MODE } from "../rest-proxy-setting.ts";
@@ -101,8 +102,10 @@ export function findBrokerConfigError(config: Config, configs: ReadonlyMap<strin
   if (!isForOne && perBroker.length > 0) {
     return `Cannot update these configs at default cluster level, broker id must be specified: ${showSet(perBroker)}`;
   }
-  const shared = isForOne ? ["zone.relay", REST_PROXY_MODE].find((name) => configs.has(name)) : undefined;
+  const shared = isForOne ? ["zone.relay", REST_PROXY_MODE, SILENCED].find((name) => configs.has(name)) : undefined;
   if (shared !== undefined) return `All brokers must agree on ${shared}. Set it for the whole cluster, without a broker id.`;
+  const ofSilences = findSilencesError(splitList(configs.get(SILENCED) ?? ""));
+  if (ofSilences !== undefined) return `Invalid value for configuration ${SILENCED}: ${ofSilences}`;
   const secrets = names.filter(isSecret);
   if (secrets.length > 0) {
     const reason = "This server stores no passwords or keys in its metadata. Set them in the configuration file of each broker";

@@ -38,6 +38,11 @@ interface KeptDeparture extends Departure {
   rebalance: Rebalance | undefined;
   /** A join on this connection is the return of the same process. So is a join with the same member id. */
   readonly connectionId: number | undefined;
+  /**
+   * Whether a return on that connection can show a poll timeout. KafkaJS has none. It loses its session, and returns on the same connection
+   * with another member id.
+   */
+  readonly mayTimeOutHere: boolean;
   /** What a later request of the same process would prove. */
   suspicion: "poll-timeout" | "still-running" | undefined;
 }
@@ -101,11 +106,11 @@ export class RebalanceLog {
   /** Returns the departure that this join has shown to be a poll timeout. */
   noteArrival(memberId: string, connectionId: number | undefined): Departure | undefined {
     const nowMs = this.#clock.monotonicMs();
-    this.#rules.noteMembersChanged(nowMs);
     const former = this.#departures.findLast(
       (each) => each.member.memberId === memberId || (connectionId !== undefined && each.connectionId === connectionId),
     );
-    if (former?.suspicion !== "poll-timeout") return undefined;
+    this.#rules.noteJoin(former?.cause === "session-timeout", nowMs);
+    if (former?.suspicion !== "poll-timeout" || !(former.mayTimeOutHere || former.member.memberId === memberId)) return undefined;
     former.suspicion = undefined;
     former.cause = "poll-timeout";
     noteTimeout(former);
@@ -129,8 +134,8 @@ export class RebalanceLog {
       reason,
       joinedMs,
       leftMs,
-      // KafkaJS has no poll timeout. It loses its session, and returns on the same connection with another member id.
-      connectionId: hasLeft || member.groupInstanceId !== undefined ? connectionId : undefined,
+      connectionId,
+      mayTimeOutHere: hasLeft || member.groupInstanceId !== undefined,
       topics,
       rebalance: undefined,
       suspicion: mayBeSlow ? "poll-timeout" : cause === "replaced" && member.membership !== undefined ? "still-running" : undefined,

@@ -28,6 +28,8 @@ const REJOIN_SPAN_MS = 45_000;
 /** The minimum time for which a finding stays after its last event. It also stays for twice the usual interval between events. */
 const KEPT_MS = 3 * MINUTE_MS;
 
+type Harm = NonNullable<Extract<HistoryFindingFields, { kind: "rebalances" }>["harm"]>;
+
 interface Link {
   readonly startMs: number;
   readonly endMs: number;
@@ -42,6 +44,7 @@ class Series {
   lastMs: number;
   count = 0;
   isOneClient = true;
+  harm: Harm | undefined;
   /** The series is reported as a finding until this time. */
   reportedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -79,9 +82,16 @@ export class RebalanceRules {
   readonly #series: Partial<Record<RebalancePattern, Series>> = {};
   /** The monotonic time at which a member last joined or left. */
   #membersChangedMs = Number.NEGATIVE_INFINITY;
+  #joinedMs = Number.NEGATIVE_INFINITY;
 
   noteMembersChanged(nowMs: number): void {
     this.#membersChangedMs = nowMs;
+  }
+
+  /** `wasRemovedAlive` says that a member has lost its session on the connection of this join. */
+  noteJoin(wasRemovedAlive: boolean, nowMs: number): void {
+    this.#membersChangedMs = this.#joinedMs = nowMs;
+    if (wasRemovedAlive && this.#series.expiring !== undefined) this.#series.expiring.harm = "removed-alive";
   }
 
   /** Call it while the group still has the member. `waitedMs` is the age of the group's rebalance. */
@@ -98,7 +108,11 @@ export class RebalanceRules {
       const isHarmless = membership.committedMs !== undefined && group.size === 1;
       if (isHarmless || heardMs - joinedMs > SHORT_LIFE_MS) return;
       const series = this.#add("expiring", departure, { startMs: joinedMs, endMs: heardMs }, leftMs, CHAIN_GAP_MS);
-      if (series.hasLinks(TIMES)) series.report();
+      if (!series.hasLinks(TIMES)) return;
+      series.report();
+      // The workers of a job that ends without closing expire together, and delay nobody.
+      const haveOthersWaited = this.#joinedMs > heardMs || group.hasMemberBefore(series.links.at(-TIMES)!.startMs);
+      if (haveOthersWaited && group.protocolType !== "share") series.harm ??= "others-waited";
     }
   }
 
@@ -146,9 +160,10 @@ export class RebalanceRules {
     for (const pattern of PATTERNS) {
       const series = this.#series[pattern];
       if (series === undefined || nowMs > series.reportedUntilMs) continue;
-      const { last, count, firstMs, isOneClient } = series;
+      const { last, count, firstMs, isOneClient, harm } = series;
       const { member, cause, reason } = last;
-      return { kind: "rebalances", group, pattern, member, cause, reason, count, forMs: Math.round(nowMs - firstMs), isOneClient };
+      const forMs = Math.round(nowMs - firstMs);
+      return { kind: "rebalances", group, pattern, member, cause, reason, count, forMs, isOneClient, ...(harm && { harm }) };
     }
     return undefined;
   }

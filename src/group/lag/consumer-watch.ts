@@ -100,6 +100,7 @@ export class ConsumerWatch {
     for (const { consumed, consumer, position, isNew, fetchers, bounds } of results) {
       const client = toClientFields(consumer);
       const known = consumer.mayHaveMoved && fetchers?.length === 0 ? null : fetchers;
+      if (position?.stall !== undefined) position.stall.pollIntervalMs = consumer.rebalanceTimeoutMs;
       position?.stall?.note(client, known, position.offset, position.partition.stableEnd, nowMs);
       const probed = { topic: consumed[1], partition: consumed[2], client, fetchers: fetchers ?? [], bounds };
       if (isNew) fresh.push(probed);

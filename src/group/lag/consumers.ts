@@ -20,6 +20,8 @@ export interface Consumer {
    * first process.
    */
   readonly mayHaveMoved?: boolean;
+  /** Consumers send their `max.poll.interval.ms`. */
+  readonly rebalanceTimeoutMs: number;
   readonly topics: readonly string[];
   /** The assigned partitions, by topic name. */
   readonly assigned: ReadonlyMap<string, readonly number[]>;
@@ -43,32 +45,33 @@ function listClassic({ usesConsumerProtocol, protocolName, roster }: ClassicGrou
   for (const member of roster.all()) {
     const [topics, assignment] = [readSubscribedTopics(metadataOf(member, protocolName)), readAssignment(member.assignment)];
     if (topics === undefined || assignment === undefined) return [];
-    const { clientId, clientHost, groupInstanceId } = member;
-    consumers.push({ clientId, clientHost, mayHaveMoved: groupInstanceId !== undefined, topics, assigned: assignment.partitions });
+    const { clientId, clientHost, groupInstanceId, rebalanceTimeoutMs } = member;
+    const mayHaveMoved = groupInstanceId !== undefined;
+    consumers.push({ clientId, clientHost, mayHaveMoved, rebalanceTimeoutMs, topics, assigned: assignment.partitions });
   }
   return consumers;
 }
 
 function listMembers(group: ConsumerGroup, image: Pick<ImageView, "getTopicById">): Consumer[] {
-  return Array.from(group.members(), ({ subscription: { clientId, clientHost, topics, pattern }, progress }) => {
+  return Array.from(group.members(), ({ subscription: { clientId, clientHost, rebalanceTimeoutMs, topics, pattern }, progress }) => {
     const assigned = new Map<string, readonly number[]>();
     for (const [topicId, partitions] of progress.assigned) {
       const name = image.getTopicById(topicId)?.name;
       if (name !== undefined) assigned.set(name, [...partitions.keys()]);
     }
-    return { clientId, clientHost, topics: [...topics, ...(group.patterns().get(pattern)?.topics ?? [])], assigned };
+    return { clientId, clientHost, rebalanceTimeoutMs, topics: [...topics, ...(group.patterns().get(pattern)?.topics ?? [])], assigned };
   });
 }
 
 function listThreads(group: StreamsGroup): Consumer[] {
   const inputs = new Map(group.topology?.subtopologies.map((part) => [part.subtopologyId, listInputs(part)]));
   const topics = [...inputs.values()].flat();
-  return Array.from(group.members(), ({ subscription: { clientId, clientHost }, progress }) => {
+  return Array.from(group.members(), ({ subscription: { clientId, clientHost, rebalanceTimeoutMs }, progress }) => {
     const assigned = new Map<string, number[]>();
     for (const task of progress.assigned.active.keys()) {
       const { subtopologyId, partition } = splitTaskId(task);
       for (const topic of inputs.get(subtopologyId) ?? []) assigned.getOrInsertComputed(topic, () => []).push(partition);
     }
-    return { clientId, clientHost, topics, assigned };
+    return { clientId, clientHost, rebalanceTimeoutMs, topics, assigned };
   });
 }

@@ -33,6 +33,8 @@ export class Position {
   hasMoved = false;
   /** How long the previous offset had been stalled. */
   waitedMs = 0;
+  /** The age of the oldest unread record at the previous measurement. */
+  formerLagMs = 0;
   /** Set while the offset does not move, although members could read the next record. */
   stall: Stall | undefined;
   /** The monotonic time since which a record has waited for members that make no progress. */

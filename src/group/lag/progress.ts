@@ -1,6 +1,6 @@
 /**
- * Judges the stalled partitions of one group. It learns how often the group commits, so a sink that commits every ten minutes is
- * not stuck, and a consumer that used to commit every few seconds is. No IO. `nowMs` is monotonic.
+ * Judges the stalled partitions of one group in one topic. It learns how long the group needs for a record. So a retry topic with a delay of
+ * ten minutes gets no warning, and a consumer that used to commit within seconds does. No IO. `nowMs` is monotonic.
  */
 import { type GroupFindingFields, STUCK_MS, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
 import type { GroupHistory } from "../history/group-history.ts";
@@ -8,11 +8,12 @@ import type { Departure } from "../history/history-types.ts";
 import type { Position } from "./position.ts";
 import { RETRYING_MS, Stall } from "./stall.ts";
 
-/**
- * A group commits promptly if its offsets have moved in PROMPT_MOVES measurements, and no record has waited for PROMPT_MS before a commit.
- */
-const PROMPT_MOVES = 18;
+/** The habits of a group are known when its offsets have moved in this number of measurements. */
+const HABIT_MOVES = 18;
+/** A group with habits commits promptly if no record has waited this long for a commit. */
 const PROMPT_MS = 60_000;
+/** The longest wait counts as a habit for this long. So one outage does not hide the next for ever, and a weekly job keeps its habit. */
+const HABIT_MS = 8 * 86_400_000;
 /** A stuck partition is reported only while the last probe of its fetches is at most this old. */
 const PROBE_AGE_MS = 180_000;
 /** From this number of commits on, it is no coincidence that a group commits the last record's own offset instead of the next one. */
@@ -26,7 +27,7 @@ const RESTARTING_MS = 60_000;
  * The longest time between two restarts of a crash loop. Kubernetes waits up to five minutes before it restarts a consumer that keeps
  * crashing.
  */
-export const RESTART_MS = 360_000;
+const RESTART_MS = 360_000;
 
 export type DepartureSource = Pick<GroupHistory, "listDepartures">;
 
@@ -37,6 +38,7 @@ export interface Circumstances {
   readonly isRead: (topic: string) => boolean;
   readonly history: DepartureSource;
   readonly nowMs: number;
+  readonly wallMs: number;
 }
 
 type Kind = "restarts" | "stuck" | "commits-too-low" | "not-committing";
@@ -45,13 +47,16 @@ const KINDS: readonly Kind[] = ["restarts", "stuck", "commits-too-low", "not-com
 
 export class Progress {
   /** When an offset was last seen to move. */
-  movedMs = Number.NEGATIVE_INFINITY;
+  #movedMs = Number.NEGATIVE_INFINITY;
   #moves = 0;
-  /** The longest stall that a commit has ended. */
+  /** The longest stall that a commit has ended, and when that was. */
   #longestWaitMs = 0;
+  #longestWaitAtMs = 0;
+  /** The age of the records that the latest commits have passed. A busy retry topic never stalls, but its records are as old as its delay. */
+  #lastAgeMs = 0;
   #shortCommits = 0;
 
-  /** Call it for each topic after each measurement. */
+  /** Call it after each measurement. */
   judge(positions: readonly Position[], circumstances: Circumstances): GroupFindingFields | undefined {
     let worst: { kind: Kind; position: Position; count: number } | undefined;
     for (const position of positions) {
@@ -66,16 +71,36 @@ export class Progress {
   }
 
   get #isPrompt(): boolean {
-    return this.#moves >= PROMPT_MOVES && this.#longestWaitMs < PROMPT_MS;
+    return this.#moves >= HABIT_MOVES && this.#longestWaitMs < PROMPT_MS;
   }
 
-  #follow(position: Position, { topic, isRead, nowMs }: Circumstances): void {
+  get #usualMs(): number {
+    return Math.max(this.#longestWaitMs, this.#lastAgeMs);
+  }
+
+  /** Whether a wait exceeds the member's own timeout, and twice what the group has ever needed. */
+  #isOverdue({ pollIntervalMs }: Stall, waitedMs: number): boolean {
+    return this.#moves >= HABIT_MOVES && waitedMs >= Math.max(STUCK_MS, pollIntervalMs, 2 * this.#usualMs);
+  }
+
+  #learn({ waitedMs, formerLagMs }: Position, nowMs: number): void {
+    if (this.#movedMs !== nowMs) {
+      this.#moves++;
+      this.#lastAgeMs = 0;
+    }
+    this.#movedMs = nowMs;
+    this.#lastAgeMs = Math.max(this.#lastAgeMs, formerLagMs);
+    if (waitedMs < this.#longestWaitMs && nowMs - this.#longestWaitAtMs < HABIT_MS) return;
+    this.#longestWaitMs = waitedMs;
+    this.#longestWaitAtMs = nowMs;
+  }
+
+  #follow(position: Position, { topic, isRead, nowMs, wallMs }: Circumstances): void {
     if (position.hasMoved) {
-      if (this.movedMs !== nowMs) this.#moves++;
-      this.movedMs = nowMs;
-      this.#longestWaitMs = Math.max(this.#longestWaitMs, position.waitedMs);
+      this.#learn(position, nowMs);
       if (position.lag === 0) this.#shortCommits = 0;
     }
+    position.formerLagMs = position.getLagMs(wallMs) ?? 0;
     if (position.next === undefined || position.hasMoved || !position.isReadable) {
       position.stall = position.stuckSinceMs = undefined;
       return;
@@ -96,7 +121,11 @@ export class Progress {
     const forMs = nowMs - stall.sinceMs;
     if (forMs >= RESTARTING_MS && listRestarts(stall, circumstances).length >= RESTARTS_MIN) return "restarts";
     if (position.stuckSinceMs === undefined || nowMs - stall.probedMs > PROBE_AGE_MS) return undefined;
-    if (nowMs - position.stuckSinceMs >= (stall.retry === undefined ? STUCK_MS : RETRYING_MS)) return "stuck";
+    const patienceMs = Math.max(
+      stall.retry === undefined ? Math.max(STUCK_MS, stall.pollIntervalMs) : RETRYING_MS,
+      2 * this.#longestWaitMs,
+    );
+    if (nowMs - position.stuckSinceMs >= patienceMs) return "stuck";
     if (!stall.isFollowing) return undefined;
     if (stall.isShort && position.lag === 1)
       return forMs >= (this.#shortCommits >= SHORT_COMMITS ? SHORT_MS : STUCK_MS) ? "commits-too-low" : undefined;
@@ -109,14 +138,19 @@ export class Progress {
     const { client, cause, retry, fetchOffset, sinceMs } = stall;
     const clients = client === undefined ? [] : [client];
     const found = { group, clients, topic, partition: position.partition.place[1], offset: position.next!, forMs: nowMs - sinceMs };
+    const weigh = (waitedMs: number) => this.#isOverdue(stall, waitedMs) && { usualMs: Math.round(this.#usualMs) };
     switch (kind) {
       case "restarts": {
         const restarts = listRestarts(stall, circumstances);
         const { clientId, host } = restarts.at(-1)!.member;
-        return { kind: "rebalancing", ...found, clients: [{ clientId, host }], partitions, restarts: restarts.length };
+        const overdue = weigh(restarts.at(-1)!.leftMs - restarts[0]!.joinedMs);
+        return { kind: "rebalancing", ...found, clients: [{ clientId, host }], partitions, restarts: restarts.length, ...overdue };
       }
-      case "stuck":
-        return { kind, ...found, offset: retry?.offset ?? found.offset, partitions, ...(cause && { cause }) };
+      case "stuck": {
+        // A member that goes on fetching may be a sink that commits by size. Unknown fetches prove nothing.
+        const overdue = cause !== undefined && cause.kind !== "no-commit" && weigh(nowMs - position.stuckSinceMs!);
+        return { kind, ...found, offset: retry?.offset ?? found.offset, partitions, ...(cause && { cause }), ...overdue };
+      }
       case "commits-too-low":
         return { kind, ...found, count: this.#shortCommits };
       case "not-committing":

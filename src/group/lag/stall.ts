@@ -40,6 +40,8 @@ export class Stall {
   /** When the member's fetches were last probed. */
   probedMs = Number.NEGATIVE_INFINITY;
   client: GroupClientFields | undefined;
+  /** The time that the member allows itself between two polls. It is 0 until a member has had the partition. */
+  pollIntervalMs = 0;
   /** The highest offset that the member fetched at the last probe, or undefined if no fetch was seen. */
   fetchOffset: number | undefined;
   /** The member goes on fetching new records. */

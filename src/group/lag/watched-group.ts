@@ -1,10 +1,10 @@
 /** The lag of one group by topic, and its problems, such as being stuck. No IO. */
-import { type GroupFindingFields, STUCK_MS } from "../../protocol/lag/lag-report.ts";
+import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
 import type { AnyGroup } from "../any-group.ts";
 import { readGroupTopics } from "../classic/subscription.ts";
 import type { ConsumerWatch } from "./consumer-watch.ts";
 import type { WatchedTopic } from "./position.ts";
-import { type DepartureSource, Progress, RESTART_MS } from "./progress.ts";
+import { type DepartureSource, Progress } from "./progress.ts";
 
 /** The lag of a group in one topic. */
 export interface TopicLag {
@@ -23,14 +23,6 @@ export const byLongestLag = (left: TopicLag, right: TopicLag): number => (right.
 const ABANDONED_MS = 86_400_000;
 /** A loss is reported for this long after the group has committed an offset beyond it. */
 const LOSS_KEPT_MS = 3_600_000;
-/**
- * A group has settled after this long without a rebalance. A group whose offsets have moved within this time works in spite of its
- * rebalances.
- */
-const CALM_MS = 60_000;
-/** The number of departures from which a group counts as being in a crash loop. */
-const CRASH_LOOP_DEPARTURES = 3;
-const REBALANCING: ReadonlySet<string> = new Set(["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"]);
 
 /** Returns the highest lag. It is undefined if there is none, or if all known lags are 0 and another one is unknown. */
 export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number | undefined {
@@ -42,19 +34,21 @@ export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number 
   return greatest < 0 || (greatest === 0 && hasUnknown) ? undefined : greatest;
 }
 
+/** Habits belong to a group in one topic, because a group often reads a topic promptly and its retry topic late. */
+const habits = new WeakMap<WatchedTopic, Progress>();
+
+/** A topic gets its entry when the group first moves or lags there. */
+function getProgress(watched: WatchedTopic): Progress | undefined {
+  const isActive = watched.positions.some(({ hasMoved, next }) => hasMoved || next !== undefined);
+  return isActive ? habits.getOrInsertComputed(watched, () => new Progress()) : habits.get(watched);
+}
+
 export class WatchedGroup {
   readonly groupId: string;
   /** The topics by name. */
   readonly topics = new Map<string, WatchedTopic>();
   findings: readonly GroupFindingFields[] = [];
   consumers: ConsumerWatch | undefined;
-  readonly #progress = new Progress();
-  #epoch: number | undefined;
-  /** This time and the next one are monotonic. */
-  #firstRebalanceMs = 0;
-  #lastRebalanceMs = Number.NEGATIVE_INFINITY;
-  /** How often all members have left while a record waited and no offset moved. The times are monotonic. */
-  #departures: { count: number; readonly firstMs: number; lastMs: number } | undefined;
 
   constructor(groupId: string) {
     this.groupId = groupId;
@@ -89,23 +83,12 @@ export class WatchedGroup {
       const { positions } = watched;
       watched.hasBegun ||= isEmpty;
       // The start offset of a share group stands still while a record is delayed or locked.
-      const found = group.kind !== "share" && this.#progress.judge(positions, { group: this.groupId, topic, isRead, history, nowMs });
+      const progress = group.kind === "share" ? undefined : getProgress(watched);
+      const found = progress?.judge(positions, { group: this.groupId, topic, isRead, history, nowMs, wallMs });
       if (found && !isExplained(found, findings)) findings.push(found);
       this.#findLoss(topic, positions, isRead, nowMs, wallMs, findings);
     }
-    const epoch = group.kind === "classic" ? group.generation : group.epoch;
-    const hasNewEpoch = epoch !== (this.#epoch ?? epoch);
-    this.#epoch = epoch;
-    const isRebalancing = REBALANCING.has(group.state) || (hasNewEpoch && !isEmpty);
-    const forMs =
-      group.kind === "share"
-        ? 0
-        : Math.max(this.#measureRebalances(isRebalancing, nowMs), this.#measureCrashLoop(hasNewEpoch && isEmpty, nowMs));
-    const isEndless =
-      forMs >= STUCK_MS && nowMs - this.#progress.movedMs >= CALM_MS && !findings.some(({ kind }) => kind === "rebalancing");
-    this.findings = isEndless
-      ? [{ kind: "rebalancing", group: this.groupId, forMs }, ...findings.filter(({ kind }) => kind !== "stuck")]
-      : findings;
+    this.findings = findings;
   }
 
   #findLoss(
@@ -116,41 +99,17 @@ export class WatchedGroup {
     wallMs: number,
     findings: GroupFindingFields[],
   ): void {
-    let [records, hasGoneOn, lastCommitMs] = [0, true, 0];
+    let [records, hasGoneOn, isFetched, lastCommitMs] = [0, true, true, 0];
     for (const position of positions) {
       lastCommitMs = Math.max(lastCommitMs, position.committedAtMs ?? 0);
       if (nowMs - (position.loss?.passedMs ?? nowMs) > LOSS_KEPT_MS) position.loss = undefined;
       if (position.loss === undefined) continue;
       records += position.lostRecords;
       hasGoneOn &&= position.loss.passedMs !== undefined;
+      isFetched &&= position.loss.passedMs !== undefined || position.stall?.isFollowing === true;
     }
     if (records > 0 && (wallMs - lastCommitMs < ABANDONED_MS || isRead(topic)))
-      findings.push({ kind: "deleted", group: this.groupId, topic, records, hasGoneOn });
-  }
-
-  /** Returns how long the group has been rebalancing without settling. */
-  #measureRebalances(isRebalancing: boolean, nowMs: number): number {
-    if (isRebalancing) {
-      if (nowMs - this.#lastRebalanceMs > CALM_MS) this.#firstRebalanceMs = nowMs;
-      this.#lastRebalanceMs = nowMs;
-    }
-    return nowMs - this.#lastRebalanceMs > CALM_MS ? 0 : this.#lastRebalanceMs - this.#firstRebalanceMs;
-  }
-
-  /**
-   * Returns how long members have joined and left without progress. A consumer that crashes at its first record is rarely a member during a
-   * sample.
-   */
-  #measureCrashLoop(hasBeenLeft: boolean, nowMs: number): number {
-    const known = this.#departures;
-    if (known !== undefined && (this.#progress.movedMs >= known.firstMs || nowMs - known.lastMs > RESTART_MS)) this.#departures = undefined;
-    if (hasBeenLeft && [...this.topics.values()].some(({ positions }) => positions.some(({ isReadable }) => isReadable))) {
-      this.#departures ??= { count: 0, firstMs: nowMs, lastMs: nowMs };
-      this.#departures.count++;
-      this.#departures.lastMs = nowMs;
-    }
-    const { count = 0, firstMs = 0, lastMs = 0 } = this.#departures ?? {};
-    return count < CRASH_LOOP_DEPARTURES ? 0 : lastMs - firstMs;
+      findings.push({ kind: "deleted", group: this.groupId, topic, records, hasGoneOn, isBehind: !isFetched && isRead(topic) });
   }
 }
 
@@ -159,7 +118,5 @@ type IsRead = (topic: string) => boolean;
 /** A stalled partition is not reported as stuck if another finding says that no member reads it. */
 function isExplained(found: GroupFindingFields, others: readonly GroupFindingFields[]): boolean {
   if (found.kind !== "stuck" || found.cause !== undefined) return false;
-  return others.some(
-    (each) => (each.kind === "unassigned" || (each.kind === "shared" && each.unassigned > 0)) && each.topic === found.topic,
-  );
+  return others.some((each) => each.kind === "unassigned" && each.topic === found.topic);
 }

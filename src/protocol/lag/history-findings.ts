@@ -26,6 +26,11 @@ export type HistoryFindingFields = { readonly group: string } & (
       readonly forMs: number;
       /** It was the same client id each time. */
       readonly isOneClient: boolean;
+      /**
+       * What the pattern "expiring" has cost. "removed-alive": a removed member has come back on its connection. "others-waited": other
+       * members had to wait for the end of its session. Earlier releases leave it out.
+       */
+      readonly harm?: "removed-alive" | "others-waited";
     }
   /** One rebalance waits for `member`. */
   | { readonly kind: "waiting"; readonly member: GroupMemberFields; readonly forMs: number }

@@ -7,7 +7,7 @@ import type { HistoryFindingFields } from "./history-findings.ts";
 
 /** The age from which an open transaction is reported as a finding. It is the producers' default transaction timeout. */
 export const OLD_TRANSACTION_MS = 60_000;
-/** The time without progress after which a group is reported. It is the default `max.poll.interval.ms`. */
+/** The least time without progress after which a group is reported. Its own `max.poll.interval.ms` and its habits extend it. */
 export const STUCK_MS = 300_000;
 /** The time without a commit after which a group that keeps fetching is reported. Sinks often commit only a few times an hour. */
 export const UNCOMMITTED_MS = 3_600_000;
@@ -125,30 +125,38 @@ interface WaitingRecord {
   readonly forMs: number;
 }
 
-/**
- * `clients` lists the members that the finding is about. Earlier releases leave them out, and know only "rebalancing", "stuck" and
- * "deleted".
- */
-export type GroupFindingFields = { readonly group: string; readonly clients?: readonly GroupClientFields[] } & (
-  | { readonly kind: "rebalancing"; readonly forMs: number }
+/** A record that waits although the group has, or has had, members. `partitions` counts the partitions with such records. */
+interface StalledRecord extends WaitingRecord {
+  readonly partitions: number;
   /**
-   * `restarts` members have joined and left, one after the other, while records waited. `partitions` counts the partitions with such
-   * records.
+   * Set only if the wait is far outside the group's habits and timeouts. It is the longest time that the group has needed for a record of
+   * the topic. Earlier releases leave it out.
    */
-  | ({ readonly kind: "rebalancing"; readonly partitions: number; readonly restarts: number } & WaitingRecord)
+  readonly usualMs?: number;
+}
+
+/**
+ * `clients` lists the members that the finding is about. Earlier releases may leave them out, and also send kinds that are no longer
+ * findings.
+ */
+export type GroupFindingFields = {
+  readonly group: string;
+  readonly clients?: readonly GroupClientFields[];
+} & /** `restarts` members have joined and left, one after the other, while records waited. */
+(
+  | ({ readonly kind: "rebalancing"; readonly restarts: number } & StalledRecord)
   /** Without `cause`, the fetches are not known. */
-  | ({ readonly kind: "stuck"; readonly partitions: number; readonly cause?: StuckCause } & WaitingRecord)
-  /** `hasGoneOn`: the group has committed offsets beyond the deleted records since. */
-  | { readonly kind: "deleted"; readonly topic: string; readonly records: number; readonly hasGoneOn: boolean }
+  | ({ readonly kind: "stuck"; readonly cause?: StuckCause } & StalledRecord)
+  /**
+   * `hasGoneOn`: the group has committed offsets beyond the deleted records since. `isBehind`: members read the topic now, and are not
+   * known to have fetched those records. Earlier releases leave it out.
+   */
+  | { readonly kind: "deleted"; readonly topic: string; readonly records: number; readonly hasGoneOn: boolean; readonly isBehind?: boolean }
   /** `count`: how often the group has committed the last record's own offset. */
   | ({ readonly kind: "commits-too-low"; readonly count: number } & WaitingRecord)
   /** `offset` null: the group has no offsets at all. */
   | ({ readonly kind: "not-committing"; readonly offset: number | null; readonly fetchOffset: number } & Omit<WaitingRecord, "offset">)
-  /**
-   * Two `clients` seem to be different applications. `unassigned` counts the partitions of `topic` that nobody reads. If it is 0, both
-   * subscribe to `topic`.
-   */
-  | { readonly kind: "shared"; readonly topic?: string; readonly unassigned: number; readonly forMs: number }
+  /** The first of `clients` subscribes to `topic`. A second one does not. */
   | { readonly kind: "unassigned"; readonly topic: string; readonly partitions: number; readonly forMs: number }
   /** The members skipped `records` records when they began, and have received nothing since. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number; readonly forMs: number }

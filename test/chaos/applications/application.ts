@@ -34,6 +34,10 @@ export interface Behaviour {
   readonly batchMs?: number;
   /** The duration of each batch but the first, or of each transaction. */
   readonly workMs?: number;
+  /** It processes a record only when that has this age, as the consumer of a retry topic does. Only librdkafka. */
+  readonly delayMs?: number;
+  /** How it spends `workMs` or `delayMs`. By default it blocks. `seek` fetches the record again and again. Only librdkafka. */
+  readonly waits?: "pause" | "seek";
   /** What it does at a record that is not JSON. */
   readonly onPoison?: "exit" | "seek";
   /** Only Java. */

@@ -40,7 +40,8 @@ class Instance:
             while not self.stop.is_set():
                 batch = self.poll(consumer)
                 if batch and batches > 0:
-                    self.stop.wait(self.seconds("workMs"))
+                    self.wait(consumer, self.seconds("workMs"))
+                batch = self.take_due(consumer, batch)
                 batches += bool(batch)
                 is_poisoned = self.process(consumer, batch)
                 if time.time() >= commit_at and self.commit(consumer):
@@ -76,6 +77,29 @@ class Instance:
                 raise KafkaException(error)
             self.say("error", error.name())
         return sorted((message for message in messages if not message.error()), key=lambda message: message.partition())
+
+    def wait(self, consumer, seconds):
+        end = time.time() + seconds
+        if self.behaviour.get("waits") != "pause":
+            self.stop.wait(seconds)
+            return
+        consumer.pause(consumer.assignment())
+        while time.time() < end and not self.stop.is_set():
+            consumer.poll(1)
+        consumer.resume(consumer.assignment())
+
+    def take_due(self, consumer, batch):
+        """Returns the records that have waited for their delay, and goes back to the first other one. The topic has one partition."""
+        if "delayMs" not in self.behaviour:
+            return batch
+        for index, record in enumerate(batch):
+            early = record.timestamp()[1] / 1000 + self.seconds("delayMs") - time.time()
+            if early > 0:
+                if index == 0:
+                    self.wait(consumer, min(early, 5) if self.behaviour.get("waits") == "seek" else early)
+                consumer.seek(TopicPartition(record.topic(), record.partition(), record.offset()))
+                return batch[:index]
+        return batch
 
     def process(self, consumer, batch):
         """True if a record cannot be processed. Such a record is in the last partition, so the rest of the batch is behind it."""

@@ -183,7 +183,7 @@ const GROUP_MISTAKES: readonly Mistake[] = [
   },
   {
     title: "assign() with another's group id",
-    codes: ["group-id-shared"],
+    codes: [],
     error: { name: /^UNKNOWN_MEMBER_ID$/, advice: /assign/ },
     casts: { Java: "ledger-export bookings ledger", librdkafka: "visit-report visits visit-counter" },
     async make(scene) {
@@ -212,8 +212,8 @@ const GROUP_MISTAKES: readonly Mistake[] = [
     },
   },
   {
-    title: "two applications with one group id, same topic",
-    codes: ["group-id-shared"],
+    title: "control: two applications share a topic's records, which may be intended",
+    codes: [],
     casts: { Java: "welcome-mailer signups crm-sync", librdkafka: "review-indexer reviews rating-aggregator" },
     async make(scene) {
       const pair = await shareGroupId(scene);
@@ -223,17 +223,21 @@ const GROUP_MISTAKES: readonly Mistake[] = [
   },
   {
     title: "two applications with one group id, different topics",
-    codes: ["group-id-shared"],
-    casts: {
-      Java: "parcel-tracker parcels customs-filer declarations",
-      librdkafka: "ticket-router tickets survey-sender surveys",
-      KafkaJS: "cart-service carts wishlist-service wishlists",
-    },
+    codes: ["group-partitions-unassigned"],
+    casts: { KafkaJS: "cart-service carts wishlist-service wishlists" },
     async make(scene) {
       const pair = await shareGroupId(scene);
       // The leader of KafkaJS spreads only its own topic over all members. So three of the four partitions stay unread.
-      const partitionsRead = scene.library === "KafkaJS" ? 1 : 4;
-      return () => pair[0].count("read", / 20$/) + pair[1].count("read", / 20$/) === partitionsRead;
+      return () => pair[0].count("read", / 20$/) + pair[1].count("read", / 20$/) === 1;
+    },
+  },
+  {
+    title: "control: two applications with one group id read all of their different topics",
+    codes: [],
+    casts: { Java: "parcel-tracker parcels customs-filer declarations", librdkafka: "ticket-router tickets survey-sender surveys" },
+    async make(scene) {
+      const pair = await shareGroupId(scene);
+      return () => pair[0].count("read", / 20$/) + pair[1].count("read", / 20$/) === 4;
     },
   },
   {

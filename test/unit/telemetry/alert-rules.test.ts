@@ -100,6 +100,8 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "a hundredth of them cross": [first({ [relayed("peer")]: `0+10x${MINUTES}` })],
   "they crossed for a minute": [first({ [relayed("peer")]: "0+0x144 5000+0x5" })],
   "a group that falls behind": [first({ weir_group_lag_seconds: `0+60x${MINUTES}` }), "WeirGroupLagging"],
+  "a warning about an application": [first({ 'weir_findings{code="group-stuck",severity="warning"}': 1 }), "WeirApplicationFinding"],
+  "a note about an application": [first({ 'weir_findings{code="group-stuck",severity="info"}': 1 })],
   "a group that is ten minutes behind": [first({ weir_group_lag_seconds: 600 })],
   "a group that was reset a moment ago": [first({ weir_group_lag_seconds: "0+0x148 5000 4000" })],
   "an old record in a queue": [first({ weir_share_oldest_unfinished_seconds: 1000 }), "WeirShareRecordsOld"],

@@ -190,7 +190,7 @@ function showCauses(rows: readonly LagCause[], getApplications: GetApplications)
   const paragraphs = byProducer.slice(0, TRANSACTIONS_SHOWN).map(([open]) => {
     const { remedy, command } = adviseOnTransaction(open!);
     const seen = [describeOpenTransaction(open!), ...listApplicationLines(getApplications(open!))];
-    return [...seen, remedy, ...(command === null ? [] : [`To abort it, run: ${command}`])];
+    return [...seen, remedy, ...(open!.state === "hanging" ? [`To abort it, run: ${command}`] : [])];
   });
   if (byProducer.length > TRANSACTIONS_SHOWN) paragraphs.push(["To see all open transactions, run: weir transaction list"]);
   const deleted = rows.reduce((sum, row) => sum + row.deleted, 0);

@@ -3,25 +3,13 @@
  * means.
  */
 import { showElapsed } from "../../../base/text/elapsed.ts";
+import { gradeGroupFinding } from "../../../protocol/lag/finding-grades.ts";
 import type { GroupClientFields, GroupFindingFields } from "../../../protocol/lag/lag-report.ts";
 import type { Attention } from "../attention.ts";
 import { countOf, quote, showCount } from "./finding-words.ts";
 
 type OfKind<Kind> = Extract<GroupFindingFields, { readonly kind: Kind }>;
-type Words = Pick<Attention, "severity" | "message" | "remedy">;
-
-export const GROUP_CODES: Readonly<Record<GroupFindingFields["kind"], string>> = {
-  stuck: "group-stuck",
-  rebalancing: "group-rebalancing",
-  deleted: "group-records-deleted",
-  shared: "group-id-shared",
-  unassigned: "group-partitions-unassigned",
-  "commits-too-low": "group-commits-too-low",
-  "not-committing": "group-not-committing",
-  "began-at-end": "group-began-at-end",
-};
-
-const SKIP = "If the record is at fault, let the application pass over it, or stop the consumers and reset the group to the next offset.";
+type Words = Pick<Attention, "message" | "remedy">;
 
 const nameClient = ({ clientId }: GroupClientFields): string => `client ${quote(clientId)}`;
 const nameMember = ({ clients: [first] = [] }: GroupFindingFields): string => (first ? `Its ${nameClient(first)}` : "Its consumer");
@@ -31,8 +19,8 @@ const namePlace = ({ topic, partition }: { readonly topic: string; readonly part
 export function describeGroupFinding(finding: GroupFindingFields): Attention {
   const topic = "topic" in finding && finding.topic !== undefined && { topic: finding.topic };
   const partition = "partition" in finding && { partition: finding.partition };
-  const { severity, message, remedy } = toWords(finding, `Group ${quote(finding.group)}`);
-  return { severity, code: GROUP_CODES[finding.kind], broker: null, group: finding.group, ...topic, ...partition, message, remedy };
+  const words = toWords(finding, `Group ${quote(finding.group)}`);
+  return { ...gradeGroupFinding(finding), broker: null, group: finding.group, ...topic, ...partition, ...words };
 }
 
 function toWords(finding: GroupFindingFields, group: string): Words {
@@ -43,22 +31,14 @@ function toWords(finding: GroupFindingFields, group: string): Words {
       return describeStuck(finding, group);
     case "deleted":
       return describeDeleted(finding);
-    case "shared":
-      return describeShared(finding, group);
     case "unassigned":
-      return {
-        severity: "warning",
-        message: `${group} subscribes to ${finding.topic}, but has assigned ${countOf(finding.partitions, "partition")} of it to no member for ${showElapsed(finding.forMs)}.`,
-        remedy:
-          "Usually the partitions were added, and the member that makes the assignment has not noticed. Restart one consumer, so that the group rebalances. If that does not help, check that each member may describe the topic.",
-      };
+      return describeUnassigned(finding, group);
     case "commits-too-low":
       return describeTooLow(finding, group);
     case "not-committing":
       return describeNotCommitting(finding, group);
     case "began-at-end":
       return {
-        severity: "info",
         message: `${group} had no offsets for ${finding.topic}, and began at its end ${showElapsed(finding.forMs)} ago. It has not read the ${countOf(finding.records, "record")} before that, and has received nothing since.`,
         remedy:
           "Most clients do that by default (`auto.offset.reset=latest`), and new records will arrive. To read the earlier ones, stop the consumers, move the group to the beginning with `weir group reset`, and set `auto.offset.reset=earliest`.",
@@ -66,79 +46,77 @@ function toWords(finding: GroupFindingFields, group: string): Words {
   }
 }
 
-function describeRebalancing(finding: OfKind<"rebalancing">, group: string): Words {
-  const time = showElapsed(finding.forMs);
-  if (!("restarts" in finding)) {
-    const remedy = "Look for a member that keeps restarting, or that needs longer than `max.poll.interval.ms` between two polls.";
-    return { severity: "warning", message: `${group} has been rebalancing for ${time}, and makes no progress.`, remedy };
-  }
-  const { restarts, offset, partitions } = finding;
+/** The sentences about the other partitions, and about the group's habits. */
+function describeStall({ partitions, usualMs }: OfKind<"stuck" | "rebalancing">): string {
   const others = partitions === 1 ? "" : ` Its offsets stand still in ${showCount(partitions)} partitions of that topic.`;
-  const suspect = partitions === 1 ? "at that record" : "at the next record of one of those partitions";
+  // Lag is sampled, so a shorter time is not known exactly.
+  return usualMs === undefined ? others : `${others} It used to commit a record within ${showElapsed(Math.max(usualMs, 60_000))}.`;
+}
+
+function describeRebalancing(finding: OfKind<"rebalancing">, group: string): Words {
+  const { restarts, offset, forMs, usualMs } = finding;
+  const look = "The consumer's log shows why it ends, and `weir group describe` shows how each member has left.";
   return {
-    severity: "warning",
-    message: `${group} has not got past record ${offset} of ${namePlace(finding)}, for ${time}. ${nameMember(finding)} has joined and left at least ${restarts} times since.${others}`,
-    remedy: `Usually the consumer crashes ${suspect}, or at one soon after it, and is restarted. Read its log. ${SKIP}`,
+    message: `${group} has not got past record ${offset} of ${namePlace(finding)}, for ${showElapsed(forMs)}. ${nameMember(finding)} has joined and left at least ${restarts} times since.${describeStall(finding)}`,
+    remedy: usualMs === undefined ? `That is normal for a job that commits nothing, or waits until a record is due. ${look}` : look,
   };
 }
 
 function describeStuck(finding: OfKind<"stuck">, group: string): Words {
-  const { partitions, offset, forMs, cause } = finding;
-  const others = partitions === 1 ? "" : ` It is stuck in ${showCount(partitions)} partitions of that topic.`;
-  const stuck = `${group} has members, but has not got past record ${offset} of ${namePlace(finding)}, for ${showElapsed(forMs)}.${others}`;
-  const member = nameMember(finding);
-  const warn = (seen: string, remedy: string): Words => ({ severity: "warning", message: `${stuck} ${seen}`.trimEnd(), remedy });
+  const { offset, forMs, usualMs } = finding;
+  const [fetches, look] = describeFetches(finding);
+  const normal = usualMs === undefined ? "That is normal for a long job, a retry topic or a sink that commits seldom. Otherwise" : "";
+  return {
+    message: `${group} has members, but has not got past record ${offset} of ${namePlace(finding)}, for ${showElapsed(forMs)}.${fetches}${describeStall(finding)}`,
+    remedy: normal === "" ? `Read ${look}` : `${normal} read ${look}`,
+  };
+}
+
+function describeFetches(finding: OfKind<"stuck">): [seen: string, look: string] {
+  const [{ cause }, member] = [finding, nameMember(finding)];
   switch (cause?.kind) {
     case "retries":
-      return warn(
-        `${member} has gone back to that record at least ${showCount(cause.count)} times.`,
-        `Usually the consumer fails at that record, or at a service that it calls, and retries without a limit. Read its log. ${SKIP}`,
-      );
+      return [
+        ` ${member} has gone back to that record at least ${showCount(cause.count)} times.`,
+        "the consumer's log for what it retries.",
+      ];
     case "no-progress":
-      return warn(
-        `${member} has stopped fetching further records there.`,
-        "Usually the consumer hangs, repeats a failing step, or has paused the partition. Read its log, and take a dump of its threads.",
-      );
+      return [` ${member} has stopped fetching further records there.`, "the consumer's log, and take a dump of its threads."];
     case "no-fetch":
-      return warn(
-        `${member} has that partition, but no open connection of it has fetched there.`,
-        "Usually the consumer has paused the partition, has stopped polling, or cannot reach the partition's leader. Read its log.",
-      );
+      return [
+        ` ${member} has that partition, but no open connection of it has fetched there.`,
+        "the consumer's log, and check that it reaches the partition's leader.",
+      ];
     case "no-commit":
-      return warn(
-        `${member} has fetched up to offset ${cause.fetchOffset}. The group used to commit within a minute.`,
-        "Usually the processing hangs while the library fetches ahead, or the commits fail. Read the consumer's log.",
-      );
+      return [
+        ` ${member} has fetched up to offset ${cause.fetchOffset}. The group used to commit within a minute.`,
+        "the consumer's log for failed commits.",
+      ];
     default:
-      return warn("", "The consumer may hang, fail, or only commit seldom. Read its log before you change the group's offset.");
+      return ["", "the consumer's log."];
   }
 }
 
-function describeDeleted({ group, topic, records, hasGoneOn }: OfKind<"deleted">): Words {
+function describeDeleted({ group, topic, records, hasGoneOn, isBehind }: OfKind<"deleted">): Words {
   const message = `${countOf(records, "record")} of ${topic} ${records === 1 ? "was" : "were"} deleted before group ${quote(group)} had read them.`;
   const prevent = "Keep the topic's records for longer, or let the group read faster.";
-  if (hasGoneOn) return { severity: "info", message: `${message} The group has gone on since.`, remedy: prevent };
-  return { severity: "warning", message, remedy: `Reset the group to the beginning, or its consumers may skip to the end. ${prevent}` };
+  if (hasGoneOn) return { message: `${message} The group has gone on since.`, remedy: prevent };
+  const reset = `Reset the group to the beginning, or its consumers may skip to the end. ${prevent}`;
+  const normal = "That is normal for a group that has ended, or that commits later than it reads. The rest applies to any other group.";
+  return { message, remedy: isBehind === false ? `${normal} ${reset}` : reset };
 }
 
-function describeShared({ clients = [], topic, unassigned }: OfKind<"shared">, group: string): Words {
-  const [first = "one member", second = "another member"] = clients.map(nameClient);
-  const remedy = "Give each application its own `group.id`. `weir group copy` gives a new group the offsets of this one.";
-  if (unassigned > 0) {
-    return {
-      severity: "warning",
-      message: `${group} has assigned ${countOf(unassigned, "partition")} of ${topic} to no member that reads it. Its ${first} subscribes to that topic, and its ${second} does not.`,
-      remedy: `Usually two applications share a group id, and the assignor expects all members to subscribe to the same topics. ${remedy}`,
-    };
+function describeUnassigned({ clients: [subscriber, other] = [], topic, partitions, forMs }: OfKind<"unassigned">, group: string): Words {
+  const message = `${group} subscribes to ${topic}, but has assigned ${countOf(partitions, "partition")} of it to no member for ${showElapsed(forMs)}.`;
+  if (subscriber === undefined || other === undefined) {
+    const remedy =
+      "Restart one consumer, so that the group rebalances. If that does not help, check that each member may describe the topic.";
+    return { message, remedy };
   }
-  const [seen, effect] =
-    topic === undefined
-      ? ["They subscribe to different topics.", "each start or stop of one rebalances the other"]
-      : [`Both subscribe to ${topic}, and each of its records goes to only one member.`, "each gets only a part of the records, or none"];
   return {
-    severity: "info",
-    message: `${group} has members with unrelated names, ${first} and ${second}. ${seen}`,
-    remedy: `If they are two applications, ${effect}. ${remedy}`,
+    message: `${message} Its ${nameClient(subscriber)} subscribes to that topic, and its ${nameClient(other)} does not.`,
+    remedy:
+      "Some assignors expect all members to subscribe to the same topics. Give each application its own `group.id`. `weir group copy` gives a new group the offsets of this one.",
   };
 }
 
@@ -148,17 +126,16 @@ function describeTooLow(finding: OfKind<"commits-too-low">, group: string): Word
   const rule = "A commit must name the next record to read, so commit the record's offset plus 1. Otherwise each restart repeats a record.";
   if (count > 1) {
     const message = `${seen} That has happened ${showCount(count)} times.`;
-    return { severity: "info", message, remedy: `Usually the application commits one too low. ${rule}` };
+    return { message, remedy: `Usually the application commits one too low. ${rule}` };
   }
   const remedy = `Either the application commits one too low, or it has not finished that record. Its log shows which. ${rule}`;
-  return { severity: "info", message: seen, remedy };
+  return { message: seen, remedy };
 }
 
 function describeNotCommitting(finding: OfKind<"not-committing">, group: string): Words {
   const { offset, fetchOffset, forMs } = finding;
   const committed = offset === null ? "has committed no offset" : `has stayed at offset ${offset} there`;
   return {
-    severity: "info",
     message: `${nameMember(finding).replace(/^Its/, "The")} has fetched ${namePlace(finding)}, up to offset ${fetchOffset}. ${group} ${committed} for ${showElapsed(forMs)}.`,
     remedy:
       "That is normal for an application that commits very seldom, or keeps its offsets elsewhere. Otherwise check `enable.auto.commit` and its calls of commit, because a restart will repeat or skip these records.",

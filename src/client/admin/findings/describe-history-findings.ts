@@ -2,6 +2,7 @@
 
 import { cutText } from "../../../base/text/cut-text.ts";
 import { showElapsed } from "../../../base/text/elapsed.ts";
+import { gradeHistoryFinding } from "../../../protocol/lag/finding-grades.ts";
 import type { HistoryFindingFields, RebalancePattern } from "../../../protocol/lag/history-findings.ts";
 import type { Attention } from "../attention.ts";
 import { describeRetention } from "../groups/group-history.ts";
@@ -21,12 +22,19 @@ const REMEDIES: Readonly<Record<RebalancePattern, string>> = {
     "Usually the application keeps calling subscribe() with other topics, or enforceRebalance(). Subscribe once, and then only poll.",
 };
 
+const BLOCKED =
+  "The process keeps running, but sends no heartbeats for longer than its session timeout. Look for a call that blocks it, or raise `session.timeout.ms`. KafkaJS sends no heartbeats while a handler runs, so call heartbeat() there.";
+
 const quote = (name: string): string => JSON.stringify(cutText(name, NAME_CHARACTERS));
 
 export function describeHistoryFinding(finding: HistoryFindingFields): Attention {
-  const common = { severity: "warning", code: "group-rebalancing", broker: null, group: finding.group } as const;
+  const common = { ...gradeHistoryFinding(finding), broker: null, group: finding.group };
   const group = `group ${quote(finding.group)}`;
-  if (finding.kind === "rebalances") return { ...common, message: describeRebalances(finding), remedy: REMEDIES[finding.pattern] };
+  if (finding.kind === "rebalances") {
+    const [message, remedy] = [describeRebalances(finding), REMEDIES[finding.pattern]];
+    if (finding.harm === "removed-alive") return { ...common, message: `${message} It was still running, and came back.`, remedy: BLOCKED };
+    return { ...common, message: finding.harm === undefined ? message : `${message} Other members had to wait for that.`, remedy };
+  }
   if (finding.kind === "waiting") {
     const { member, forMs } = finding;
     const message = `A rebalance of ${group} has waited ${showElapsed(forMs)} for client ${quote(member.clientId)} at ${member.host}, which still sends heartbeats.`;
@@ -38,7 +46,7 @@ export function describeHistoryFinding(finding: HistoryFindingFields): Attention
   const message = `The offsets of ${group} for ${topics.join(", ")} expired ${showElapsed(agoMs)} ago, after ${describeRetention(retention)}. The group has come back without them.`;
   const setting = retention.isSetByClient ? "the client's retention for offsets" : "the brokers' offsets.retention.minutes";
   const remedy = `Its consumers began where auto.offset.reset says, so they may have skipped or repeated records. To go back, stop them and use weir group reset. Raise ${setting} above the group's longest pause.`;
-  return { ...common, code: "group-offsets-expired", message, remedy };
+  return { ...common, message, remedy };
 }
 
 function describeRebalances({ group, pattern, member, cause, reason, count, forMs, isOneClient }: Rebalances): string {

@@ -11,11 +11,10 @@ const LOOK_AT_CLIENTS = "Run: weir cluster clients --problems";
 /** For each code, in display order: a name for the omitted findings, and where to find them. */
 const CODES: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
   "transaction-old": ["old open transactions", "Run: weir transaction list"],
-  "group-stuck": ["stuck groups", LOOK_AT_CLIENTS],
+  "group-stuck": ["groups whose offsets stand still", LOOK_AT_CLIENTS],
   "group-rebalancing": ["groups that keep rebalancing", LOOK_AT_CLIENTS],
   "group-offsets-expired": ["groups whose offsets have expired", "Look for group.offsets-expired in the brokers' logs."],
   "group-records-deleted": ["losses of unread records", LOOK_AT_LAG],
-  "group-id-shared": ["groups that applications seem to share", LOOK_AT_CLIENTS],
   "group-partitions-unassigned": ["groups with partitions that nobody reads", LOOK_AT_CLIENTS],
   "group-commits-too-low": ["groups with a lasting lag of 1", LOOK_AT_CLIENTS],
   "group-not-committing": ["groups that do not commit", LOOK_AT_CLIENTS],
@@ -37,11 +36,14 @@ export function shortenFindings<Found extends Attention>(
   const byCode = Map.groupBy(findings, toListedCode);
   const listed = Object.entries(CODES).flatMap(([code, [what, remedy]]): (Found | Attention)[] => {
     const all = byCode.get(code) ?? [];
-    const kept = all.toSorted((left, right) => Number(left.severity === "info") - Number(right.severity === "info")).slice(0, shown);
+    const sorted = all.toSorted((left, right) => Number(left.severity === "info") - Number(right.severity === "info"));
+    const kept = sorted.slice(0, shown);
     const more = all.length - kept.length + (omitted.get(code) ?? 0);
     if (more === 0) return kept;
     const message = `And ${showCount(more)} more of these ${what}.`;
-    return [...kept, { severity: kept.at(-1)?.severity ?? "warning", code: `${code}-more`, message, remedy, broker: null }];
+    // The severity of a finding that a broker has left out is not known. Brokers send their warnings first.
+    const { severity = "info" } = sorted[shown] ?? kept.at(-1) ?? {};
+    return [...kept, { severity, code: `${code}-more`, message, remedy, broker: null }];
   });
   return [...listed, ...findings.filter((each) => !Object.hasOwn(CODES, toListedCode(each)))];
 }

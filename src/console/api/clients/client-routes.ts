@@ -6,8 +6,10 @@ import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { takePage } from "../paging.ts";
 import { listClients } from "./client-list.ts";
 import { ClientList, ClientQuery, FindingList, FindingQuery } from "./client-schemas.ts";
+import { addSilenceRoutes } from "./silence-routes.ts";
 
 export function addClientRoutes(api: ApiRouter): void {
+  addSilenceRoutes(api);
   api.openapi(
     createRoute({
       method: "get",

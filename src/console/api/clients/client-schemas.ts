@@ -37,6 +37,21 @@ export const FindingList = pageOf(Finding)
   .openapi("FindingList");
 export type FindingList = z.infer<typeof FindingList>;
 
+export const Silence = z
+  .object({
+    code: z.string().max(100).openapi({ description: "The code of the finding.", example: "group-stuck" }),
+    scope: z.enum(["group", "application"]),
+    name: z
+      .string()
+      .max(GROUP_ID_CHARACTERS_MAX)
+      .describe("The group's id, or the application's client id. A client id applies to all users."),
+  })
+  .openapi("Silence");
+export type Silence = z.infer<typeof Silence>;
+
+export const SilenceList = z.object({ items: z.array(Silence) }).openapi("SilenceList");
+export type SilenceList = z.infer<typeof SilenceList>;
+
 export const ClientError = z
   .object({
     api: z.string().nullable().describe("The request, such as Produce. Null: the connection failed outside a request."),

@@ -116,7 +116,9 @@ export const GroupDetail = z
     stuck: z
       .object({ topic: z.string(), partition: Count, offset: Int64, forMs: z.number() })
       .nullable()
-      .describe("The record at which the group has been stuck longest, if that is five minutes or more."),
+      .describe(
+        "The record that has waited longest for members, if that is five minutes or more. The findings say whether that is unusual.",
+      ),
     transaction: z.union([OpenTransaction, z.null()]).describe("The open transaction that blocks the most records for this group."),
     heldPartitions: Count.describe("The number of partitions in which an open transaction blocks the group."),
     topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),

@@ -27,7 +27,11 @@ function describe(logins: Logins, { services }: ApiEnv["Variables"], login: Logi
     groupsWarning: logins.findGroupsWarning(login),
     tenant: authorizer.findTenant(login)?.name ?? null,
     administers: authorizer.listAdministered(toWho(login)).map(({ name }) => name),
-    allowed: { createTopics: isAdmitted && mayCreate, writeTopics: isAdmitted && onAnyTopic(Operation.WRITE) },
+    allowed: {
+      createTopics: isAdmitted && mayCreate,
+      writeTopics: isAdmitted && onAnyTopic(Operation.WRITE),
+      silenceFindings: isAdmitted && mayOnCluster(scope, Operation.ALTER_CONFIGS),
+    },
     showsConnectors: isAdmitted && hasConnect && mayOnCluster(scope, Operation.DESCRIBE),
     by,
     endsAtMs: session?.endsAtMs ?? null,

@@ -23,6 +23,7 @@ import {
 } from "../kit/kit.ts";
 import { ApplicationLink, ErrorItem, FirstOf, GapNotices, Library, REFRESH_MS, Status, UserName } from "./client-parts.tsx";
 import { FindingsCard } from "./findings-card.tsx";
+import { SilencesCard } from "./silences.tsx";
 
 const renderRate = (bytes: number) => <span class={bytes === 0 ? "muted" : undefined}>{formatByteRate(bytes)}</span>;
 
@@ -115,6 +116,7 @@ export function ClientsPage() {
       />
       <GapNotices list={clients.data} />
       <FindingsCard list={clients.data?.findings} />
+      <SilencesCard />
       {clients.data && <Problems errors={clients.data.errors} />}
       <Card
         flush

@@ -19,6 +19,7 @@ function TransactionFacts({ open }: { open: OpenTransaction }) {
   const isHidden = transactionalId === null && (state === "ongoing" || state === "ending");
   const missingId = isHidden ? "You may not describe it" : "Not known";
   const timeout = timesOutInMs === null ? NO_TIMEOUTS[isHidden ? "unknown" : state] : `In ${formatLagTime(timesOutInMs)}`;
+  const command = state === "hanging" ? open.command : null;
   const place = (
     <>
       <TopicLink topic={topic} />, partition {partition}
@@ -39,9 +40,9 @@ function TransactionFacts({ open }: { open: OpenTransaction }) {
       />
       <p>
         {open.remedy}
-        {open.command !== null && " To abort it, run:"}
+        {command !== null && " To abort it, run:"}
       </p>
-      {open.command !== null && <Command text={open.command} />}
+      {command !== null && <Command text={command} />}
     </div>
   );
 }
@@ -60,7 +61,7 @@ export function LagCauses({
   return (
     <>
       {deleted !== "0" && !findings.some(({ code }) => code === "group-records-deleted") && (
-        <Notice tone="warning" title={`${formatCount(deleted, "record was", "records were")} deleted before this group had read them`}>
+        <Notice title={`${formatCount(deleted, "record was", "records were")} deleted before this group had read them`}>
           Keep the records of its topics for longer, or let the group read faster.
         </Notice>
       )}

@@ -5,9 +5,6 @@ import type { PartitionRange } from "../../api/records/record-schemas.ts";
 import { Button, Command, formatCount, formatDuration, Notice, UserText, useApi } from "../kit/kit.ts";
 import { countBetween } from "../topics/count-between.ts";
 
-/** A younger transaction is ordinary, and needs no remedy. */
-const OLD_MS = 60_000;
-
 /** The oldest transaction that begins one of `ranges`. Without a response, the notice only lacks the name. */
 function useOldestTransaction(topic: string, ranges: readonly PartitionRange[]): OpenTransaction | undefined {
   const { data } = useApi<OpenTransactionList>("/transactions", { query: { topic, limit: 1000 } });
@@ -27,10 +24,10 @@ interface UncommittedProps {
 export function UncommittedNotice({ topic, ranges, title, onShow }: UncommittedProps) {
   const open = useOldestTransaction(topic, ranges);
   const count = ranges.reduce((sum, { start, end, gaps }) => sum + countBetween(start, end, gaps), 0n);
-  const isOld = open !== undefined && open.ageMs >= OLD_MS;
+  const hangs = open?.state === "hanging";
   const waiting = `${formatCount(`${count}`, "record waits", "records wait")} behind an open transaction`;
   return (
-    <Notice tone={isOld ? "warning" : "info"} title={title ?? waiting}>
+    <Notice tone={hangs ? "warning" : "info"} title={title ?? waiting}>
       <div class="messages-offer">
         <p>
           {open?.transactionalId ? (
@@ -40,7 +37,7 @@ export function UncommittedNotice({ topic, ranges, title, onShow }: UncommittedP
           ) : (
             open && `It has been open for ${formatDuration(open.ageMs)}. `
           )}
-          Consumers with read_committed receive nothing from its first record on, until it ends. {isOld && <UserText text={open.remedy} />}
+          Consumers with read_committed receive nothing from its first record on, until it ends. {hangs && <UserText text={open.remedy} />}
         </p>
         {onShow && (
           <Button small onClick={onShow}>
@@ -48,7 +45,7 @@ export function UncommittedNotice({ topic, ranges, title, onShow }: UncommittedP
           </Button>
         )}
       </div>
-      {isOld && open.command !== null && <Command text={open.command} />}
+      {hangs && open.command !== null && <Command text={open.command} />}
     </Notice>
   );
 }

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import type { Attention } from "../../api/cluster/cluster-schemas.ts";
 import { ApplicationLine } from "../clients/application-links.tsx";
+import { SilenceButton } from "../clients/silences.tsx";
 import { Badge, Button, Command, formatAgo, formatTime, groupUrl, QuotingText, topicUrl, toSentence, usePath } from "../kit/kit.ts";
 import "./overview.css";
 
@@ -33,6 +34,16 @@ function Remedy({ text }: { text: string }) {
   );
 }
 
+/** A message has times that change at each refresh. As a key, it would close the item's open dialog. */
+function listKeys(items: readonly Attention[]): string[] {
+  const counts = new Map<string, number>();
+  return items.map(({ code, broker, group, topic, transactionalId }) => {
+    const subject = JSON.stringify([code, broker, group, topic, transactionalId]);
+    counts.set(subject, (counts.get(subject) ?? 0) + 1);
+    return `${subject} ${counts.get(subject)}`;
+  });
+}
+
 interface AttentionListProps {
   label: string;
   items: readonly Attention[];
@@ -44,10 +55,11 @@ export function AttentionList({ label, items, nowMs, hasLinks = false }: Attenti
   const [showsAll, setShowsAll] = useState(false);
   const path = usePath();
   if (items.length === 0) return null;
+  const keys = listKeys(items);
   return (
     <ul class="overview-attention" aria-label={label}>
-      {(showsAll ? items : items.slice(0, FIRST_SHOWN)).map((item) => (
-        <li key={`${item.code} ${item.message}`}>
+      {(showsAll ? items : items.slice(0, FIRST_SHOWN)).map((item, at) => (
+        <li key={keys[at]}>
           <Badge tone={SEVERITIES[item.severity][0]}>{SEVERITIES[item.severity][1]}</Badge>
           <div class="grow">
             <QuotingText text={toSentence(item.message)} />{" "}
@@ -62,6 +74,7 @@ export function AttentionList({ label, items, nowMs, hasLinks = false }: Attenti
             {item.remedy && <Remedy text={item.remedy} />}
             <ApplicationLine small applications={item.applications ?? []} />
           </div>
+          <SilenceButton finding={item} />
           {item.atMs !== undefined && (
             <time class="muted small nowrap" title={formatTime(item.atMs)}>
               {formatAgo(item.atMs, nowMs)}

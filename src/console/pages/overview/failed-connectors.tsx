@@ -21,7 +21,7 @@ export function HealthWithConnectors({ cluster }: { cluster: ClusterOverview }) 
   const problems = cluster.attention.filter(({ severity }) => severity !== "info");
   const health: ClusterOverview["health"] =
     failed.length > 0 && cluster.health.status === "healthy"
-      ? { ...cluster.health, status: "degraded", headline: "The brokers are healthy, but a connector needs attention" }
+      ? { ...cluster.health, headline: "The brokers are healthy, but a connector needs attention" }
       : cluster.health;
   return <Health cluster={{ ...cluster, health, attention: [...problems, ...failed, ...notes] }} />;
 }

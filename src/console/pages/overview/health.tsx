@@ -31,7 +31,9 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
       </Card>
     );
   }
-  const { tone, icon } = LOOKS[isLost ? "lost" : cluster.health.status];
+  // An application's warning leaves the cluster healthy, but the headline names it, and must not look green.
+  const isWarned = cluster.health.status === "healthy" && cluster.attention.some(({ severity }) => severity !== "info");
+  const { tone, icon } = LOOKS[isLost ? "lost" : isWarned ? "degraded" : cluster.health.status];
   return (
     <section class="card">
       <div class={`overview-health tone-${tone}`} role="status">

@@ -34,6 +34,7 @@ const FIELDS: Readonly<Record<string, object>> = {
   deleteUser: { name: "secret-user" },
   revokeRole: { role: "viewer", principal: "User:secret-user" },
   changeTenant: { limits: { partitions: 1 } },
+  addSilence: { code: "group-stuck" },
   setQuota: { entity: { user: "secret-user" } },
   removeQuota: { entity: { user: "secret-user" } },
 };

@@ -12,6 +12,25 @@ import { encodeBatch } from "../../../support/record-batch.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
+/** The group "behind" has the only finding. */
+async function expectSilencing(cluster: LocalBrokers): Promise<void> {
+  const count = async () => {
+    const metrics = await (await fetch(`${cluster.originOf(1)}/metrics`)).text();
+    const counted = /^weir_findings\{code="group-records-deleted",severity="info"\} (\d+)$/m.exec(metrics)?.[1];
+    return [(await cluster.read<FindingList>(1, "/findings")).total, Number(counted)];
+  };
+  const silence = ["cluster", "silence", "group-records-deleted", "--group"];
+  await cluster.run(1, [...silence, "other, 100%"]);
+  expect(await count()).toEqual([1, 1]);
+  await cluster.run(1, [...silence, "behind"]);
+  expect(await count()).toEqual([0, 0]);
+  expect(await cluster.run(1, ["cluster", "silence"])).toMatch(/group +other, 100%\n.*group +behind\n$/);
+  await cluster.run(1, [...silence, "behind", "--undo"]);
+  expect(await count()).toEqual([1, 1]);
+  await expect(cluster.run(1, [...silence, "behind", "--undo"])).rejects.toThrow("silence-not-found");
+  await expect(cluster.run(1, ["config", "set", "broker", "all", "findings.silenced=behind"])).rejects.toThrow("neither CODE");
+}
+
 const HOUR_MS = 3_600_000;
 const SETTINGS = { cloud: "none", "offsets.topic.num.partitions": "1", "transaction.partition.verification.enable": "false" };
 
@@ -84,7 +103,8 @@ testIf(hasWeir, weirMissing)(
     expect(offsets).toBe("orders,0,1\n");
     expect(await cluster.run(1, ["group", "reset", "behind", "--from-file", "-", "--dry-run"], offsets)).toMatch(/^orders +0 +1 +3$/m);
     const printed = await cluster.run(1, ["cluster"]);
-    for (const text of [message, "The brokers are healthy, but an application needs attention."]) expect(printed).toContain(text);
+    for (const text of [`note     ${message}`, "The cluster is healthy."]) expect(printed).toContain(text);
+    await expectSilencing(cluster);
     await expect(cluster.run(1, abort)).rejects.toThrow("transaction-not-open");
   },
   300_000,

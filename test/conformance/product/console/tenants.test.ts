@@ -25,6 +25,7 @@ const RULES = {
   /** It needs a permission on the cluster, which no member has. */
   refused: `getTopicPrice listClusterEvents listBrokers drainBroker undrainBroker forgetBroker listLinks getLink listLinkedTopics
     listLinkedGroups listLinkProblems createLink promoteLink failOverLink deleteLink listQuotas setQuota removeQuota createTenant
+    listSilences addSilence removeSilence
     changeTenant closeTenant deleteTenant reopenTenant listConnectors getConnector pauseConnector resumeConnector restartConnector restartConnectorTask`,
 };
 type Rule = keyof typeof RULES;
@@ -114,6 +115,7 @@ function nameFields(id: string, place: Place, second = place): Readonly<Record<s
     removeAcl: acl,
     grantRole: role,
     revokeRole: role,
+    addSilence: { code: "group-stuck" },
     setQuota: { entity: { user } },
     removeQuota: { entity: { user } },
     changeTenant: { limits: { partitions: 99 } },

@@ -68,7 +68,7 @@ testIf(canBrowse, browserMissing)(
     expect(await tab.overflows()).toBe(false);
     await tab.screenshot("lag-group-narrow");
     await page.getByRole("button", { name: "Transaction" }).first().click();
-    const command = await page.getByRole("dialog").getByRole("code").textContent();
+    expect(await page.getByRole("dialog").textContent(), "its producer may still commit").not.toContain("abort");
     await page.emulateMedia({ colorScheme: "dark" });
     await tab.screenshot("lag-transaction-narrow-dark");
     await page.keyboard.press("Escape");
@@ -80,7 +80,10 @@ testIf(canBrowse, browserMissing)(
     await tab.screenshot("lag-groups-narrow");
 
     expect(await cluster.run(1, ["group", "list"])).toMatch(/billing +Stable +classic +consumer +3002 +\d+ s +\d+ s ago/);
-    expect(await cluster.run(1, ["group", "describe", "billing"])).toContain(`To abort it, run: ${command}\n`);
+    const described = await cluster.run(1, ["group", "describe", "billing"]);
+    expect(described).toContain("It holds back 3,000 records");
+    expect(described).not.toContain("abort");
+    const { command } = (await cluster.read<GroupDetail>(1, "/groups/billing")).transaction!;
     await cluster.run(2, command!.split(" ").slice(1));
     await askUntil(
       async () => received.length,

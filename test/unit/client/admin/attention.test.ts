@@ -60,6 +60,21 @@ test("a stuck application does not get the headline of a lost broker", () => {
   expect(headline(["group-stuck"], [lost])).toBe("The cluster is degraded");
 });
 
+test("an application's warning does not degrade the cluster, and a table's does", () => {
+  const judgeWith = (code: string) => {
+    const findings = [{ severity: "warning", code, message: "m", remedy: null, broker: null }] as const;
+    const { health, attention } = judgeCluster({
+      offlinePartitions: 0,
+      missing: [],
+      findings,
+      cluster: { brokers: [], vitals: new Map() },
+    });
+    return [health.status, health.reasons, attention.length];
+  };
+  expect(judgeWith("group-stuck")).toEqual(["healthy", [], 1]);
+  expect(judgeWith("table-stopped")).toEqual(["degraded", ["m"], 1]);
+});
+
 test("the note on a WAL in memory does not promise that --memory keeps uploaded records", () => {
   const brokers: BrokerReportFields[] = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, survives: "nothing" }];
   const { attention } = judgeCluster({ offlinePartitions: 0, missing: [], cluster: { brokers, vitals: new Map() } });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { describeHistoryFinding } from "../../../../src/client/admin/findings/describe-history-findings.ts";
 import { HistoryWorld, MINUTE_MS, POLL_INTERVAL_MS, SESSION_MS } from "./history-world.ts";
 
 const POLL_REASON = "consumer poll timeout has expired.";
@@ -61,6 +62,22 @@ describe("session timeouts", () => {
       await w.clock.advance(10_000);
     }
     expect(w.patterns).toEqual(["expiring"]);
+  });
+
+  test.each([
+    ["a job that ends without closing", false, false, "info", /Usually the process crashes/],
+    ["a process that crashes beside a member that stays", true, false, "warning", /Usually the process crashes/],
+    ["a blocked consumer that returns on its connection", false, true, "warning", /keeps running.*session timeout/],
+  ] as const)("of %s", async (_, hasNeighbour, isSameConnection, severity, remedy) => {
+    const w = new HistoryWorld();
+    if (hasNeighbour) w.join("service");
+    for (const time of [1, 2, 3]) {
+      await w.clock.advance(1_000);
+      const member = w.join("app", isSameConnection ? 1 : time);
+      await w.clock.advance(SESSION_MS + 1_000);
+      w.remove(member, "session-timeout");
+    }
+    expect(w.history.listFindings().map(describeHistoryFinding)).toMatchObject([{ severity, remedy: expect.stringMatching(remedy) }]);
   });
 
   test("of a redeployment that kills every member are no finding, also twice in a row", async () => {

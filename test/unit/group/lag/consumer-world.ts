@@ -36,7 +36,13 @@ export class Member {
   static async join(world: LagWorld, topic = "t", partitions = [0, 1, 2, 3], movedTo?: string): Promise<Member> {
     const { h } = world;
     const protocols = [{ name: "range", metadata: subscription(topic) }];
-    const request = { groupId: "g", protocolType: "consumer", sessionTimeoutMs: DAY_MS, rebalanceTimeoutMs: DAY_MS, protocols };
+    const request = {
+      groupId: "g",
+      protocolType: "consumer",
+      sessionTimeoutMs: DAY_MS,
+      rebalanceTimeoutMs: world.pollIntervalMs,
+      protocols,
+    };
     const joining = h.callOverWire(
       joinGroupApi,
       movedTo ? 5 : 3,

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { judgeLag, readLagAttention } from "../../../../src/client/admin/lag-attention.ts";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import {
+  type GroupFindingFields,
   groupTransactions,
   LAG_FINDINGS_CALL,
   OPEN_TRANSACTIONS_CALL,
@@ -78,7 +79,7 @@ test("a broker that reports no findings is named, so the list is not taken for c
   expect(await readLagAttention(kafka, [3, 2])).toMatchObject([{ severity: "info", code: "findings-partial", message }]);
 });
 
-test("an old transaction is reported with its command, and the group behind it is not", async () => {
+test("a transaction within its timeout is a note that offers no abort, and the group behind it is no finding", async () => {
   const world = await LagWorld.start(LONG_SESSIONS);
   await world.commit(0);
   await join(world);
@@ -88,11 +89,14 @@ test("an old transaction is reported with its command, and the group behind it i
   expect(await findAll(world)).toEqual([]);
   await world.run(310_000);
   const [finding, ...others] = await findAll(world);
-  expect([finding, others]).toMatchObject([{ code: "transaction-old", transactionalId: "pay\nments", topic: "t", partition: 1 }, []]);
+  expect([finding, others]).toMatchObject([
+    { code: "transaction-old", severity: "info", transactionalId: "pay\nments", topic: "t", partition: 1 },
+    [],
+  ]);
   expect(finding?.message).toMatch(
     /^Transaction "pay\\nments" of producer \d+ has been open for 6 min. It holds back 2 records .* in 9 min.$/,
   );
-  expect(finding?.remedy).toEndWith("weir transaction abort --topic t --partition 1 --offset 0");
+  expect(finding?.remedy).not.toContain("abort");
   expect(JSON.stringify(await findAll(world, "pay\nments"))).not.toContain("ments");
   expect(await findAll(world, "t")).toEqual([]);
   await endTransaction(true);
@@ -110,41 +114,26 @@ test("a transaction hangs only if every coordinator has answered", async () => {
   expect(await listStates()).toEqual(["unknown"]);
   await world.h.metadata.deleteTopics([topicId]);
   expect([await listStates(), await findCodes(world)]).toEqual([["hanging"], ["transaction-hanging"]]);
+  const remedy = expect.stringMatching(/discards the records.* weir transaction abort --topic t --partition 1 --offset 0$/);
+  expect(await findAll(world)).toMatchObject([{ severity: "warning", remedy }]);
 });
 
-test("a group whose member keeps leaving is reported after five minutes, until it settles", async () => {
+test("a job that keeps coming and going without a commit is no finding", async () => {
   const world = await LagWorld.start();
-  const restart = async () => {
+  await world.run(10 * MINUTE_MS, async () => {
     const { memberId } = await joinAndSync(world.h);
     await world.sample();
     await world.h.callOverWire(leaveGroupApi, 5, leaveRequest(memberId));
-  };
-  await world.run(4 * MINUTE_MS, restart);
-  expect(await findCodes(world)).toEqual([]);
-  await world.run(2 * MINUTE_MS, restart);
-  expect(await findCodes(world)).toEqual(["group-rebalancing"]);
-  await world.run(70_000);
-  expect(await findCodes(world)).toEqual([]);
+    expect(await findCodes(world)).toEqual([]);
+  });
 });
 
-test("a consumer that crashes at a record between the samples is reported, and one that finds nothing to read is not", async () => {
-  const world = await LagWorld.start();
-  await world.commit(0);
-  const visitThrice = async () => {
-    for (const _ of [0, 1, 2]) {
-      await world.run(5 * MINUTE_MS);
-      expect(await findCodes(world)).toEqual([]);
-      const { memberId } = await joinAndSync(world.h);
-      await world.h.callOverWire(leaveGroupApi, 5, leaveRequest(memberId));
-    }
-    await world.run(5 * MINUTE_MS);
-  };
-  await visitThrice();
-  await world.produce(0);
-  await visitThrice();
-  expect(await findCodes(world)).toEqual(["group-rebalancing"]);
-  await world.run(2 * MINUTE_MS);
-  expect(await findCodes(world)).toEqual([]);
+test("the findings of deleted rules are dropped from the report of an earlier release", () => {
+  const groups = [
+    { kind: "shared", group: "g", unassigned: 0, forMs: 1 },
+    { kind: "rebalancing", group: "g", forMs: 1 },
+  ] as unknown as GroupFindingFields[];
+  expect(judgeLag([{ groups, transactions: [], omitted: {} }])).toEqual([]);
 });
 
 test("a transaction without a known id is one finding, whatever its partitions", async () => {
@@ -153,16 +142,6 @@ test("a transaction without a known id is one finding, whatever its partitions",
   const [open] = (await world.ask(OPEN_TRANSACTIONS_CALL, { topics: null }, ["x"])).transactions;
   const inTwoPartitions = (state: OpenTransactionFields["state"]) => [0, 1].map((partition) => ({ ...open!, partition, state }));
   expect((["ongoing", "copied", "hanging"] as const).map((state) => groupTransactions(inTwoPartitions(state)).length)).toEqual([1, 1, 2]);
-});
-
-test("rebalances that end after less than five minutes are not reported afterwards", async () => {
-  const world = await LagWorld.start();
-  await world.run(4.5 * MINUTE_MS, async () => {
-    const { memberId } = await joinAndSync(world.h);
-    await world.sample();
-    await world.h.callOverWire(leaveGroupApi, 5, leaveRequest(memberId));
-  });
-  await world.run(MINUTE_MS, async () => expect(await findCodes(world)).toEqual([]));
 });
 
 test("deleted unread records are reported, and for an hour after the group has gone on", async () => {
@@ -175,8 +154,11 @@ test("deleted unread records are reported, and for an hour after the group has g
     await world.sample();
   }
   const message = '3 records of t were deleted before group "g" had read them.';
+  expect(await findAll(world), "the group may have ended").toMatchObject([{ severity: "info", code: "group-records-deleted", message }]);
+  const commitAsMember = await join(world);
+  await world.sample();
   expect(await findAll(world)).toMatchObject([{ severity: "warning", code: "group-records-deleted", message }]);
-  await world.commit(6);
+  await commitAsMember(6);
   await world.sample();
   await world.h.clock.advance(59 * MINUTE_MS);
   await world.sample();

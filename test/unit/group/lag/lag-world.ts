@@ -29,6 +29,8 @@ export class LagWorld {
   readonly lag: LagSources;
   readonly topicId: string;
   readonly fetchers = new FetchPositions();
+  /** The `max.poll.interval.ms` of the next member. */
+  pollIntervalMs = 5 * MINUTE_MS;
 
   private constructor(h: ApiHarness, clock: Clock = h.clock) {
     this.h = h;

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { judgeLag } from "../../../../src/client/admin/lag-attention.ts";
 import { findAll, Member, startWorld } from "./consumer-world.ts";
 import { type LagWorld, MINUTE_MS } from "./lag-world.ts";
 
@@ -117,6 +118,19 @@ test("a consumer that restarts at one offset is reported while another partition
   expect(await findAll(world)).toMatchObject([{ code: "group-rebalancing", topic: "t", partition: 1, message, clientIds: ["test"] }]);
   expect(await findAll(world, { group: "other" })).toEqual([]);
   expect(await findAll(world, { topic: "t" })).toHaveLength(1);
+});
+
+test("members that time out are reported, and not the record at which they stand", () => {
+  const stalled = { group: "g", topic: "t", partition: 1, offset: 1, forMs: 1, partitions: 1 };
+  const member = { memberId: "m", clientId: "test", host: "h" };
+  const series = { group: "g", member, cause: "session-timeout", reason: null, count: 3, forMs: 1, isOneClient: true } as const;
+  const report = {
+    transactions: [],
+    omitted: {},
+    groups: [{ kind: "rebalancing", ...stalled, restarts: 3 }],
+    history: [{ kind: "rebalances", ...series, pattern: "expiring", harm: "removed-alive" }],
+  } as const;
+  expect(judgeLag([report])).toMatchObject([{ severity: "warning", message: expect.stringContaining("heartbeats stopped") }]);
 });
 
 test("a batch job is not blamed for old offsets of a topic that it no longer reads", async () => {

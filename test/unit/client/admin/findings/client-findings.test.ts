@@ -28,6 +28,7 @@ class Cluster {
   isOperator = true;
   /** User:bob may describe topics. */
   seesTopics = false;
+  silenced: string[] = [];
 
   async run(seconds: number, act: (second: number) => unknown = () => {}): Promise<this> {
     for (let second = 0; second < seconds; second++) {
@@ -60,6 +61,7 @@ class Cluster {
       applications,
       clock,
       authorizer,
+      config: { getList: () => this.silenced },
       decompress: decompressForTest,
       metadata: applications.topics!.metadata,
       partitions: { getOpen: () => log },
@@ -235,6 +237,15 @@ describe("topic-old-timestamps", () => {
     expect(await cluster.find()).toMatchObject([{ remedy: expect.stringContaining("raise the topic's retention.ms") }]);
     cluster.one.rules.retentionMs = 30 * DAY_MS;
     expect(await cluster.find()).toEqual([]);
+  });
+
+  test("a silence applies to one code of one application", async () => {
+    const cluster = await startUneven();
+    write(cluster.one, SECONDS);
+    const listCodes = async (...silenced: string[]) => (await Object.assign(cluster, { silenced }).find()).map(({ code }) => code);
+    expect(await listCodes("topic-uneven:application:other")).toEqual(["topic-old-timestamps", "topic-uneven"]);
+    expect(await listCodes("topic-uneven:application:shop")).toEqual(["topic-old-timestamps"]);
+    expect(await listCodes("topic-old-timestamps:application:shop")).toEqual(["topic-uneven"]);
   });
 
   test("a user needs to see the topic, and is not told of another user's application", async () => {

@@ -1,0 +1,65 @@
+/** Applies `findings.silenced`. Brokers do that, so that every client and the metric agree, and no user learns the setting's names. */
+import type { Config } from "../../config/config.ts";
+import type { FindingCode } from "../../config/findings/finding-codes.ts";
+import { SILENCED, type Silence, tryReadSilence } from "../../config/findings/silences.ts";
+import { gradeGroupFinding, gradeHistoryFinding, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
+import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+import type { GroupFindingFields, OpenTransactionFields } from "../../protocol/lag/lag-report.ts";
+import type { Application } from "../applications/application.ts";
+import type { Applications } from "../applications/applications.ts";
+
+export interface SilencedSources {
+  readonly config: Pick<Config, "getList">;
+  readonly applications: Pick<Applications, "list">;
+}
+
+/** An instance serves one report, and so sees one value of the setting. */
+export class Silenced {
+  /** The silenced names by code and scope. */
+  readonly #names = new Map<string, Set<string>>();
+  readonly #applications: SilencedSources["applications"];
+  readonly #byCode = new Map<FindingCode, readonly Application[]>();
+
+  constructor({ config, applications }: SilencedSources) {
+    this.#applications = applications;
+    for (const { code, scope, name } of config.getList(SILENCED).flatMap((entry) => tryReadSilence(entry) ?? []))
+      this.#names.getOrInsert(`${code} ${scope}`, new Set()).add(name);
+  }
+
+  hasClient(code: FindingCode, clientId: string | null): boolean {
+    return clientId !== null && this.#has(code, "application", clientId);
+  }
+
+  hasGroupFinding(finding: GroupFindingFields): boolean {
+    return this.#hasGroup(gradeGroupFinding(finding).code, finding.group, finding.clients ?? []);
+  }
+
+  hasHistoryFinding(finding: HistoryFindingFields): boolean {
+    return this.#hasGroup(gradeHistoryFinding(finding).code, finding.group, finding.member === null ? [] : [finding.member]);
+  }
+
+  hasTransaction(open: OpenTransactionFields): boolean {
+    const isUser = ({ transactionalIds }: Application): boolean =>
+      transactionalIds.listSince(Number.NEGATIVE_INFINITY).some((id) => id === open.transactionalId);
+    return this.listApplications(gradeTransaction(open).code).some(isUser);
+  }
+
+  /** The applications of this broker for which the code is silenced. */
+  listApplications(code: FindingCode): readonly Application[] {
+    if (!this.#names.has(`${code} application`)) return [];
+    return this.#byCode.getOrInsertComputed(code, () => [
+      ...this.#applications.list().filter(({ clientId }) => this.hasClient(code, clientId)),
+    ]);
+  }
+
+  #has(code: FindingCode, scope: Silence["scope"], name: string): boolean {
+    return this.#names.get(`${code} ${scope}`)?.has(name) === true;
+  }
+
+  /** A finding that names no member concerns all applications of its group. */
+  #hasGroup(code: FindingCode, group: string, members: readonly { readonly clientId: string }[]): boolean {
+    if (this.#has(code, "group", group)) return true;
+    if (members.length > 0) return members.some(({ clientId }) => this.hasClient(code, clientId));
+    return this.listApplications(code).some(({ groups }) => groups.listSince(Number.NEGATIVE_INFINITY).includes(group));
+  }
+}

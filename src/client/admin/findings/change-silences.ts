@@ -1,0 +1,50 @@
+/** Reads and changes `findings.silenced`. Each function rejects with a Trouble. */
+import { mistake } from "../../../base/trouble.ts";
+import { findSilenceError, SILENCED, type Silence, tryReadSilence, writeSilence } from "../../../config/findings/silences.ts";
+import { splitList } from "../../../config/values.ts";
+import { ConfigResourceType } from "../../../protocol/config-resource.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { unsupported } from "../brokers.ts";
+import { changeConfigs, changeListConfig, readConfigs } from "../configs.ts";
+
+const ALL_BROKERS = { title: "the cluster", resourceType: ConfigResourceType.BROKER, resourceName: "" };
+
+/** The settings of one broker also have the entries of its configuration file. */
+async function readEntries(kafka: KafkaClient): Promise<readonly string[]> {
+  const configs = await kafka.retrying(async () => {
+    const [nodeId] = await kafka.listBrokers();
+    return readConfigs(kafka, { ...ALL_BROKERS, resourceName: String(nodeId) });
+  });
+  const value = configs.find(({ name }) => name === SILENCED)?.value;
+  if (typeof value === "string") return splitList(value);
+  // A tenant's member sees only a few settings. This empty dry run tells it that it lacks the permission.
+  await kafka.retrying(() => changeConfigs(kafka, ALL_BROKERS, [], true));
+  throw unsupported("silence findings");
+}
+
+export async function readSilences(kafka: KafkaClient): Promise<Silence[]> {
+  return (await readEntries(kafka)).flatMap((entry) => tryReadSilence(entry) ?? []);
+}
+
+/** It is no error if the finding is silenced already. */
+export async function addSilence(kafka: KafkaClient, silence: Silence): Promise<void> {
+  const error = findSilenceError(silence);
+  if (error !== undefined) throw mistake("invalid-silence", "nothing was silenced", error);
+  if ((await findEntries(kafka, silence)).length > 0) return;
+  await kafka.retrying(() => changeListConfig(kafka, ALL_BROKERS, SILENCED, "APPEND", [writeSilence(silence)]));
+}
+
+/** Returns false if the finding was not silenced. */
+export async function removeSilence(kafka: KafkaClient, silence: Silence): Promise<boolean> {
+  const entries = await findEntries(kafka, silence);
+  if (entries.length > 0) await kafka.retrying(() => changeListConfig(kafka, ALL_BROKERS, SILENCED, "SUBTRACT", entries));
+  return entries.length > 0;
+}
+
+/** A person may have encoded fewer characters of a name than `writeSilence` does. */
+async function findEntries(kafka: KafkaClient, wanted: Silence): Promise<string[]> {
+  return (await readEntries(kafka)).filter((entry) => {
+    const silence = tryReadSilence(entry);
+    return silence !== undefined && writeSilence(silence) === writeSilence(wanted);
+  });
+}
