@@ -47,7 +47,7 @@ export function readAcceptLimits(config: Config): AcceptLimits {
     maxPerAddress: config.getNumber("max.connections.per.ip"),
     addressOverrides: "overrides" in parsed ? parsed.overrides : new Map(),
     creationRate: config.getNumber("max.connection.creation.rate"),
-    // As in Kafka's Rate, the window has the completed samples, and not the current one.
+    // // The averaging window counts only the completed quota samples and not the current one, as in Kafka's class Rate.
     rateWindowS: Math.max(1, config.getNumber("quota.window.num") - 1) * config.getNumber("quota.window.size.seconds"),
     getListener: read,
   };
@@ -106,7 +106,10 @@ export function getListenerSetting(name: string): Setting | undefined {
 
 const OF_MECHANISM = /^([^.]+)\.((?:sasl\..*)|connections\.max\.reauth\.ms)$/;
 
-/** "oauthbearer.sasl.jaas.config" is a setting of one mechanism of a listener, "sasl.jaas.config" one of the listener. */
+/**
+ * Splits the SASL mechanism off the part of a key that follows `listener.name.NAME.`. "oauthbearer.sasl.jaas.config" gives the mechanism
+ * "oauthbearer" and the key "sasl.jaas.config". For "sasl.jaas.config" the mechanism is undefined.
+ */
 export function splitMechanism(listenerKey: string): { readonly mechanism: string | undefined; readonly key: string } {
   const [, mechanism, key = listenerKey] = OF_MECHANISM.exec(listenerKey) ?? [];
   return { mechanism, key };

@@ -3,7 +3,7 @@ import { canonicalAddress } from "../base/ip-address.ts";
 import type { AdvertisedHost, ListenerConfig } from "./config.ts";
 import { badValue } from "./values.ts";
 
-/** Digits and dots alone are a mistyped IPv4 address, not a name. */
+/** Matches a host name. A text of only digits and dots does not match, because it is a mistyped IPv4 address. */
 const HOST_NAME = /^(?=.{1,253}$)(?![\d.]+$)\w[\w-]*(\.\w[\w-]*)*\.?$/;
 const KEYWORDS = ["hostname", "route"] as const;
 

@@ -185,7 +185,10 @@ export class BrokerConfig implements Config {
     );
   }
 
-  /** The finest unit that is set applies. A retention of 0 would keep nothing, and Kafka does not start with it either. */
+  /**
+   * Rejects a log retention of 0, which would keep nothing. Kafka does not start with it either. Of `log.retention.ms`, `.minutes` and
+   * `.hours`, the finest that is set applies.
+   */
   private checkRetention(): void {
     const finest = (["log.retention.ms", "log.retention.minutes", "log.retention.hours"] as const).find((name) => this.isSet(name));
     if (finest === undefined || this.getNumber(finest) !== 0) return;

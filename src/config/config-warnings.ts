@@ -17,7 +17,10 @@ export interface ConfigWarning {
   readonly names: readonly string[];
 }
 
-/** The result includes warnings without names, which the caller drops. */
+/**
+ * Lists the warnings about insecure listener and authorizer settings. A warning that does not apply has empty `names`, and the caller drops
+ * it.
+ */
 export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarning[] {
   const namesWhere = (isMeant: (security: ListenerSecurity) => boolean): readonly string[] =>
     config.listeners.filter(({ security }) => security !== undefined && isMeant(security)).map(({ name }) => name);

@@ -27,7 +27,10 @@ export interface HostAndPort {
 /** The host that replaces an empty host in the advertised listeners and in `peer.listener`. */
 export interface AdvertisedHost {
   readonly method: "hostname" | "route" | "literal";
-  /** With `route` this is the host name until the start has found the route. */
+  /**
+   * The advertised host. With `route` it is the machine's host name at first, until the starting broker has found its address on the route
+   * to the bucket.
+   */
   readonly host: string;
   /** False if `advertised.host` has its default. */
   readonly isSet: boolean;
@@ -47,7 +50,7 @@ export type WalConfig =
 
 /** A bucket of `wal` or of `zone.buckets`. */
 export interface SideBucket {
-  /** In the syntax of `object.store`, without the option `sdkOnly`. The metadata log records this text. */
+  /** The bucket's URL in the syntax of `object.store`, without the option `sdkOnly`. The metadata log records this text. */
   readonly store: string;
   /** The option `sdkOnly`, as it was written. */
   readonly sdkOnly?: boolean;
@@ -82,13 +85,16 @@ export interface Config {
   isSet(name: SettingName): boolean;
   /** Increases with every dynamic change. Values that were parsed from an older revision are stale. */
   readonly revision: number;
-  /** What clients have set at run time, for this broker and for all. This and the next two also take keys such as `listener.name.*`. */
+  /**
+   * Returns the dynamic values of a setting, for this broker (`own`) and for all brokers. Like `getClusterDefault` and `getStatic`, it also
+   * takes keys such as `listener.name.*`.
+   */
   getDynamic(name: string): { readonly own: string | undefined; readonly forAll: string | undefined };
   /** The default that this cluster has kept from an earlier release. Undefined: the usual default applies. */
   getClusterDefault(name: string): string | undefined;
   /** Returns the value that the file, the environment or an override has set. */
   getStatic(name: string): string | undefined;
-  /** Whether that value was read from a provider or from a file of secrets. */
+  /** Returns whether the setting's static value was read from a config provider or from a file of secrets, and so must not be shown. */
   isIndirect(name: string): boolean;
   /** For each key that `getStatic` knows, the line, variable or option that set it. */
   listSources(): ReadonlyMap<string, string>;
@@ -96,7 +102,10 @@ export interface Config {
   readonly nodeId: number;
   readonly rack: string | undefined;
   readonly listeners: readonly ListenerConfig[];
-  /** With `advertised.host=route`, an empty host stays empty until the start has found the route. */
+  /**
+   * The advertised listeners. With `advertised.host=route`, an empty host stays empty until the starting broker has found its address on
+   * the route to the bucket.
+   */
   readonly advertisedListeners: readonly ListenerConfig[];
   readonly advertisedHost: AdvertisedHost;
   readonly httpListener: HttpListenerConfig | undefined;
@@ -125,6 +134,9 @@ export interface Config {
   readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;
-  /** The largest batch that fits through all of these, and through the WAL once that is open. */
+  /**
+   * The size of the largest record batch that this broker can store. It follows from the request size limit and the ring buffer, and from
+   * the WAL's size once that is open.
+   */
   readonly sizeLimits: SizeLimits;
 }

@@ -4,32 +4,37 @@
 export const FORK_SOURCE = "weir.fork.source";
 
 /**
- * The fork point of each partition, in order, such as "120,98+". It is an offset. With "+" it is after all committed records, once those
- * reach the offset. The response names the offsets that were used.
+ * The offset at which each partition is forked, in partition order, such as "120,98+". "98+" means after all records that are in the object
+ * store, once those reach offset 98. The response names the offsets that were used.
  */
 export const FORK_AT = "weir.fork.at";
 
 /** "true": the fork also has the records that log compaction has removed from the source, as far as they are kept. */
 export const FORK_UNCLEANED = "weir.fork.uncleaned";
 
-/** In the response to such a request: for each partition, the offset from which no record is missing. */
+/** In the response to a request with `FORK_UNCLEANED`: for each partition, the offset from which no record is missing. */
 export const FORK_COMPLETE_FROM = "weir.fork.complete.from";
 
 /**
- * In the response, with the value "false": the fork has not inherited the settings of its source, because the client may not describe them.
+ * Appears in the CreateTopics response with the value "false" if the fork has not inherited the settings of its source, because the client
+ * may not describe them.
  */
 export const FORK_INHERITED = "weir.fork.inherited";
 
-/** In the response: the source's `weir.table`, if that was on and the new topic has no table. */
+/**
+ * Appears in the CreateTopics response if the source is kept as an Iceberg table and the new topic is not. Its value is the source's
+ * `weir.table`.
+ */
 export const FORK_LEFT_TABLE = "weir.fork.left.table";
 
-/** The deleted topic that the new one is made of, or a topic whose retention was shortened. */
+/** Names the topic whose records the new topic restores: a deleted topic, or one whose retention was shortened. */
 export const UNDELETE_SOURCE = "weir.undelete.source";
 
 /** The topic id, which chooses among several deleted topics of that name. The default is the newest. */
 export const UNDELETE_ID = "weir.undelete.id";
 
 /**
- * In the response, with the value "true": `retention.ms` of the new topic is about to delete records, so the deleted topic is still kept.
+ * Appears in the CreateTopics response with the value "true" if the new topic's `retention.ms` is about to delete the restored records. The
+ * deleted topic is then still kept.
  */
 export const UNDELETE_PAST_RETENTION = "weir.undelete.past.retention";

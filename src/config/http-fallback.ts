@@ -3,12 +3,12 @@ import type { Config } from "./config.ts";
 import { isMemoryMode } from "./memory-mode.ts";
 
 /**
- * The fallback ports, tried in this order. The first gives the same address at each start, and is far from the ports that applications
- * count up to.
+ * The HTTP ports to try, in order, if the default port is in use. 0 means any free port. 18080 comes first, because it gives the same
+ * address at each start, and is far from 8081, 8082 and so on, which other applications fall back to.
  */
 export const FALLBACK_HTTP_PORTS = [18080, 0] as const;
 
-/** These settings say nothing about how the broker is deployed. */
+/** The settings that do not show that a broker is deployed for real. A broker with only these may still take another HTTP port. */
 const INCIDENTAL: ReadonlySet<string> = new Set(["cloud", "logger.level", "logger.format"]);
 
 /** True for a broker without settings, and for one with `--memory` whose settings do not name its HTTP address. */

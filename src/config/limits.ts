@@ -24,18 +24,21 @@ export const DEFAULT_DECODER_MEMORY_BYTES = 512 * MEBIBYTE;
 
 export const LARGE_BATCH_BYTES = 4 * MEBIBYTE;
 /**
- * The ring is this multiple of the largest commit. A batch that does not fit before the ring's end wastes up to its own size there, and
- * small batches need room beside it.
+ * The WAL's ring buffer in memory must be at least this many times as large as the largest WAL write (commit). A batch that does not fit
+ * before the ring's end wastes up to its own size there, and small batches need room beside it.
  */
 const RING_PARTS = 3;
-/** The WAL is this multiple of the largest commit. The WAL's format requires it, because a scan accepts no longer commit. */
+/**
+ * The WAL must be at least this many times as large as its largest write (commit). The WAL's format requires it, because recovery accepts
+ * no longer write.
+ */
 const WAL_PARTS = 4;
 
 export interface SizeLimits {
   /** Includes the batch header, as `max.message.bytes` does. */
   readonly largestBatchBytes: number;
   readonly largestCommitBytes: number;
-  /** The setting that bounds them, for messages. */
+  /** The setting that limits the batch size, for messages. */
   readonly boundBy: "socket.request.max.bytes" | "ring.capacity.bytes" | "wal";
 }
 
@@ -76,20 +79,23 @@ export function deriveMemoryWalBytes(ringCapacityBytes: number): number {
 const LEAST_QUICK_START_WAL_BYTES = 416 * MEBIBYTE;
 
 /**
- * Returns the size of the default WAL beside the default store. A folder has no outages to bridge, so the WAL only has to fit the largest
- * batch.
+ * Returns the size of the default WAL file, for a broker whose object store is the default local folder. A folder has no outages that the
+ * WAL must bridge, so the WAL only has to fit the largest batch.
  */
 export function deriveQuickStartWalBytes(sizes: SizesInUse): number {
   const neededBytes = deriveSizeLimits(sizes).largestCommitBytes * WAL_PARTS + MEBIBYTE;
   return Math.min(4 * GIBIBYTE, Math.max(LEAST_QUICK_START_WAL_BYTES, Math.ceil(neededBytes / MEBIBYTE) * MEBIBYTE));
 }
 
-/** Returns the size of the address space of `wal=s3:`. It costs no memory, and accepts the same batches as the ring. */
+/**
+ * Returns the nominal capacity of a WAL that has no device, such as `wal=s3:`. It costs no memory, and is chosen so that the WAL accepts
+ * the same batches as the ring buffer.
+ */
 export function deriveRingOnlyWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, MEBIBYTE, Number.POSITIVE_INFINITY);
 }
 
-/** The limit, and what to change for a higher one. */
+/** Describes the limit on the batch size for a message, with the setting that must be raised for a higher one. */
 export function describeLargestBatch({ largestBatchBytes, boundBy }: SizeLimits): string {
   const bounds = {
     "socket.request.max.bytes": "socket.request.max.bytes",
@@ -124,7 +130,7 @@ export function deriveClientStateLimits(limitBytes: number): ClientStateLimits {
 }
 
 /**
- * How long a change waits for the controller when the client names no sensible time. Such a client wants the change to be started, and may
- * treat a timeout as success. So the change is not withdrawn at this deadline.
+ * The least time for which an admin request waits for the controller, if the client's timeout is too short to be meant as one. Such a
+ * client only wants the change to be started, and may treat a timeout as success. So the change is not withdrawn at this deadline.
  */
 export const MIN_DEADLINE_MS = 1_000;

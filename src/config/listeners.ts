@@ -23,7 +23,7 @@ export interface ListenerInput {
 
 export interface ParsedListeners {
   readonly listeners: readonly ListenerConfig[];
-  /** A host may be empty: see `advertised-host.ts`. */
+  /** The advertised listeners. A host may still be empty, and `advertised.host` fills it later (`advertised-host.ts`). */
   readonly advertisedListeners: readonly ListenerConfig[];
   /** The KRaft controller listeners, which are not opened. */
   readonly skipped: readonly string[];

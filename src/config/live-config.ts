@@ -1,9 +1,10 @@
 /**
- * The configuration of a running broker: what it started with, overridden by dynamic settings (IncrementalAlterConfigs of a broker,
- * KIP-226). Modules that read a setting on each use see a change at once; `revision` tells those that keep what they parsed.
+ * The configuration of a running broker: its startup settings, overridden by dynamic ones (IncrementalAlterConfigs of a broker, KIP-226).
+ * Code that reads a setting on each use sees a change at once. Code that caches a parsed value must compare `revision`.
  *
- * Order, the strongest first: set for this broker, set for all brokers, what the broker started with, the cluster's own default.
- * What a broker starts with and binds at once (listeners, places, memory sizes) cannot be set so: `findBrokerConfigError` rejects it.
+ * The precedence is, highest first: dynamic for this broker, dynamic for all brokers, the startup setting, the cluster's own default.
+ * Settings that are read only at startup, such as listeners, storage locations and memory sizes, cannot be dynamic. `findBrokerConfigError`
+ * rejects them.
  */
 
 import { fillEmptyHosts } from "./advertised-host.ts";
@@ -103,7 +104,10 @@ export class LiveConfig implements Config {
     this.#revision++;
   }
 
-  /** Only `get` applies the cluster's defaults, so they are for settings of the type string. The same map again changes nothing. */
+  /**
+   * Applies the defaults that the cluster has kept from an earlier release. Only `get` and `getList` use them, so they do not work for
+   * numbers or booleans. Passing the same map again changes nothing.
+   */
   followDefaults(clusterDefaults: ReadonlyMap<string, string>): void {
     if (clusterDefaults === this.#clusterDefaults) return;
     this.#clusterDefaults = clusterDefaults;

@@ -73,7 +73,10 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
   return providers.hidingValues(() => build(input, { settings, environment, providers, world }));
 }
 
-/** `values` were checked by another process. `overrides` name Weir's own settings, without placeholders. Throws like `loadConfig`. */
+/**
+ * Builds a configuration from `values`, which another process has already validated, and from `overrides`. The overrides must name known
+ * settings, and cannot have placeholders. Throws like `loadConfig`.
+ */
 export function overrideConfig(
   values: BrokerConfig["values"],
   { overrides, memoryLimitBytes, cores, hostName }: Pick<ConfigInput, "overrides" | "memoryLimitBytes" | "cores" | "hostName">,
@@ -105,7 +108,7 @@ interface Sources {
 
 function build(input: ConfigInput, sources: Sources): LoadedConfig {
   const { settings, environment, providers, world } = sources;
-  /** Runs a step that only matters to listeners. */
+  /** Runs a step that only matters to listeners. A command that opens no listener ignores its Trouble. */
   const forListeners = <T>(step: () => T): T | undefined => {
     try {
       return step();
@@ -195,7 +198,7 @@ function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<s
     }
     // An empty value of a setting without a default (KAFKA_X= in a compose file) is the same as none.
     if (raw.trim() === "" && setting.default === null && setting.type !== "string") continue;
-    // Clients can read every setting that is not a password.
+    // // A private key is rejected in any setting that is not a password, because clients can read those settings.
     if (setting.type !== "password" && raw.includes("PRIVATE KEY-----")) {
       throw badValue(key, raw, "a path or a name, not PEM text; the text of a key belongs in ssl.keystore.key", source);
     }
@@ -205,7 +208,10 @@ function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<s
   return { values, withoutEffect };
 }
 
-/** A variable that may be meant to secure a listener is not ignored as another program's. */
+/**
+ * Rejects ignored environment variables that look like mistyped or invalid security settings. Ignoring them could leave a listener
+ * unprotected.
+ */
 function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: ListenerPlan): void {
   const isGuarded = plan.hasTls || plan.hasSasl;
   for (const { key, value, variable } of ignored) {

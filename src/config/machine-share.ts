@@ -21,15 +21,15 @@ const MACHINE_SETTINGS = {
 
 type Limit = keyof typeof MACHINE_SETTINGS;
 
-/** The work in bytes a second that one core does. */
+/** The load in bytes a second that one CPU core is assumed to handle. */
 const CORE_CAPACITY = 250_000_000;
 /**
- * The number of cores that a broker can use. With more, the event loop is the bottleneck. For the same work, a cold read loads it the most
- * (docs/performance.md#throughput-and-cpu-time).
+ * The number of CPU cores that one broker can use. With more, the event loop is the bottleneck. Of all loads of equal size, reads from the
+ * object store keep it busiest (docs/performance.md#throughput-and-cpu-time).
  */
 const USABLE_CORES = 2;
 
-/** Returns the work in bytes a second at which the broker counts as full. `cores` is its share of the machine's. */
+/** Returns the load in bytes a second at which the broker counts as full. `cores` is its share of the machine's cores. */
 export function readCapacity(config: Settings, cores: number): number {
   return readLimit(config, "broker.capacity", Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, cores)));
 }
@@ -43,7 +43,7 @@ export function readVolumeLimits(config: Settings & Pick<Config, "wal">): Stated
   const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];
   const { path, filePath } = getWalKind(config.wal);
   if (path === undefined && (iops ?? bytesPerSecond) === undefined) return undefined;
-  // The WAL files of a machine are in one folder.
+  // // The WAL files of a machine's brokers are in one folder, so they all share one volume.
   return { iops, bytesPerSecond, walCount: filePath === undefined ? 1 : config.getNumber("machine.brokers") };
 }
 

@@ -1,6 +1,6 @@
 /**
- * What `--memory` changes beside the places of the WAL and the objects. Such a broker serves tests, so it lets clients wait less and frees
- * deleted data within seconds.
+ * The defaults that `--memory` changes, besides keeping the WAL and the objects in memory. Such a broker serves tests, so it lets clients
+ * wait less and frees deleted data within seconds.
  */
 import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
@@ -29,7 +29,8 @@ export const MEMORY_DEFAULTS: readonly MemoryDefault[] = [
     { key: `group.${type}.heartbeat.interval.ms`, value: "500", least: `group.${type}.min.heartbeat.interval.ms` },
     { key: `group.${type}.min.heartbeat.interval.ms`, value: "500" },
   ]),
-  // One committed offset keeps a whole object of deleted records, until a merge has copied it and the replaced object is deleted.
+  // // Merging runs often to free memory. One live record, such as a consumer's committed offset, keeps a whole object of deleted records
+  // until a merge has copied it.
   { key: "merge.interval.ms", value: "15000" },
 ];
 
@@ -41,8 +42,9 @@ export function listMemoryDefaults(given: readonly GivenValue[]): readonly Given
 }
 
 /**
- * How long an object stays after a merge has copied it. It stays for a restore of the bucket, which no other process can read from memory.
- * The records from before log compaction still follow the setting, so `weir topic restore-uncleaned` works.
+ * Returns how long an object is kept after a merge has replaced it. With `--memory` the default is 0, because such objects are kept for
+ * restoring from the bucket, and no other process can read a bucket in memory. Objects that log compaction has replaced still follow the
+ * setting, so `weir topic restore-uncleaned` works.
  */
 export function getReplacedObjectRetentionMs(config: Pick<Config, "listSources" | "isSet" | "getNumber">): number {
   return isMemoryMode(config) && !config.isSet("replaced.object.retention.ms") ? 0 : config.getNumber("replaced.object.retention.ms");

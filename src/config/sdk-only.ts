@@ -9,7 +9,7 @@ import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import { SDK_ONLY } from "../objectstore/s3/s3-bucket.ts";
 import type { Config, SideBucket } from "./config.ts";
 
-/** `place` is the parsed `url`. */
+/** Splits the option `sdkOnly` off a bucket's URL, so that the metadata log can record the URL without it. `place` is the parsed `url`. */
 export function toSideBucket(url: string, { sdkOnly }: StorePlace): SideBucket {
   return sdkOnly === undefined ? { store: url } : { store: removeOption(url, SDK_ONLY), sdkOnly };
 }
@@ -20,8 +20,9 @@ export function renderSideBucket({ store, sdkOnly }: SideBucket): string {
 }
 
 /**
- * `store` is as in `WalRemoteConfig`, and may come from the metadata log. A bucket that the settings do not name, such as that of a failed
- * broker, gets the SDK if any bucket of the settings does. That costs only CPU time, and the other choice might stop a takeover.
+ * Returns whether a bucket for WAL replicas must be accessed only through the AWS SDK. `store` is its URL, or "" for the cluster's bucket.
+ * It may come from the metadata log, such as the bucket of a failed broker. If the settings do not name it, the SDK is used if any
+ * configured bucket uses it. That costs only CPU time, whereas Weir's own client might not work there and would stop a failover.
  */
 export function isSideSdkOnly(config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">, store: string): boolean {
   const { objectStore, walRemote, zoneBuckets } = config;
@@ -33,7 +34,10 @@ export function isSideSdkOnly(config: Pick<Config, "objectStore" | "walRemote" |
   return ofCluster || buckets.some(({ sdkOnly }) => sdkOnly === true);
 }
 
-/** It also applies to the locations that an outside catalog names. */
+/**
+ * Returns whether the files of Iceberg tables must be accessed only through the AWS SDK. That also applies to locations that an external
+ * catalog names.
+ */
 export function areTablesSdkOnly({ objectStore, table }: Pick<Config, "objectStore" | "table">): boolean {
   return table.store.sdkOnly ?? objectStore.sdkOnly ?? false;
 }

@@ -19,7 +19,10 @@ const used = (note: string): Meaning => ({ meaning: "used", note });
 const usedWithDefault = (value: string, note: string): Meaning => ({ meaning: "used", note, default: value });
 const groupBound = used("Bounds what a group may set for itself.");
 const reported: Meaning = { meaning: "reported", note: "Reported as the default of a topic setting, which has no effect." };
-/** A setting without effect, whose purpose another setting or a command serves. The note is a warning at the start. */
+/**
+ * Describes a Kafka setting that has no effect, because another setting or a command serves its purpose. If it is set, `note` is logged as
+ * a warning at the start.
+ */
 const replaced = (note: string): Meaning => ({ meaning: "none", note });
 const DATA_PLACES = replaced("Records are stored where `wal` and `object.store` say.");
 const kraft: Meaning = { meaning: "kraft", note: "Part of Kafka's KRaft quorum. Weir has none: its metadata lives in the object store." };
@@ -314,7 +317,7 @@ export const SETTINGS: ReadonlyMap<string, Setting<SettingName>> = new Map(
   [...KAFKA_SETTINGS.map(joinKafka), ...WEIR_SETTINGS].map((setting) => [setting.name, setting]),
 );
 
-/** Kafka's settings with a free part in their name. */
+/** The prefixes of Kafka's settings whose names contain a user-chosen part, such as the listener's name in `listener.name.NAME.KEY`. */
 const PREFIXES_BEFORE_FREE_PART = [
   "listener.name.",
   "config.providers.",

@@ -21,7 +21,7 @@ export interface Machine {
 
 export interface BrokerShare {
   readonly nodeId: number;
-  /** If true, `nodeId` only tells the brokers of this machine apart. */
+  /** True if the broker chooses its node id at the start. `nodeId` then only tells the brokers of this machine apart. */
   readonly choosesId: boolean;
   /** The local part of its `wal`. */
   readonly wal: string;
@@ -36,7 +36,10 @@ export type DeviceOwners = ReadonlyMap<string, number>;
 const BYTES_PER_BROKER = 1024 ** 3;
 const LARGEST_PORT = 65535;
 
-/** `auto` and a list of devices need a supervisor even for one broker, because the machine may have had more. */
+/**
+ * Returns whether `weir start` runs its brokers as child processes of a supervisor. It does even for one broker with `brokers=auto` or a
+ * list of devices, because the machine may have had more brokers before.
+ */
 export function isSupervised(config: Config): boolean {
   return (
     parseBrokerCount(config.get("brokers"), "the configuration") !== 1 ||
@@ -45,8 +48,8 @@ export function isSupervised(config: Config): boolean {
 }
 
 /**
- * Returns one share for each broker. The list is empty for a single broker, which uses the configuration unchanged. Throws Trouble
- * "config-bad-value".
+ * Returns the settings of each broker of this machine. The list is empty for a single broker, which uses the configuration unchanged.
+ * Throws Trouble "config-bad-value".
  */
 export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners: DeviceOwners = new Map()): readonly BrokerShare[] {
   const asked = parseBrokerCount(config.get("brokers"), config.sourceOf("brokers"));
@@ -88,12 +91,18 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners
   });
 }
 
-/** The machines of one cluster share a configuration, so each broker with a remote WAL replica chooses its id. */
+/**
+ * Returns whether the brokers choose their node ids at the start. They do with a remote WAL replica and without `node.id`, so that all
+ * machines of a cluster can share one configuration.
+ */
 export function isNodeIdChosen(config: Config): boolean {
   return config.walRemote !== undefined && !isNodeIdGiven(config);
 }
 
-/** A single broker with `cluster.brokers=many` has chosen its id, such as 7. The brokers that are added to its machine must choose too. */
+/**
+ * Returns whether this machine's WALs belong to a broker that has chosen its own node id, such as 7, as a single broker with
+ * `cluster.brokers=many` does. Brokers that are added to the machine must then choose their ids too.
+ */
 function hasChosenBefore(config: Config, owners: DeviceOwners): boolean {
   const isShared = config.getStatic("cluster.brokers") === "many";
   return isShared && !isNodeIdGiven(config) && owners.size > 0 && ![...owners.values()].includes(config.nodeId);
@@ -110,7 +119,10 @@ export function explainFewerBrokers(config: BrokerConfig, machine: Machine): str
   return `brokers=auto starts ${lowest.count} instead of the ${ofCores.count} brokers that ${machine.cores} cores could run, because ${lowest.reason}`;
 }
 
-/** Lists what limits the number of brokers for `auto`, the lowest limit first. That of the cores has no reason. */
+/**
+ * Lists the limits on the number of brokers for `brokers=auto`, the lowest first. Each has a `reason` for the log, except the limit by CPU
+ * cores.
+ */
 function findLimits(config: BrokerConfig, { cores, memoryLimitBytes }: Machine): readonly { count: number; reason?: string }[] {
   const gibibytes = memoryLimitBytes / BYTES_PER_BROKER;
   const limits = [
@@ -139,7 +151,10 @@ function listWals(config: BrokerConfig, count: number, owners: DeviceOwners): re
   throw badValue("wal", config.get("wal"), expected, config.sourceOf("wal"));
 }
 
-/** Devices change their names at a reboot. So each broker gets the one that it has used, or else the next one of the others. */
+/**
+ * Assigns a WAL device to each broker. Devices change their names at a reboot, so each broker gets the device whose header has its node id,
+ * or else the next unassigned one.
+ */
 function assignDevices(devices: readonly string[], firstId: number, count: number, owners: DeviceOwners): readonly string[] {
   const used = Array.from({ length: count }, (_, index) => {
     const own = devices.filter((device) => owners.get(device) === firstId + index);

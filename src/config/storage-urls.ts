@@ -21,7 +21,7 @@ const BUCKET_KINDS = STORE_KINDS.filter(({ scheme }) => scheme.endsWith("//"));
 /** Such as "s3|gs". */
 const BUCKET_SCHEMES = BUCKET_KINDS.map(({ scheme }) => scheme.slice(0, -"://".length)).join("|");
 const BUCKET = new RegExp(`^(?:bucket|${BUCKET_SCHEMES}):`);
-/** Greedy, so it splits at the last comma that a remote side follows. */
+/** Splits `mirror:LOCAL,REMOTE` at the last comma that is followed by a kind of remote replica, because LOCAL may contain commas too. */
 const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:auto|peer|express|bucket|${BUCKET_SCHEMES}):.*)$`, "s");
 const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:auto|peer|express|bucket|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
 
@@ -75,7 +75,10 @@ export function splitWal(text: string): readonly string[] {
   return devices.length === 0 ? [value] : devices.map((device) => `block:${device}`);
 }
 
-/** Whether the local part of `wal` is a list even for a single broker, whose device may have a comma in its name. */
+/**
+ * Returns whether the local part of `wal` clearly lists several devices, which needs a comma before "/dev/". Any other comma may be part of
+ * a single device's name.
+ */
 export function isDeviceList(local: string): boolean {
   return /^\s*block:.*,\s*\/dev\//.test(local);
 }
@@ -144,7 +147,8 @@ function tryParseStore(value: string, kinds: readonly StoreKind[], fail: (expect
   const rewritten = kind === undefined ? kinds.map((other) => other.rewrite?.(value)).find(Boolean) : undefined;
   if (rewritten !== undefined) throw fail(rewritten);
   const place = kind?.parse(value.slice(kind.scheme.length), fail, listForms(kinds));
-  // The metadata log records a bucket as it was written. That includes the first of two values of an option, which no kind looks at.
+  // // Credentials in any option are rejected, because the metadata log records the URL as it was written. That includes the first value of
+  // a repeated option, which the store's parser does not look at.
   const options = new URLSearchParams(value.slice(splitOptions(value).path.length));
   if (place !== undefined && [...options.values()].some(hasCredentials)) throw fail("a URL without a password, a key or a signature");
   return place;

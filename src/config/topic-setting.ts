@@ -4,7 +4,7 @@ import type { SettingName } from "./settings.ts";
 
 export type TopicSynonym = SettingName | { readonly name: SettingName; readonly unit: "hours" | "minutes" | "ms" };
 
-/** What Weir does with a setting. A test compares `acts` with the settings that the code reads. */
+/** What Weir does with a topic setting. `acts` is true if it has an effect. A test compares that with the settings that the code reads. */
 export interface TopicMeaning {
   readonly acts: boolean;
   readonly note: string;

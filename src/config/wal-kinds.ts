@@ -1,5 +1,5 @@
 /**
- * Describes each kind of write-ahead log (WAL) in one object. Other code uses that object, and never compares `wal.kind` or a place with
+ * Describes each kind of write-ahead log (WAL) in one object. Other code uses that object, and never compares `wal.kind` or a location with
  * "memory". A new kind needs a function here and its syntax in `storage-urls.ts`.
  */
 import type { Config, WalConfig } from "./config.ts";
@@ -14,7 +14,7 @@ export interface WalOpener<Device> {
 export interface WalKind {
   /** The path of the file or block device. Undefined: the WAL ends with its process. */
   readonly path: string | undefined;
-  /** Set for a WAL on a file system, which allocates blocks at the first write and may be a network file system. */
+  /** The path, if the WAL is a regular file. Its file system allocates blocks at the first write, and may be a network file system. */
   readonly filePath: string | undefined;
   /** The size with which a missing WAL is created. Undefined if it is never created, or has no size of its own. */
   readonly createSizeBytes?: number;
@@ -23,7 +23,7 @@ export interface WalKind {
    * data.
    */
   readonly formatsItself: boolean;
-  /** The volume can be attached to another machine while this process runs. Its lock does not hold there. */
+  /** True if the volume can be attached to another machine while this process runs. This process's lock does not hold there. */
   readonly canMove: boolean;
   /** KIND:PATH, for messages and for `MemberInfo.walPlace`. */
   describe(resolvePath?: (path: string) => string): string;
@@ -119,7 +119,10 @@ export function changesSides(config: Pick<Config, "wal" | "walRemote">): boolean
   return isMirror(config) || config.walRemote?.kind === "express";
 }
 
-/** The inverse of `describe`, which omits the size. Undefined: no place was recorded, or this release does not know its kind. */
+/**
+ * Parses a WAL location such as `file:PATH`, as `WalKind.describe` writes it. A file gets the default size, because the text has none.
+ * Returns undefined if no location was recorded, or this release does not know its kind.
+ */
 export function tryWalKindAt(place: string | undefined): WalKind | undefined {
   if (place === MEMORY_WAL.describe()) return MEMORY_WAL;
   if (place?.startsWith("file:")) return fileWal(place.slice("file:".length), DEFAULT_WAL_FILE_BYTES);

@@ -1,22 +1,26 @@
-/** How `deleted.records.removal.ms` depends on the times for which deleted records can be restored. `metadata/undelete/` divides it. */
+/**
+ * Relates `deleted.records.removal.ms`, the time within which deleted records must leave the bucket, to the times for which they can still
+ * be restored. `metadata/undelete/` applies the resulting times.
+ */
 import type { Config } from "../config.ts";
 
 type Settings = Pick<Config, "getNumber">;
 
 /**
- * The number of survey intervals until a deletion is rewritten. It is found at the next survey, is due at a later one, and then the rewrite
- * takes time.
+ * The number of merge intervals (`merge.interval.ms`) until an object with deleted records has been rewritten without them. The next merge
+ * check finds the deletion, the rewrite is due at a later check, and it then takes time.
  */
 export const INTERVALS_TO_REWRITE = 2;
 /**
- * The number of survey intervals after a hidden fork expires. The end of the fork is found at the next survey too, and a restart in between
- * costs another one.
+ * The number of merge intervals (`merge.interval.ms`) from the end of a deleted topic's undelete period until its objects are rewritten. It
+ * is more than for other deletions, because that end is also noticed only at the next merge check, and a restart in between costs another
+ * interval.
  */
 const INTERVALS_AFTER_EXPIRY = 2 * INTERVALS_TO_REWRITE;
 
 export const getSurveysMs = (config: Settings, intervals: number): number => intervals * Math.max(0, config.getNumber("merge.interval.ms"));
 
-/** Returns the time from the expiry of a hidden fork until its records are removed from the bucket. */
+/** Returns the time from the end of a deleted topic's undelete period until its records are removed from the bucket. */
 export function getRemovalAfterExpiryMs(config: Settings): number {
   return config.getNumber("replaced.object.retention.ms") + getSurveysMs(config, INTERVALS_AFTER_EXPIRY);
 }
@@ -33,7 +37,10 @@ export function getUndeleteMs(config: Settings): number {
   return removalMs >= getNeededRemovalMs(config) ? wantedMs : Math.max(0, removalMs - getRemovalAfterExpiryMs(config));
 }
 
-/** The warning has no names if the settings are consistent. */
+/**
+ * Returns the warning that `deleted.records.removal.ms` shortens the time for undeleting a topic. If it does not, `names` is empty, and the
+ * caller drops the warning.
+ */
 export function warnOfShortUndelete(config: Settings) {
   const undeleteMs = getUndeleteMs(config);
   const result = undeleteMs === 0 ? "deleted topics cannot be undeleted" : `deleted topics can be undeleted for only ${undeleteMs} ms`;

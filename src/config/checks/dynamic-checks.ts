@@ -126,7 +126,7 @@ function findRetentionError({ get, changed }: ProposedConfig): string | undefine
   return findError("retention.ms", readRetentionMs(get)) ?? findError("retention.bytes", BigInt(get("log.retention.bytes") ?? NO_LIMIT));
 }
 
-/** The finest unit that is set counts. */
+/** Returns the log retention in milliseconds. Of `log.retention.ms`, `.minutes` and `.hours`, the finest that is set applies. */
 function readRetentionMs(get: ProposedConfig["get"]): bigint {
   const [ms, minutes, hours] = ["ms", "minutes", "hours"].map((unit) => get(`log.retention.${unit}`));
   if (ms !== undefined) return BigInt(ms);

@@ -13,7 +13,10 @@ const ASSIGNOR_NAMES: ReadonlyMap<string, string> = new Map([
   ["org.apache.kafka.coordinator.group.assignor.RangeAssignor", "range"],
 ]);
 const ASSIGNORS = "group.consumer.assignors";
-/** Weir loads no classes. This name turns on what Kafka's plugin does. */
+/**
+ * The class name of Kafka's in-memory plugin for the topology descriptions of streams groups. Weir loads no classes, but this name turns on
+ * the same behaviour.
+ */
 export const TOPOLOGY_PLUGIN = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin";
 
 /** Types of groups that have settings. */
@@ -36,7 +39,7 @@ export interface GroupBound {
 const BOUNDED_FOR_ALL_TYPES = ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"] as const;
 const BOUNDED_FOR_SHARE_GROUPS = ["record.lock.duration.ms", "delivery.count.limit", "partition.max.record.locks"] as const;
 
-/** In the order in which they are checked. */
+/** The group-level settings that broker settings bound, in the order in which they are checked. */
 export const GROUP_BOUNDS: readonly GroupBound[] = [
   ...GROUP_TYPES.flatMap((type) => BOUNDED_FOR_ALL_TYPES.map((rest) => bound(type, rest, true))),
   ...BOUNDED_FOR_SHARE_GROUPS.map((rest) => bound("share", rest, false)),

@@ -7,7 +7,10 @@ export type SettingValueType = TopicSettingType | "short";
 
 /** `value` is parsed: a boolean, a string, a number, a bigint (type long) or a list of strings. */
 export type ParsedSetting = boolean | string | number | bigint | readonly string[];
-/** `shown` is the value that Kafka's message names, if that is only a part of the whole value. */
+/**
+ * Validates a parsed value, and returns the complaint or undefined. If only one element of a list is wrong, it returns that element as
+ * `shown`, because Kafka's message names only that.
+ */
 export type SettingCheck = (
   value: ParsedSetting,
   name: string,

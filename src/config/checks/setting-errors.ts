@@ -22,7 +22,7 @@ import { atLeast, between, betweenOr, findValueError, listOf, oneOf, type Settin
 const GROUP_SETTINGS: ReadonlyMap<string, GroupSetting<KafkaSettingName>> = new Map(
   [...KAFKA_GROUP_SETTINGS, ...WEIR_GROUP_SETTINGS].map((setting) => [setting.name, setting]),
 );
-/** `listener.name.*` of these may be set for all brokers. */
+/** The settings whose listener-specific form (`listener.name.NAME.KEY`) may be set dynamically for all brokers at once. */
 const CLUSTER_WIDE_LISTENER_SETTINGS: ReadonlySet<string> = new Set([...LISTENER_LIMITS, "num.network.threads"]);
 /**
  * Broker settings that can only be set dynamically (DynamicConfig.Broker, KIP-73). Weir does not copy partition replicas, so none has an
@@ -36,9 +36,15 @@ const RUN_TIME_ONLY: ReadonlySet<string> = new Set([
 /** Kafka changes these at run time for one listener at a time (SslConfigs.RECONFIGURABLE_CONFIGS). */
 const PER_LISTENER_ONLY = /^ssl\.(key\.password|(key|trust)store\..*)$/;
 const SECRETS: readonly string[] = [...SETTINGS.values()].filter(({ type }) => type === "password").map(({ name }) => name);
-/** Weir binds these when it starts; Kafka can change them at run time. Kerberos' settings are only stored, unless they are in use. */
+/**
+ * Matches the settings that Weir reads only at startup, although Kafka can change them at run time. Kerberos settings are left out, because
+ * a change of them is accepted and stored unless a listener uses them.
+ */
 const BOUND_AT_START = /^(listeners|listener\..*|principal\.builder\.class|sasl\.(?!kerberos\.).*|ssl\..*)$/;
-/** Kafka stores a change of these settings, but its listeners keep using the old value. */
+/**
+ * The Kerberos settings that cannot be changed dynamically while a listener uses GSSAPI. Kafka would store the change, but its listeners
+ * would keep using the old value.
+ */
 const KERBEROS_IN_USE: readonly string[] = [NAME_RULES, SERVICE_NAME];
 
 export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {

@@ -43,15 +43,17 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
 }
 
 /**
- * Chooses the suites of a command, whose file is shared with other clients. It uses the listed suites that the library can enforce. A list
- * without Java's names is librdkafka's, which is in OpenSSL's syntax and restricts only TLS 1.2.
+ * Chooses the cipher suites for a CLI command, whose properties file may be shared with other clients. It uses those of the listed suites
+ * that the TLS library can enforce. A list without Java's names is taken as librdkafka's, which is in OpenSSL's syntax and restricts only
+ * TLS 1.2.
  */
 export function chooseClientSuites(text: string): CipherChoice {
-  // The library has no security levels. The lowest two ask for nothing that it would not check anyway.
+  // // OpenSSL's @SECLEVEL=0 and @SECLEVEL=1 are removed. The runtime's TLS library has no security levels, and makes the checks of those
+  // two anyway.
   const names = splitList(text.replace(/:?@SECLEVEL=[01]/, ""));
   if (!names.some((name) => /^(TLS|SSL)_/.test(name))) return { ciphers: names.join(":") || undefined, versions: ["TLSv1.2", "TLSv1.3"] };
   const hasAllOf13 = TLS_13.every((name) => names.includes(name));
   const usable = names.filter((name) => TLS_12.has(name) || (hasAllOf13 && TLS_13.includes(name)));
-  // Without a usable suite, the error says which lists are possible.
+  // // If no suite is usable, the original list is parsed, so that the error says which lists are possible.
   return parseCipherSuites(usable.length === 0 ? text : usable.join(","), "client settings");
 }

@@ -48,7 +48,10 @@ export function completeSecurity(
   return { users: image.addUsers(listeners), usedVariables: image.used, warnings: [{ message: IDLE_JAAS_WARNING, names }] };
 }
 
-/** This system property would decide which realm's users the rule DEFAULT accepts. */
+/**
+ * Rejects the Java system property for the Kerberos realm, which Weir does not read. In Kafka it decides which realm's users the name rule
+ * DEFAULT accepts.
+ */
 function refuseRealmProperty(properties: SystemProperties): void {
   const name = "java.security.krb5.realm";
   const set = properties.get(name);

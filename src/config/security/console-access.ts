@@ -12,7 +12,10 @@ export interface ConsoleAccess {
   readonly reason: string;
 }
 
-/** `off` closes the console. It leaves the registry's own listener as with `auto`. */
+/**
+ * Returns `console.access` as it applies to one HTTP listener. `off` closes only the console. For the schema registry's own listener it
+ * counts as `auto`.
+ */
 export function readAccessSetting(config: Config, name: HttpListenerName): ConsoleAccess["mode"] | "auto" {
   const mode = config.get("console.access") as ConsoleAccess["mode"] | "auto";
   return mode === "off" && name === "registry" ? "auto" : mode;
@@ -46,8 +49,8 @@ export function checkConsoleHosts(hosts: readonly string[], source: string): voi
 const needsLogin = ({ security }: ListenerConfig): boolean => security?.sasl !== undefined || security?.tls?.clientAuth === "required";
 
 /**
- * Whether a client certificate of an HTTP listener is a login. It may have been made only for a scraper of metrics. So with
- * `auto` it counts only if Kafka's protocol accepts it too, or if ACLs refuse whatever they do not allow.
+ * Returns whether a client certificate logs its holder in at an HTTP listener. The certificate may have been issued only for a metrics
+ * scraper. So with `console.access=auto` it counts only if a Kafka listener trusts the same certificates, or if ACLs deny by default.
  */
 export function takesCertificates(config: Config, name: HttpListenerName = "http"): boolean {
   const authorizer = readAuthorizerSettings(config);
@@ -59,7 +62,10 @@ export function takesCertificates(config: Config, name: HttpListenerName = "http
   );
 }
 
-/** The settings of the HTTP listeners that take passwords although Kafka's listeners have only other logins. Empty if the operator has decided. */
+/**
+ * Lists the settings of the HTTP listeners that accept passwords, if Kafka's listeners accept only certificates, OAuth or Kerberos. The
+ * list is empty if the operator has set `http.passwords.enable`.
+ */
 export function listLastPasswordListeners(config: Config): readonly string[] {
   const mechanisms = config.listeners.flatMap(({ security }) => security?.sasl?.mechanisms ?? []);
   const hasCertificates = config.listeners.some(({ security }) => (security?.tls?.clientAuth ?? "none") !== "none");

@@ -23,7 +23,10 @@ export const VIEW_NAMES: readonly string[] = [
   "access",
   "login",
 ];
-/** Paths are served with and without the prefix, so a prefix cannot begin like one of them. /connectors was a valid prefix before it was a view. */
+/**
+ * The names with which the path prefix of `console.url` must not begin. The broker serves its own paths with and without the prefix, so
+ * such a prefix would be ambiguous. "connectors" stays allowed, because existing configurations may use it.
+ */
 const OWN_NAMES = [...VIEW_NAMES.filter((name) => name !== "connectors"), "api", "assets", "registry", "healthz", "readyz", "metrics"];
 
 /** Returns undefined if it is not set. Throws Trouble "config-bad-value". */

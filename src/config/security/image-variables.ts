@@ -32,9 +32,12 @@ const PASSWORD_FILES = [
 
 const BITNAMI_VARIABLE = /^KAFKA_(CFG_|TLS_(TYPE|TRUSTSTORE_FILE|(.+_)?CLIENT_AUTH)|CERTIFICATE_PASSWORD|CLIENT_USERS|MOUNTED_CONF_DIR)/;
 const BITNAMI_MECHANISMS = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
-/** These say where the image's account for brokers can log in, and have no other effect. */
+/**
+ * The settings that say at which listener and with which mechanism the container image's inter-broker account can log in. They have no
+ * other effect in Weir.
+ */
 const BROKER_LOGIN = { listener: "inter.broker.listener.name", mechanism: "sasl.mechanism.inter.broker.protocol" };
-/** These settings take effect before any file is read. */
+/** The settings that cannot be given by a `_FILE` variable, because they take effect before any such file is read. */
 const READ_EARLIER = ["config.providers", "listener.security.protocol.map"];
 const CLIENT_AUTH = "ssl.client.auth";
 const KEY_STORE = ["ssl.keystore.location", "ssl.keystore.key", "ssl.certificate.location"];
@@ -116,13 +119,16 @@ export class ImageVariables {
     return this.#isBitnami ? this.#findMounted("kafka_jaas.conf") : undefined;
   }
 
-  /** Users of PLAIN become entries of the listeners that have none. Returns the users of SCRAM. */
+  /**
+   * Adds the users from the variables of Bitnami's image. For PLAIN they are written into a JAAS entry for each listener that has none. The
+   * SCRAM users are returned, to be created at the start.
+   */
   addUsers(listeners: readonly SaslListener[]): readonly ImageUser[] {
     const lacksUsers = ({ name, mechanisms }: SaslListener): boolean =>
       mechanisms.some((each) => each.startsWith("scram") || (each === "plain" && !this.#isAnySet([jaasKeyOf(name, each)])));
     if (!listeners.some(lacksUsers)) return [];
     const clients = this.#takeUsers("KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS");
-    // Brokers do not log in to each other here, but administrators use this account too.
+    // // The image's inter-broker account is created too. Weir's brokers do not need it, but administrators log in with it.
     const brokerListener = (this.#given.get(BROKER_LOGIN.listener)?.value ?? "INTERNAL").trim().toLowerCase();
     const password = listeners.some(({ name }) => name === brokerListener) ? this.#take("KAFKA_INTER_BROKER_PASSWORD") : undefined;
     const broker = password === undefined ? [] : [[this.#take("KAFKA_INTER_BROKER_USER")?.value ?? "user", password.value] as const];
@@ -192,7 +198,7 @@ export class ImageVariables {
     if (keyStore !== undefined) this.#fill(CLIENT_AUTH, () => ({ value: "required", source: "default of KAFKA_TLS_CLIENT_AUTH" }));
   }
 
-  /** Like every variable, these override the properties file. */
+  /** Sets `ssl.client.auth` from an image's variable. Like every variable, it overrides the properties file. */
   #addClientAuth(key: string, set: SetValue | undefined): void {
     const present = this.#given.get(key);
     if (set !== undefined && (present === undefined || isFromFile(present))) this.#given.set(key, set);
@@ -204,7 +210,10 @@ export class ImageVariables {
     throw ignoredSecurity(`${variable} asks for client certificates, and ${reason}`, remedy);
   }
 
-  /** Returns the name and password of each user. The image's old default password is public, so there is none here. */
+  /**
+   * Returns the name and password of each user. Each needs a password, because the image's old default password is public and is not
+   * applied here.
+   */
   #takeUsers(namesVariable: string, passwordsVariable: string): readonly (readonly [string, string])[] {
     const [names = [], passwords = []] = [namesVariable, passwordsVariable].map(
       (variable) => this.#take(variable)?.value.match(/[^\s,;]+/g) ?? [],
@@ -227,7 +236,10 @@ export class ImageVariables {
     return path === undefined ? undefined : { value: path, source: "the directory of Bitnami's image" };
   }
 
-  /** The images give a password to every store, but a PEM file has none as a whole and is refused with one. */
+  /**
+   * Returns whether this password setting belongs to a store that is a PEM file. The images set a password for every store, but Weir
+   * rejects one for a PEM file, so it must be left out.
+   */
   #isOfPemFile(passwordKey: string): boolean {
     if (!passwordKey.endsWith("store.password")) return false;
     const locationKey = passwordKey.replace(/password$/, "location");
@@ -258,7 +270,10 @@ export class ImageVariables {
     return value ? this.#providers.resolve(variable, { value, source: sourceOfVariable(variable) }) : undefined;
   }
 
-  /** The path is not shown, because people put the password itself into such variables. */
+  /**
+   * Reads a secret from the file that a variable names. An error does not show the path, because people put the password itself into such
+   * variables.
+   */
   #readFile(variable: string, path: string, directory?: string): SetValue {
     this.used.add(variable);
     let value: string;

@@ -31,8 +31,8 @@ export const IDLE_JAAS_WARNING =
 const sectionsOf = (listener: string): readonly string[] => [`${listener}.${SERVER_SECTION}`, SERVER_SECTION];
 
 /**
- * Adds to `given` what the file says about mechanisms without an entry of their own. Returns the parts of the file that are without effect.
- * Throws Trouble "config-bad-jaas" or "config-security-ignored".
+ * Adds entries from the JAAS file to `given`, for the mechanisms that have no `sasl.jaas.config` of their own. Returns the parts of the
+ * file that have no effect. Throws Trouble "config-bad-jaas" or "config-security-ignored".
  */
 export function addJaasFile(given: Map<string, SetValue>, listeners: readonly SaslListener[], openFile: () => JaasFile): readonly string[] {
   const known = listeners.flatMap(({ name }) => sectionsOf(name));
@@ -49,7 +49,10 @@ export function addJaasFile(given: Map<string, SetValue>, listeners: readonly Sa
   return [...new Set(idle)];
 }
 
-/** `known` are the sections that any listener looks for. */
+/**
+ * Adds the JAAS file's section for one listener to `given`, and returns its parts that have no effect. `known` names the sections that any
+ * listener looks for.
+ */
 function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslListener, file: JaasFile, known: readonly string[]): string[] {
   const section = file.findSection(...sectionsOf(name));
   const isMisnamed = (other: string, entry: JaasEntry): boolean =>
@@ -122,7 +125,10 @@ function refuseUnknownModule(entry: JaasEntry, where: string): void {
   throw ignoredSecurity(`${where} has ${shown} that Weir cannot run`, remedy);
 }
 
-/** Kafka ignores an entry that is not for one mechanism of one listener. That is an error where a listener lacks what the entry has. */
+/**
+ * Rejects a `sasl.jaas.config` that lacks the prefix of a listener and a mechanism, if a listener needs its users or OAuth options and has
+ * no entry of its own. Kafka would ignore such an entry.
+ */
 function refuseMisplacedEntry(where: string, text: string, listeners: readonly SaslListener[], given: ReadonlyMap<string, SetValue>): void {
   const entry = parseJaasEntry(text);
   const options = "mistake" in entry || entry.loginModule !== "OAuthBearerLoginModule" ? [] : [...entry.options.keys()];

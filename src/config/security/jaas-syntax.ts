@@ -20,7 +20,9 @@ export interface JaasMistake {
   readonly line: number;
 }
 
-/** Each pattern matches one of: what is skipped, a quoted text (group 1 or 2), a word (3), a sign (4). */
+/**
+ * Joins the patterns of a JAAS tokenizer. Each matches text to skip, a quoted text (capture group 1 or 2), a word (3), or punctuation (4).
+ */
 const dialect = (...parts: readonly RegExp[]): RegExp => new RegExp(parts.map(({ source }) => source).join("|"), "sy");
 const BLOCK_COMMENT = /\/\*.*?(?:\*\/|$)/;
 /** java.io.StreamTokenizer: one slash begins a comment, and the end of a line ends a quoted text. */

@@ -39,7 +39,7 @@ export function readSystemProperties(environment: Environment): SystemProperties
   return properties;
 }
 
-/** Java takes a second "=" to mean that no other JAAS file is read. */
+/** Matches `-DNAME=VALUE`. It also accepts `-DNAME==VALUE`, which tells Java to read no other JAAS file. */
 const SYSTEM_PROPERTY = /(?<![^\s"'])-D([^\s=]+)==?(?:"([^"]*)"|'([^']*)'|([^\s"']*))/g;
 
 export class JaasFile {

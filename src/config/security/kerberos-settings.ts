@@ -13,11 +13,14 @@ export const NAME_RULES = "sasl.kerberos.principal.to.local.rules";
 export interface KerberosConfig extends ServiceKey {
   /** The text of `NAME_RULES`. */
   readonly nameRules: string;
-  /** The service name that clients are expected to request. As in Kafka, the principal decides. */
+  /** The service name that clients are expected to request. As in Kafka, the one in the broker's principal is what counts. */
   readonly serviceName: string | undefined;
 }
 
-/** The options after `serviceName` say how Java gets a ticket of its own, which a broker does not need here. */
+/**
+ * Matches the known options of Krb5LoginModule. Those after `serviceName` say how Java gets a ticket of its own. They are accepted and
+ * ignored, because a Weir broker needs no ticket.
+ */
 const KNOWN_OPTION =
   /^(useKeyTab|keyTab|principal|serviceName|storeKey|useTicketCache|ticketCache|renewTGT|doNotPrompt|refreshKrb5Config|isInitiator|client|debug)$/;
 

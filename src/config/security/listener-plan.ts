@@ -77,8 +77,9 @@ export class ListenerPlan {
   }
 
   /**
-   * The key that an environment variable means. Its underscores have become dots, also those within the name of a listener or a mechanism:
-   * KAFKA_CFG_LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG.
+   * Repairs a listener-specific key that came from an environment variable. All its underscores have become dots, also those within the
+   * name of a listener or a mechanism. KAFKA_CFG_LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG must give
+   * `listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config`.
    */
   correctKey(key: string): string {
     if (!key.startsWith(PREFIX)) return key;
@@ -89,7 +90,8 @@ export class ListenerPlan {
       .sort((a, b) => b.length - a.length);
     if (name === undefined) return key;
     const own = rest.slice(name.length + 1).replace(/^scram[._]sha[._](\d+)\./, "scram-sha-$1.");
-    // With listeners named SASL and SASL_SSL, for example, the key can be right as it is.
+    // // The key is kept if it is already a valid setting of a listener. With listeners named SASL and SASL_SSL,
+    // `listener.name.sasl.ssl.client.auth` belongs to SASL.
     const present = this.findOwner(key);
     return present !== undefined && SETTINGS.has(rest.slice(present.name.length + 1)) ? key : `${PREFIX}${name}.${own}`;
   }

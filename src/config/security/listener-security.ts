@@ -42,8 +42,8 @@ export function readListenerSecurity(protocol: SecurityProtocol, settings: Setti
 }
 
 /**
- * `isLogin` says that clients authenticate with certificates. Otherwise only the listener's own setting asks for them, as in Kafka
- * (KIP-684).
+ * Reads a listener's TLS settings. `isLogin` is true if its clients authenticate with certificates. Otherwise the general `ssl.client.auth`
+ * is ignored, and only the listener's own counts, as in Kafka (KIP-684).
  */
 export function readTls(settings: SettingReader, isLogin: boolean): TlsConfig {
   // An empty value counts as not set, as elsewhere.
@@ -63,8 +63,10 @@ const KEYSTORE_SOURCES = ["ssl.keystore.location", "ssl.certificate.location", "
 const TRUSTSTORE_SOURCES = ["ssl.truststore.location", "ssl.ca.location", "ssl.truststore.certificates"];
 
 /**
- * A listener's own setting wins over the general one under any of its names. Kafka's settings are inherited one by one, as in Kafka. The
- * others are not inherited by a listener that has one of `sources` for itself, because a general key file does not fit its certificate.
+ * Returns the function that looks up a listener's key store or trust store settings. The listener's own setting wins over the general one,
+ * under any of its alternative names. Kafka's settings are inherited one by one, as in Kafka. The settings that only Weir has, such as
+ * `ssl.keystore.key.location`, are not inherited by a listener that sets one of `sources` itself, because the general key file would not
+ * fit its certificate.
  */
 function findOfListener(settings: SettingReader, sources: readonly string[]): FindStoreSetting {
   const hasOwnStore = sources.some((name) => settings.isOwn(name) && settings.find(name) !== "");

@@ -32,7 +32,7 @@ const MIN_SECRET_LENGTH = 16;
 
 type Settings = Pick<Config, "get" | "getList" | "getBoolean" | "getNumber">;
 
-/** Whether ACLs refuse whatever they do not allow. */
+/** Returns whether ACLs deny by default, so that an account without ACLs can do nothing. */
 export function limitsStrangers(config: Settings): boolean {
   const authorizer = readAuthorizerSettings(config);
   return authorizer !== undefined && !authorizer.isAllowedWithoutAcl && !authorizer.isLogOnly;

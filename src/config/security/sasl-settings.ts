@@ -32,7 +32,8 @@ export function readSasl(settings: SettingReader): SaslConfig {
   }
   const kerberosJaas = findJaas(settings, "GSSAPI").trim();
   if (mechanisms.includes("GSSAPI") && kerberosJaas === "") {
-    // GSSAPI is Kafka's default, so whoever has forgotten the setting arrives here.
+    // // The error lists all mechanisms, because GSSAPI is Kafka's default, and the operator may only have forgotten
+    // `sasl.enabled.mechanisms`.
     const entry = `listener.name.${settings.listener.toLowerCase()}.gssapi.sasl.jaas.config or in the section KafkaServer of a JAAS file`;
     const expected = `set for a listener with SASL, to a list of ${SASL_MECHANISMS.join(", ")}. GSSAPI needs a Krb5LoginModule in ${entry}`;
     throw badValue(key, text, expected, settings.sourceOf(key));
@@ -49,7 +50,7 @@ export function readSasl(settings: SettingReader): SaslConfig {
   };
 }
 
-/** Kafka ignores an entry that is not for one mechanism of one listener. */
+/** Returns the JAAS entry for one mechanism of this listener, or "". A general `sasl.jaas.config` is ignored, as in Kafka. */
 function findJaas(settings: SettingReader, mechanism: string): string {
   const key = `${mechanism.toLowerCase()}.sasl.jaas.config`;
   return settings.isOwn(key) ? (settings.find(key) ?? "") : "";

@@ -118,7 +118,10 @@ function harmless(prefix: string, names: string): Record<string, Treatment> {
   return Object.fromEntries(names.split(" ").map((name) => [`${prefix}${name}`, "harmless"]));
 }
 
-/** Kafka's own table lacks the settings of its authorizer, and the others decide what a listener or a secret is. */
+/**
+ * The security settings that `SECURITY_SETTINGS` does not list: those of the authorizer, and those that define listeners and config
+ * providers.
+ */
 const OTHER_SECURITY_KEYS = [
   "super.users",
   "allow.everyone.if.no.acl.found",

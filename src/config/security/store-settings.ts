@@ -3,7 +3,10 @@
  * `ssl.keystore.key.location` for a key in a file of its own. The values hold secrets and are never logged or stored.
  */
 
-/** Each part has one or more names, Kafka's first. Only commands know the names that end with `.pem`. */
+/**
+ * The setting names for each part of a key store and a trust store, Kafka's name first. The names that end with `.pem` work only for CLI
+ * commands.
+ */
 const NAMES = {
   keystore: {
     location: ["ssl.keystore.location", "ssl.certificate.location"],

@@ -22,7 +22,10 @@ export function refuseUnsafeRuntimeOptions(options: readonly string[]): void {
   }
 }
 
-/** A warning of the configuration. It has no names unless the variable asks to turn the check off. */
+/**
+ * Returns the warning that NODE_TLS_REJECT_UNAUTHORIZED is ignored. Unless the variable turns certificate checks off, `names` is empty, and
+ * the caller drops the warning.
+ */
 export function warnOfNoCheckVariable(environment: Readonly<Record<string, string | undefined>>) {
   return {
     message:

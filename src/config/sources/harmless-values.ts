@@ -30,7 +30,10 @@ const PLAIN_TEXT = /^[\w .,:;/=+*[\]-]*$/;
 
 const isFreeText = (type: Setting["type"]): boolean => type === "string" || type === "list" || type === "class";
 
-/** `listener.name.internal.plain.sasl.jaas.config` is `sasl.jaas.config`. Undefined: the name itself may be a part of a secret. */
+/**
+ * Returns the definition of a broker setting, without any prefix of a listener and a mechanism. Returns undefined for an unknown name,
+ * which must not be shown, because it may be part of a secret.
+ */
 export function findBrokerSetting(name: string): Setting | undefined {
   const ofListener = listenerKeyOf(name);
   if (ofListener === undefined) return SETTINGS.get(name);
@@ -55,7 +58,7 @@ export function showTopicValue(name: string, value: string): string {
 
 /** Hides the secrets in an address, a store or a WAL. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */
 export function showPlace(text: string): string {
-  // A password can hold any character, so nothing says where it begins or ends.
+  // // A text with "@" is hidden entirely. It may have a password, which can hold any character, so its start and end cannot be found.
   if (/@|%40/.test(text)) return HIDDEN;
   const places = text.split(/,(?=[\w.-]+=[a-z0-9]+:\/\/)/).map((place) => {
     const [path = "", ...query] = place.split("?");

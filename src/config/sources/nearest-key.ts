@@ -31,7 +31,10 @@ const LONG_KEY_LENGTH = 10;
 /** `num_partitions`, `numPartitions` and `Num.Partitions` are one key. */
 const squeeze = (key: string): string => key.toLowerCase().replace(/[^a-z0-9]/g, "");
 
-/** Some keys come in pairs: `fetch.min.bytes` is not a mistyped `fetch.max.bytes`, nor `advertised.port` a mistyped `advertised.host`. */
+/**
+ * Masks the words min, max, host and port, so that keys which differ only in those do not count as typos. `fetch.min.bytes` is not a
+ * mistyped `fetch.max.bytes`, nor `advertised.port` a mistyped `advertised.host`.
+ */
 const hidePairs = (key: string): string => key.replace(/\b(min|max)\b/g, "?").replace(/\b(host|port)\b/g, "@");
 
 /**

@@ -7,7 +7,7 @@ import { mistake } from "../../base/trouble.ts";
 export interface PropertyLine {
   readonly key: string;
   readonly value: string;
-  /** 1-based number of the first natural line. */
+  /** The number of the line in the file on which the property begins, counted from 1. */
   readonly line: number;
 }
 

@@ -24,7 +24,7 @@ const KIND_OF_CLASS: ReadonlyMap<string, Kind> = new Map([
   [`${KAFKA_PACKAGE}.EnvVarConfigProvider`, "env"],
   ["io.strimzi.kafka.EnvVarConfigProvider", "env"],
 ]);
-/** These aliases need no class. */
+/** Matches the provider aliases that work without a `config.providers.ALIAS.class` setting, such as `file`, `dir` and `env`. */
 const USUAL_ALIAS = /^(?:strimzi)?(file|dir|env)$|^(dir)ectory$/;
 const PARAMETER: Readonly<Record<Kind, string>> = { file: "allowed.paths", dir: "allowed.paths", env: "allowlist.pattern" };
 
@@ -106,7 +106,8 @@ export class ConfigProviders {
       if (!(error instanceof Trouble) || error.code === "config-provider-failed") throw error;
       const secrets = [...this.#resolved].flatMap(([key, values]) => (isAbout(error, key) ? values : []));
       if (secrets.length === 0) throw error;
-      // A message can name one element of a list. A remedy lists the right elements, which must stay.
+      // // In the message, the single elements of a secret list are hidden too, because it can name one. In the remedy they are not,
+      // because it lists the valid elements.
       const message = hide(error.message, [...secrets, ...secrets.flatMap((secret) => secret.split(/[,;]/))]);
       const remedy = error.remedy === undefined ? {} : { remedy: hide(error.remedy, secrets) };
       const { code, retryable, exitCode } = error;
@@ -150,7 +151,7 @@ export class ConfigProviders {
   #readVariable(name: string, allowed: Limit, fail: Fail): string {
     let pattern: RegExp;
     try {
-      // Java has flags within the pattern.
+      // // A leading (?i) is Java's syntax for ignoring case, and becomes the flag "i".
       const [, ignoreCase, text = ""] = /^(\(\?i\))?(.*)$/s.exec(allowed.value ?? ".*") ?? [];
       pattern = new RegExp(`^(?:${text})$`, ignoreCase === undefined ? "" : "i");
     } catch {
@@ -190,16 +191,16 @@ interface Limit {
 }
 
 /**
- * Whether the message has the setting's key. A field of the Trouble would be less safe, because a check that forgot to set it would show the
- * secret. Messages name a listener's own setting without its prefix.
+ * Returns whether an error is about this setting, by looking for its key in the message. A field on the error would be less safe, because a
+ * check that forgot to set it would show the secret. Messages name a listener's own setting without its prefix.
  */
 function isAbout({ message }: Trouble, key: string): boolean {
   return message.includes(key.replace(/^listener\.name\..*?\.(?=(?:ssl|sasl|connections)\.)/, ""));
 }
 
 /**
- * The minimum length of a secret that is hidden everywhere. A shorter text is hidden only after "=", because it may also be the number of a
- * line.
+ * The minimum length of a secret that is hidden everywhere in a message. A shorter one is hidden only after "=", because the same text may
+ * also be a line number.
  */
 const SHORTEST_WORD = 4;
 

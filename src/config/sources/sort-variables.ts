@@ -36,8 +36,9 @@ export function sortVariables(
 }
 
 /**
- * Applications name their own files with librdkafka's names, often in an environment file that the broker shares. A broker takes these
- * variables only for a store that it needs and does not get by one of Kafka's names.
+ * Lists the TLS variables with librdkafka's names, such as KAFKA_SSL_CA_LOCATION, that the broker must ignore. Applications use them for
+ * their own files, often in an environment file that the broker shares. A broker takes them only for a store that it needs and does not get
+ * by one of Kafka's names.
  */
 function listStoreVariablesOfClients(variables: readonly EnvironmentSetting[], allKeys: readonly string[]): readonly string[] {
   const has = (pattern: RegExp): boolean => allKeys.some((key) => pattern.test(key));
@@ -56,7 +57,10 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
   "request.timeout.ms",
 ]);
 
-/** Up to release 0.4.0, a broker started with a wrong value in these variables. */
+/**
+ * Matches the log segment settings. An invalid value in their KAFKA_ variables is ignored and does not stop the start, for compatibility
+ * with releases up to 0.4.0.
+ */
 const SEGMENT_SETTINGS = /^log\.(segment\.bytes|roll\.(ms|hours)|index\.(interval|size\.max)\.bytes)$/;
 
 /**
@@ -84,13 +88,14 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
 }
 
 /**
- * Matches a loopback address, which may be the local end of a tunnel to the default listener. No listener is opened to the network for it.
+ * Matches an advertised listener on a loopback address, which may be the local end of a tunnel to the default listener. It does not make
+ * the broker listen on all interfaces.
  */
 const LOOPBACK_ADDRESS = /^\s*PLAINTEXT:\/\/(localhost|127\.0\.0\.1):\d+\s*$/i;
 
 /**
- * Kafka's container images open what is advertised, on all interfaces, when `listeners` is not set anywhere. Most compose files for
- * Confluent's image rely on it. Only for variables that such files have.
+ * Derives `listeners` from `advertised.listeners`, on all interfaces, as Kafka's container images do when `listeners` is not set. Most
+ * compose files for Confluent's image rely on that. It applies only if the value comes from a KAFKA_ variable.
  */
 export function deriveListeners({ settings }: SortedVariables, providers: ConfigProviders): GivenValue | undefined {
   const advertised = settings.findLast(({ key }) => key === "advertised.listeners");

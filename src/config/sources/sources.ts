@@ -76,7 +76,10 @@ function findSwallowedLine(lines: readonly string[], first: number): number | un
   return undefined;
 }
 
-/** The last line of base64 can look like a word with an empty value. */
+/**
+ * Returns whether a key looks like a setting's name, so that messages may show it. A single word with an empty value does not, because the
+ * last line of a base64 secret can look like that.
+ */
 function isName(key: string, value: string): boolean {
   return DOTTED_NAME.test(key) || (/^[a-z]+$/.test(key) && !/^=*$/.test(value));
 }

@@ -8,7 +8,7 @@ import { isSecurityKey, SECURITY_SETTINGS } from "../security/security-settings.
 import { SETTINGS } from "../settings.ts";
 import { findMistypedKey } from "./nearest-key.ts";
 
-/** Keys that can only be meant to keep clients out, and the setting that does so. */
+/** Patterns of unknown keys that can only be meant to restrict access, each with the real setting that does so. */
 const MEANT_TO_GUARD: readonly (readonly [RegExp, string])[] = [
   [/^(acl\.?)?authori[sz](er|ation)(\.?(class|name|type|enabled?)|$)/i, "authorizer.class.name"],
   [/^super.?users?(.?list)?$/i, "super.users"],
@@ -23,7 +23,10 @@ const MEANT_TO_GUARD: readonly (readonly [RegExp, string])[] = [
 const WRONG_PREFIX = /^(?:(?:kafka|cfg|weir|broker|server)\.)+(.+)$/;
 const WRONG_LISTENER_PREFIX = /^listeners?[._].*?\.((?:ssl|sasl)\.(?!ssl\.|sasl\.).+)$/i;
 
-/** Keys of clients, and those that Confluent's image writes into its file or that tune its broker. */
+/**
+ * Matches the unknown `ssl.*` and `sasl.*` keys that are safe to ignore: settings of clients, and those that Confluent's image writes into
+ * its file or that tune its broker.
+ */
 const HARMLESS_KEY = [
   /^sasl\.(mechanisms?|username|password|(kerberos|login|server\.authn\.async)\..+)$/,
   /^sasl\.oauthbearer\.(client\..+|method|config|extensions|header\..+)$/,
@@ -64,7 +67,10 @@ export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { 
 
 const isGuard = (key: string): boolean => isSecurityKey(key) && SECURITY_SETTINGS[key] !== "harmless";
 
-/** A missing password of a store or a key leaves nothing unprotected. A variable with a similar name is often what a provider reads. */
+/**
+ * Returns whether a variable that looks like a typo of this security setting must stop the start. Passwords are exempt. A missing one
+ * leaves nothing unprotected, and a variable with a similar name is often what a config provider reads.
+ */
 const isGuardVariable = (key: string): boolean => isGuard(key) && !key.endsWith(".password");
 
 function findMeantGuard(key: string): string | undefined {

@@ -101,7 +101,9 @@ function readCatalog(config: Settings): OutsideCatalogConfig | undefined {
   };
 }
 
-/** Readers of tables see the catalog's URI, so it cannot hold a secret. */
+/**
+ * Reads a URL setting of the external catalog. It must have no password and no parameters, because readers of tables see the catalog's URI.
+ */
 function readUrl(config: Settings, key: SettingName): string | undefined {
   const text = config.get(key);
   if (text === "") return undefined;

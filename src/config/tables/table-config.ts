@@ -15,7 +15,7 @@ export interface TopicTable {
   readonly name: string;
   readonly intervalMs: number;
   readonly historyMs: number;
-  /** Whether the history differs from the default. Only then does it apply in a catalog that expires snapshots itself. */
+  /** Whether the topic sets `weir.table.history.ms` itself. Only then does it apply in a catalog that expires snapshots on its own. */
   readonly isHistorySet?: boolean;
   /** -1: no limit. */
   readonly retentionMs: number;
@@ -35,7 +35,7 @@ export interface OutsideCatalogConfig {
 }
 
 export interface TableConfig {
-  /** It has one folder for each table of the built-in catalog. */
+  /** The location of `table.store`, which has one folder for each table of the built-in catalog. */
   readonly store: StorePlace;
   readonly namespace: string;
   readonly workers: number;

@@ -22,7 +22,10 @@ const ENTRY = /^([^:\s]+)(?::(\d{0,9}|-1)(?::(\d{0,4}|-1)(?::([a-z,]*))?)?)?((?:
 /** How compose files write a line break for a shell. */
 const SHELL_NEWLINE = /^\$+'\\n'$|^\\n$/;
 
-/** Each character of `separator` ends an entry, like a comma and a line break. If it is blank, spaces do. */
+/**
+ * Parses the value of `create.topics`. Entries end at a comma, at a line break, and at each character of `separator`. If that is blank,
+ * they also end at spaces.
+ */
 export function parseFirstTopics(text: string, separator: string): FirstTopics {
   const topics = new Map<string, FirstTopic>();
   const mistakes: string[] = [];

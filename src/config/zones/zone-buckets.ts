@@ -37,7 +37,8 @@ export function findOwnBucket({ zoneBuckets, rack }: Pick<Config, "zoneBuckets" 
 }
 
 /**
- * Returns the interval between two WAL objects in a zone bucket. If the WAL uses none, `wal.s3.interval.ms` is meant for another bucket.
+ * Returns the interval between two WAL objects in a zone bucket. If the WAL uses no zone bucket, it returns the default, because
+ * `wal.s3.interval.ms` is then meant for another bucket.
  */
 export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "zoneBuckets" | "isSet" | "getNumber">): number {
   const isSet = usesZoneBuckets(config) && config.isSet("wal.s3.interval.ms");
@@ -45,8 +46,9 @@ export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "zoneBuc
 }
 
 /**
- * The buckets that may hold the WAL of a broker in `rack`, the best one first. Each zone begins with the next one, so that the loss of a
- * bucket stops the brokers of one zone only. Without a rack there is none, because any of them may be in the broker's own zone.
+ * Lists the zone buckets that may hold the WAL replica of a broker in `rack`, the preferred one first. With zones a, b and c, brokers in a
+ * prefer b, those in b prefer c, and those in c prefer a. So the loss of a bucket affects the brokers of one zone only. Without a rack the
+ * list is empty, because any bucket may be in the broker's own zone.
  */
 export function listSideBuckets(buckets: readonly ZoneBucket[], rack: string | undefined): readonly ZoneBucket[] {
   if (rack === undefined || rack === "") return [];
