@@ -10,16 +10,16 @@ import { HTTP_LISTENER_NAMES, HTTP_LISTENER_SETTINGS } from "./http-listeners.ts
 
 /** A listener with SASL. */
 export interface SaslListener {
-  /** In lower case, as in keys. */
+  /** The listener's name in lower case, as in `listener.name.NAME.` keys. */
   readonly name: string;
-  /** In lower case, as in keys. */
+  /** The enabled SASL mechanisms in lower case, as in `listener.name.NAME.MECHANISM.` keys. */
   readonly mechanisms: readonly string[];
 }
 
 const PREFIX = "listener.name.";
 
 export interface PlannedListener {
-  /** In lower case, as in keys. */
+  /** The listener's name in lower case, as in `listener.name.NAME.` keys. */
   readonly name: string;
   readonly hasTls: boolean;
   readonly hasSasl: boolean;
