@@ -12,7 +12,7 @@ import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { FullLimit } from "./accept-control.ts";
 
 interface Counted {
-  /** The tenant of the connection's user, or "" if the user has none. */
+  /** The tenant that the user's name points to, such as `shop` for `User:shop.alice`, or "". That tenant need not exist. */
   readonly tenantName: string;
   readonly listenerName: string;
   readonly lastActiveMs: number;
