@@ -5,36 +5,48 @@ import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";
 import type { StreamId } from "../storage/types.ts";
 
-/** A link that does not exist yet has no cluster id. */
+/** What is needed to connect to a link's source cluster. `sourceClusterId` is absent for a link that is not created yet. */
 export type SourceAddress = Pick<Link, "name" | "from" | "tenant"> & { readonly sourceClusterId?: string };
 
-/** A client that `Sources.open` has made can be reused for every address with the same key. */
+/** Returns a key for caching the clients of `Sources.open`. A client can be reused for every `SourceAddress` with the same key. */
 export function toSourceKey({ name, from, sourceClusterId, tenant }: SourceAddress): string {
   return JSON.stringify([name, from, sourceClusterId, tenant]);
 }
 
 export interface Sources {
   /**
-   * A client with connections of its own, which the caller closes. It does not retry. Each of its connections is checked for the source's
-   * cluster id. It uses the names of this cluster, with the prefix of the link's tenant. Throws a Trouble if the link's file cannot be used.
+   * Creates a Kafka client for a link's source cluster, with connections of its own. The caller must close it. It does not retry requests.
+   * Each connection is checked for the source's cluster id. If the link has a tenant, the client takes and returns names with that tenant's
+   * prefix, as this cluster stores them. Throws a Trouble if the link's file in `link.dir` cannot be used.
    */
   open(source: SourceAddress): KafkaClient;
 }
 
-/** What the leader of a partition knows of its copy. A null means that the source has not responded since the partition was opened. */
+/**
+ * A leader's report of how far it has copied a partition from the source. A null means that the source has not responded since the
+ * partition was opened.
+ */
 export interface PartitionCopy extends StreamId {
   readonly logStartOffset: number;
   /** The offset up to which the copy is durable here. */
   readonly endOffset: number;
   readonly sourceEndOffset: number | null;
-  /** The gaps in the source's offsets. This is absent if the source has reported none. */
+  /**
+   * The large ranges of offsets that a Weir source has skipped, for example at a failover. This is absent if the source has reported none.
+   */
   readonly gaps?: readonly Gap[];
-  /** The age of the newest fetch whose reported end is durable here. */
+  /**
+   * The time since the copy was last known to have all of the source's records. It counts from the newest Fetch whose reported end offset
+   * is durable here.
+   */
   readonly lagMs: number | null;
   readonly bytesLeft: number | null;
   readonly bytesPerSecond: number;
   readonly skippedOffsets: number;
-  /** The time since a batch was copied that this broker had not forwarded. It is null if there was none within `watchedMs`. */
+  /**
+   * The time since a producer last wrote directly to the source, as seen from a copied batch that this broker had not forwarded. It is null
+   * if there was none within `watchedMs`.
+   */
   readonly directWriteAgeMs: number | null;
   /** How long this leader has been following the source. */
   readonly watchedMs: number;
@@ -55,25 +67,39 @@ export function isFollowing({ lagMs }: PartitionCopy): boolean {
   return lagMs !== null && lagMs < FOLLOWING_LAG_MS;
 }
 
-/** The copies of this broker's partitions. */
+/** The interface to the linked partitions that this broker leads and copies. */
 export interface LocalCopies {
   isFollowing(id: StreamId): boolean;
   /** Notes that a batch is being sent to the source. Its copy may arrive before its acknowledgement. */
   noteForwarding(id: StreamId): void;
-  /** The source has acknowledged a batch that this broker forwarded. It is no direct write, even if it was copied before this call. */
+  /**
+   * Notes that the source has acknowledged a batch that this broker forwarded. The batch then does not count as a producer's direct write
+   * to the source, even if it was copied back before this call.
+   */
   noteForwarded(id: StreamId, baseOffset: number, endOffset: number): void;
-  /** Resolves with true when the copy is durable up to the offset, and with false at the deadline or when the partition is lost. */
+  /**
+   * Resolves with true when the copy is durable up to the offset. Resolves with false at the deadline, or when this broker stops copying
+   * the partition.
+   */
   awaitCopied(id: StreamId, endOffset: number, deadlineMs: number): Promise<boolean>;
-  /** `catchUp` awaits `settle` for a topic in the state "promoting". It resolves with true when no forwarded batch of it is unanswered. */
+  /**
+   * Registers the forwarder's callbacks. For a topic in the state "promoting", `catchUp` first awaits `settle`, which resolves with true
+   * when none of the topic's forwarded batches lacks a response. `getDoubtMs` returns how long a forwarded batch may still arrive at the
+   * source.
+   */
   beforePromotion(settle: (topicId: string) => Promise<boolean>, getDoubtMs: (topicId: string) => number): void;
 }
 
-/** The copies of all brokers. A partition whose owner does not answer, or that has none, is missing in a response. */
+/**
+ * The interface to the linked partitions of all brokers. A partition is missing from a result if it has no leader, or its leader does not
+ * respond.
+ */
 export interface ClusterCopies {
   report(link: string, deadlineMs: number): Promise<readonly PartitionCopy[]>;
   /**
-   * Each owner first reads the metadata log up to the caller's slot. It then answers for a partition when it durably has the end that a
-   * fetch begun after this call has reported. A partition that is not there at the deadline is missing.
+   * Waits until the topics are copied up to the source's current end offsets. Each leader first reads the metadata log as far as the caller
+   * has. It then reports a partition once it durably has an end offset that it requested from the source after this call. A partition that
+   * has not got there by the deadline is missing from the result.
    */
   catchUp(topicIds: readonly string[], deadlineMs: number): Promise<readonly PartitionCopy[]>;
 }
@@ -84,7 +110,9 @@ export interface TaskReport {
   readonly groups?: readonly LinkedGroupStatus[];
 }
 
-/** One part of the link controller's work. The link controller runs at the controller. Two brokers can run it at once for a while. */
+/**
+ * A periodic task of the link controller, which runs on the cluster's controller broker. For a short time two brokers can run it at once.
+ */
 export interface LinkTask {
   /** Called for each link every 5 s, never twice at once. A Trouble becomes a problem in the link's status. */
   poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport>;
@@ -94,10 +122,19 @@ export interface LinkTask {
 export interface SwitchedGroups {
   /** Returns the groups that have members at the source which read one of these topics, by topic name. Rejects with a Trouble. */
   findReaders(source: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
-  /** Call it after a switch is in the metadata log. Without `source` the switch is a failover. Rejects with a Trouble. */
+  /**
+   * Moves the link's groups to this cluster. Call it after a promotion or failover is in the metadata log. `source` is undefined after a
+   * failover. Rejects with a Trouble.
+   */
   afterSwitch(link: Link, source: KafkaClient | undefined, promoted: readonly string[]): Promise<void>;
-  /** `weir link return` has written the group's offsets to the source, so they are copied again. Rejects with a Trouble. */
+  /**
+   * Resumes copying a group's offsets from the source. Call it after `weir link return` has written them to the source. Rejects with a
+   * Trouble.
+   */
   afterReturn(link: Link, source: KafkaClient, groupId: string): Promise<void>;
-  /** Deletes the groups that the link has made for these copies, which are deleted with it. */
+  /**
+   * Deletes the copied group offsets of the topics in `deleted`, which are deleted together with the link. A group with nothing else is
+   * deleted too.
+   */
   beforeDeletion(link: Link, deleted: readonly string[]): Promise<void>;
 }

@@ -8,7 +8,9 @@ export function toProblem(error: unknown): LinkProblem {
   return remedy === undefined ? { code, message } : { code, message, remedy };
 }
 
-/** Rejects a command that would destroy records or rows for good. `message` names them. */
+/**
+ * Creates the error for a command that would permanently destroy records or table rows without `--accept-data-loss`. `message` names them.
+ */
 export function lossNotAccepted(message: string, alternative: string): Trouble {
   const remedy = `${alternative}. If the loss is acceptable, add --accept-data-loss`;
   return nonRetryable("link-data-loss-not-accepted", message, remedy);

@@ -5,15 +5,18 @@ import type { LinkPlan, LinkProblem } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
 import type { ClusterCopies, LinkTask, Sources, SwitchedGroups } from "./link-ports.ts";
 
-/** A link that does not exist yet has no cluster id. */
+/** The settings of a link that is to be created or updated. `sourceClusterId` is absent for a link that is not created yet. */
 export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls" | "tenant" | "tenants"> & {
   readonly sourceClusterId?: string;
 };
 
 export interface LinkCommands {
-  /** A Trouble becomes a rejection. */
+  /** Runs a subcommand of `weir link`. A Trouble is returned as an answer of the kind "refused". */
   answer(question: LinkQuestion): Promise<LinkAnswer>;
-  /** Returns the link for each of these new topics that a link is about to copy, or undefined if no link matches any of them. */
+  /**
+   * Finds out which of these new topic names a link is about to copy from its source. The result maps each such name to that link. Returns
+   * undefined at once if no link's patterns match any of them.
+   */
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
   /** Returns why a link keeps this tenant from being created. */
   findTenantObstacle(tenant: string): Promise<LinkProblem | undefined>;
@@ -27,14 +30,20 @@ export interface LinkServices {
 /** What the link controller and the commands use of the other parts. */
 export interface LinkPorts {
   readonly sources: Sources;
-  /** The link controller runs each of them on its own, beside its task for the topics. One of them sets the link's `hasCopiedRights`. */
+  /**
+   * The link controller's tasks besides the one that copies topics. They run independently of each other. The one for ACLs and quotas sets
+   * the link's `hasCopiedRights`.
+   */
   readonly tasks: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;
   readonly switchedGroups: SwitchedGroups;
   /** Returns what `create` and `update` would do. Rejects with a Trouble. */
   plan(link: PlannedLink, isDryRun: boolean): Promise<LinkPlan>;
-  /** `patterns` choose among the link's topics. Rejects with a Trouble, which rejects the whole command. */
+  /** Runs `weir link resync` for those of the link's topics that match `patterns`. Rejects with a Trouble if the whole command fails. */
   resync(link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<readonly TopicResult[]>;
-  /** Uploads the topics' newest records. The result says why they could not be undeleted after a deletion. */
+  /**
+   * Uploads the topics' newest records, so that a deletion of the topics can be undone. Returns the reason if an undo would not be
+   * possible.
+   */
   prepareUndelete(topicIds: readonly string[]): Promise<string | undefined>;
 }

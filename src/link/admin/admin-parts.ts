@@ -1,4 +1,4 @@
-/** The dependencies and helpers that the subcommands of `weir link` share. They run at the broker that was asked. */
+/** The dependencies and helpers that the subcommands of `weir link` share. A subcommand runs on the broker that received the request. */
 
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -29,7 +29,10 @@ export interface NamedTopic {
   readonly entry: LinkedTopic;
 }
 
-/** The timeout for the reports of the link controller and the leaders, which do not query the source for them. */
+/**
+ * The timeout for status reports from the link controller and from partition leaders. They respond from memory, without asking the source
+ * cluster.
+ */
 export const REPORT_DEADLINE_MS = 1_500;
 
 /** Writes a change of the links to the metadata log. If the controller refuses it, this rejects with a Trouble. */
@@ -60,7 +63,10 @@ export function chooseTopics<Topic extends { readonly name: string }>(
   throw nonRetryable("link-no-match", `no topic of the link ${link.name} matches ${idle}`, remedy);
 }
 
-/** Groups the reports by topic id. During a move two leaders can report one partition, and the higher end offset counts. */
+/**
+ * Groups the leaders' reports about copied partitions by topic id. While a partition moves, two brokers can report it, and the report with
+ * the higher end offset is used.
+ */
 export function groupCopies(copies: readonly PartitionCopy[]): Map<string, PartitionCopy[]> {
   const newest = new Map(
     copies.toSorted((left, right) => left.endOffset - right.endOffset).map((copy) => [`${copy.topicId} ${copy.partition}`, copy]),
@@ -72,7 +78,8 @@ export function groupCopies(copies: readonly PartitionCopy[]): Map<string, Parti
 }
 
 /**
- * Returns the log start offsets for the metadata entry of a promotion or failover. The leaders go on deleting what the source has deleted.
+ * Returns the log start offsets to record in the metadata entry of a promotion or failover. With them the leaders finish deleting the
+ * records that the source cluster has deleted. The result is empty if the metadata already has those offsets.
  */
 export function findStarts(image: ImageView, { topicId, partitionCount }: NamedTopic, copies: readonly PartitionCopy[]) {
   const startOffsets = Array.from({ length: partitionCount }, () => 0);
@@ -85,7 +92,10 @@ export async function reportCopies({ ports }: AdminParts, link: Link): Promise<M
   return groupCopies(await ports.clusterCopies.report(link.name, REPORT_DEADLINE_MS));
 }
 
-/** Reads what other brokers have just changed. An object store that is unavailable does not hold up a status. */
+/**
+ * Catches up with the metadata log, to see what other brokers have just changed. It waits only briefly, so that an unavailable object store
+ * does not block `weir link status`.
+ */
 export async function readOnBriefly({ metadata, clock }: AdminParts): Promise<void> {
   const reading = metadata.readOn();
   if (reading !== undefined) await withDeadline(clock, REPORT_DEADLINE_MS, reading);

@@ -1,4 +1,7 @@
-/** Turns a cluster link's topics into ordinary ones without the source. Leaders then add an offset gap and abort open transactions. */
+/**
+ * Failover of a cluster link: turns its copied topics into ordinary ones without contacting the source cluster. The partition leaders then
+ * skip a range of offsets and abort open transactions.
+ */
 import { keepTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -7,7 +10,7 @@ import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { type AdminParts, chooseTopics, edit, findStarts, listTopics, reportCopies } from "./admin-parts.ts";
 import { sumProgress } from "./link-status.ts";
 
-/** How long the command waits for the groups to move. */
+/** How long a promotion or failover waits for the topics' consumer groups to be switched over to this cluster. */
 const GROUPS_WAIT_MS = 3_000;
 
 export async function failOver(parts: AdminParts, link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<TopicResult[]> {
@@ -30,7 +33,10 @@ export async function failOver(parts: AdminParts, link: Link, patterns: readonly
   return results;
 }
 
-/** Moves the groups after the topics are switched. A failure here does not undo the switch. Repeating the command repeats this step. */
+/**
+ * Switches the consumer groups over to this cluster after their topics were promoted or failed over. A failure here is only logged, and
+ * does not undo that. Repeating the command repeats this step.
+ */
 export async function moveGroups(
   { ports, metadata, clock, logger }: AdminParts,
   link: Link,

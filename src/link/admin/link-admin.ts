@@ -36,7 +36,8 @@ export class LinkAdmin implements LinkCommands {
       return topics.length === 0 ? [] : [{ op: "find", link: link.name, topics } as const];
     });
     if (asked.length === 0) return undefined;
-    // Without a response the topic is created, and the link shows a conflict if the source has it.
+    // Asks the link controller which of the names the source cluster has. Without a response, the name counts as free and the topic is
+    // created. If the source has it after all, the link later shows a conflict.
     const finding = asked.map(async (question) => {
       const answer = await askLinkController(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);
       return (answer?.found ?? []).map((topic) => [topic, question.link] as const);

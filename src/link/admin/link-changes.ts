@@ -22,7 +22,10 @@ import { findCopyProblem } from "./link-status.ts";
 
 const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
 const DELETED_TOGETHER = 500;
-/** The maximum number of rounds of a deletion. A poll that is in progress can link further topics meanwhile. */
+/**
+ * How many times the deletion of a link deletes its copied topics before it gives up. Once may not be enough, because a poll of the source
+ * that is in progress can link further topics.
+ */
 const DELETE_ROUNDS = 5;
 
 const FOLLOWING_ENDED: LinkProblem = {
@@ -31,7 +34,10 @@ const FOLLOWING_ENDED: LinkProblem = {
   remedy: "repeat --acls follow after `weir link resync` has made those topics copies again",
 };
 
-/** Draws the lowest producer id between 2^44 and 2^52, far from the ids of any other cluster. */
+/**
+ * Picks a random number between 2^44 and 2^52, from which this cluster assigns producer ids once it has a link. That is far from the ids of
+ * any other cluster, whose batches the link copies.
+ */
 export function drawProducerIdFloor(random: Random): number {
   return 2 ** 44 + random.nextInt(2 ** 28 - 2 ** 20) * 2 ** 24;
 }
@@ -90,7 +96,8 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   if ((definition.tenant ?? link.tenant) !== link.tenant)
     throw nonRetryable("link-tenant-fixed", "the tenant of a link cannot be changed", "delete the link, and create another one");
   const wanted = { ...link, ...toSettings(definition) };
-  // An address without a cluster id is rejected if the link has a file.
+  // Opening a client validates the new address. It throws if the link has a file in `link.dir`, whose credentials are only for the address
+  // in that file.
   if (definition.from) parts.ports.sources.open({ name, from: definition.from }).close();
   const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);
@@ -109,7 +116,7 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   const ended = definition.acls === "follow" && !isRenewed ? [FOLLOWING_ENDED] : [];
   const plan = { ...planned, warnings: [...planned.warnings, ...kept, ...ended] };
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
-  // The new ACL mode has permissions to copy that the former mode may have left out.
+  // If the link has copied no ACLs so far (`--acls none`) and now should, it must copy the source's permissions again.
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
   const copiedAgain = (definition.topics ?? []).map((topic) => toLinkPrefix(link) + topic);
@@ -142,12 +149,13 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
     const listCopies = () => listTopics(metadata.image, link).filter(({ entry }) => isCopy(entry));
     const obstacle = await parts.ports.prepareUndelete(listCopies().map(({ topicId }) => topicId));
     if (obstacle !== undefined && !acceptsLoss && round === 1) await expectNoLastCopy(parts, link, listCopies(), obstacle);
-    // Otherwise the link controller links the topics again.
+    // Excludes all topics first. Otherwise the link controller would link the deleted topics again.
     await edit(parts, { op: "update", name, set: { excludes: ["*"] } });
     const copies = listCopies();
     for (let first = 0; first < copies.length; first += DELETED_TOGETHER) {
       const some = copies.slice(first, first + DELETED_TOGETHER);
-      // A stopped topic cannot be promoted, so no topic with records of its own is deleted.
+      // The copies are stopped before they are deleted. A stopped topic cannot be promoted, so no topic that has taken writes of its own is
+      // deleted.
       const stop = {
         code: "link-deleted",
         message: "the link is being deleted",
@@ -156,7 +164,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
       const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
       if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
       const topicIds = some.map(({ topicId }) => topicId);
-      // This uploads the records that were copied since the last upload.
+      // `prepareUndelete` is called again, to upload the records that were copied since the first call.
       const canUndelete = obstacle === undefined && (await parts.ports.prepareUndelete(topicIds)) === undefined;
       const outcomes = await metadata.deleteTopics(topicIds, EDIT_DEADLINE_MS);
       for (const [index, topic] of some.entries()) if (outcomes[index]?.kind === "done") deleted.set(topic.name, canUndelete);
@@ -167,7 +175,10 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
   return [...deleted].map(([topic, canUndelete]) => ({ topic, outcome: "done", canUndelete }));
 }
 
-/** Rejects a deletion that would lose data. A copy that advances has only what its source has, but its Iceberg table may have more. */
+/**
+ * Throws if deleting the link's topics would destroy data that the source cluster may lack. A healthy copy has only records that its source
+ * has too. A stopped or failing copy may have more, and so may a topic's Iceberg table.
+ */
 async function expectNoLastCopy(parts: AdminParts, link: Link, topics: readonly NamedTopic[], obstacle: string): Promise<void> {
   const reports = await reportCopies(parts, link);
   const losses = topics.flatMap((topic) => {

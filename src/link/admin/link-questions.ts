@@ -9,7 +9,7 @@ import { MAX_STRING_BYTES } from "../../protocol/reader.ts";
 
 type Check = (value: unknown, field: string) => void;
 
-/** A link's name becomes part of a file name. */
+/** The valid names of a link. They are restricted because the name becomes part of a file name. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const REGULAR_EXPRESSION = /[\\^$|()[\]{}+]|^\.\*/;
 const MAX_PATTERNS = 1_000;

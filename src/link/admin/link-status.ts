@@ -103,7 +103,8 @@ export async function readStatus(parts: AdminParts, link: Link): Promise<LinkSta
       ...linked.map((topic) => describeTopic(topic, copies.get(topic.topicId) ?? [], isKept)),
       ...unlinked.filter(({ topic }) => !names.has(topic)).map((topic) => ({ ...topic, ...UNKNOWN, ...UNUSED })),
     ].sort((left, right) => (left.topic < right.topic ? -1 : 1)),
-    // The link controller's report is from its last poll, and a group can have moved since.
+    // The state of each consumer group is read again from the metadata. The link controller's report is from its last poll, and a group may
+    // have moved to this cluster since.
     groups: groups.map((each) => ({ ...each, ...describeGroupStates(parts.metadata.image, link, each.group) })),
   };
 }

@@ -1,13 +1,14 @@
 /**
  * Promotes the topics that a cluster link copies: they become ordinary topics, and no record is lost.
  *
- *   1. Reject a topic that a group reads at the source, or that was written there in the last 10 s. `--force` skips these checks.
- *      Wait while a forwarded batch may still arrive at the source.
- *   2. Write "promoting". The owners hold new batches and finish the forwarded ones.
- *   3. Wait until each owner durably has the source's end. No transaction may be open.
- *   4. Write "promoted" with those ends, and with the source's log starts.
+ * 1. Reject a topic that a consumer group reads at the source, or that was written there in the last 10 s. `--force` skips these checks.
+ * Wait while a batch that this cluster has forwarded may still arrive at the source.
+ * 2. Write the state "promoting" to the metadata log. The partition leaders make new batches wait, and finish the forwarded ones.
+ * 3. Wait until each leader has durably copied up to the source's end offset. No transaction may be open.
+ * 4. Write the state "promoted" with those end offsets, and with the source's log start offsets.
  *
- * Each write names the revision that it has seen, so a promotion that the link controller has ended cannot be completed late.
+ * Each write names the revision of the topic's state that it expects. So a promotion that the link controller has aborted cannot complete
+ * late.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -36,9 +37,12 @@ export interface PromotionRequest {
 }
 
 const QUIET_MS = 10_000;
-/** The timeout for the source's responses and for the leaders to catch up, before any producer is held. */
+/** The timeout for the source's responses and for the leaders to catch up, in the phase before the promotion pauses any producer. */
 const PREPARE_MS = 4_000;
-/** The timeout of step 3. Together with the two metadata log writes, producers wait about 2 s at most. */
+/**
+ * How long a promotion waits for the leaders to reach the source's end offsets while producers are paused. Together with the two writes to
+ * the metadata log, producers wait about 2 s at most.
+ */
 const HOLD_MS = 1_500;
 const RECHECK_MS = 500;
 const PROMOTED_TOGETHER = 500;
@@ -78,7 +82,10 @@ export class Promotion {
     return [...this.#results.values()].sort((left, right) => (left.topic < right.topic ? -1 : 1));
   }
 
-  /** The poll brings the newest partitions and settings. A chosen topic that is not linked is rejected, so that `--all` means all. */
+  /**
+   * Returns the topics to promote. It first has the source polled, so that their partition counts and settings are current. A matching
+   * topic that is not linked yet is reported as refused, so that `--all` never skips one silently.
+   */
   async #choose(): Promise<NamedTopic[]> {
     const { metadata } = this.#parts;
     const link = this.#link;
@@ -90,7 +97,8 @@ export class Promotion {
     // A topic may have been linked since the report.
     const linkedNames = new Set(linked.map(({ name }) => name));
     const unlinked = report.unlinked.flatMap(({ topic, problem }) => (linkedNames.has(topic) ? [] : { name: topic, problem }));
-    // The records of the source would be decoded with other schemas.
+    // The topic of a schema registry is not promoted while its schemas conflict with those here. The source's records would then be decoded
+    // with the wrong schemas.
     const conflict = this.#request.isForced ? undefined : report.problems.find(({ code }) => code === SCHEMAS_CONFLICT);
     return chooseTopics(link, [...unlinked, ...linked], this.#request.topics).flatMap((topic) => {
       const { name } = topic;
@@ -110,7 +118,7 @@ export class Promotion {
     this.#results.set(topic, { topic, outcome: "refused", problem });
   }
 
-  /** Rejects the topics with a problem, and returns the others. */
+  /** Records the topics that have a problem as refused, and returns the others. */
   #sift(topics: readonly NamedTopic[], findProblem: (topic: NamedTopic) => LinkProblem | undefined): NamedTopic[] {
     return topics.filter((topic) => {
       const problem = findProblem(topic);
@@ -119,7 +127,10 @@ export class Promotion {
     });
   }
 
-  /** Runs step 1, and a rehearsal of step 3. So producers are held only for a promotion that is likely to succeed. */
+  /**
+   * Checks the topics at the source, and lets the leaders catch up once without pausing producers. Returns the topics that passed. So
+   * producers are paused only for a promotion that is likely to succeed.
+   */
   async #prepare(source: KafkaClient, chosen: readonly NamedTopic[]): Promise<NamedTopic[]> {
     if (chosen.length === 0) return [];
     const { clock } = this.#parts;
@@ -139,7 +150,10 @@ export class Promotion {
     return this.#sift(ready, (topic) => this.#findObstacle(topic, copies) ?? findUnknownOutcome(copies.get(topic.topicId) ?? []));
   }
 
-  /** A leader that has just begun to follow cannot tell yet that nobody writes to the source. */
+  /**
+   * Whether the promotion must wait longer. It must if a forwarded batch may still arrive at the source. Without `--force` it also must if
+   * a leader has watched the source for less than 10 s, and so cannot tell yet that nobody writes there.
+   */
   #isTooEarly(topics: readonly NamedTopic[], all: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
     const copies = topics.flatMap(({ topicId }) => all.get(topicId) ?? []);
     return findUnknownOutcome(copies) !== undefined || (!this.#request.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
@@ -195,7 +209,10 @@ export class Promotion {
     return { code: "link-source-written", message: "a producer has written to it at the source in the last 10 s", remedy };
   }
 
-  /** Runs steps 2 to 4. */
+  /**
+   * Pauses the producers, waits until the leaders have reached the source's end offsets, and marks the topics as promoted. These are the
+   * steps 2 to 4 at the top of this file.
+   */
   async #switch(topics: readonly NamedTopic[]): Promise<void> {
     const { clock } = this.#parts;
     const change = (some: readonly NamedTopic[], step: number, set: (topic: NamedTopic) => LinkedTopicEdit["set"]) => {
@@ -218,8 +235,8 @@ export class Promotion {
       for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "done", pauseMs });
     } catch (error) {
       const { code, message } = keepTrouble(error);
-      // The topics are reset one by one, because the state of one of them may have changed. The link controller ends the remaining
-      // promotions.
+      // The topics are set back to "copying" one by one, because a single edit for all would fail if one of them has changed its state. The
+      // link controller later aborts any promotion that is left.
       if (isHeld) await Promise.all(topics.map((topic) => change([topic], 1, () => ({ state: "copying" })).catch(ignoreTrouble)));
       this.#sift(topics, () => ({ code, message, remedy: "check the topic's state with `weir link status`, and repeat the command" }));
     }

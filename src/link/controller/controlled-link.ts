@@ -51,7 +51,10 @@ export class ControlledLink {
     for (const runner of [this.#topics, ...this.#others]) this.#tasks.nowAndEvery(POLL_MS, () => runner.run());
   }
 
-  /** Takes the link's new settings. Returns false if it is another link, or has another address. */
+  /**
+   * Takes over the link's changed settings. Returns false, and changes nothing, if the link was recreated or its source address has
+   * changed.
+   */
   tryFollow(link: Link): boolean {
     const before = this.#link;
     if (link.from !== before.from || link.createdAtMs !== before.createdAtMs) return false;
@@ -71,7 +74,10 @@ export class ControlledLink {
     await withDeadline(this.#options.clock, POLL_WAIT_MS, poll().catch(this.#options.onBug));
   }
 
-  /** Returns the topics among `names` that the source has. If the source does not respond, its last listing counts. */
+  /**
+   * Returns the topics among `names` that the source cluster has. If the source does not respond, the answer comes from the last listing of
+   * its topics.
+   */
   async findAtSource(names: readonly string[]): Promise<string[]> {
     const ask = async () => listSourceTopics(this.#topics.source, names);
     const isAsked = this.#topics.report?.problems?.every(({ topic }) => topic !== undefined) ?? true;
@@ -92,7 +98,7 @@ export class ControlledLink {
 
   #joinReports(): Omit<LinkControllerReport, "unlinked"> {
     const reports = [this.#topics.report ?? { problems: [STARTING] }, ...this.#others.flatMap(({ report }) => report ?? [])];
-    // A source that is down fails every task in the same way.
+    // Problems with the same message are reported once, because a source that is down fails every task in the same way.
     const problems = new Map(reports.flatMap((report) => report.problems ?? []).map((problem) => [problem.message, problem]));
     return {
       problems: [...problems.values()],

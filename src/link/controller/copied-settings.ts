@@ -7,18 +7,18 @@ import { type FormatSource, findTopicFormatError } from "../../metadata/cluster-
 export interface SourceSetting {
   readonly name: string;
   readonly value: string | null;
-  /** This is false if the topic inherits the value from its broker. */
+  /** Whether the setting is set on the source topic itself. It is false if the topic inherits the value from the source's brokers. */
   readonly isOwn: boolean;
 }
 
 export interface CopiedSettings {
   readonly configs: ReadonlyMap<string, string>;
   readonly dropped: readonly { readonly name: string; readonly reason: string }[];
-  /** The settings for which the copy has the source's value, but a lower limit of the broker is in force. */
+  /** The settings that are copied with the source's value, but that a lower limit of this cluster's brokers overrides. */
   readonly lowered: readonly { readonly name: string; readonly reason: string }[];
 }
 
-/** Matches the settings that describe the source's brokers and disks. */
+/** Matches the topic settings that concern the source cluster's own brokers and disks. They are not copied. */
 const OF_THE_SOURCE = /^(weir\.|remote\.|local\.retention\.|internal\.)|\.throttled\.replicas$/;
 
 /** Whether the link sets and removes this setting. The other settings of a copy are left to clients. */
@@ -26,7 +26,10 @@ export function isCopiedSetting(name: string): boolean {
   return !OF_THE_SOURCE.test(name) && getTopicSetting(name) !== undefined;
 }
 
-/** An inherited value is copied if this cluster's default differs. */
+/**
+ * Returns the settings for the copy of a topic. A value that the source topic only inherits from its brokers is copied too, if this
+ * cluster's default differs.
+ */
 export function translateSettings(config: Config, format: FormatSource, settings: readonly SourceSetting[]): CopiedSettings {
   const wanted = new Map<string, string>();
   const dropped: { name: string; reason: string }[] = [];
@@ -42,7 +45,8 @@ export function translateSettings(config: Config, format: FormatSource, settings
   const findError = (configs: ReadonlyMap<string, string>) =>
     findTopicConfigError(config, configs) ?? findTopicFormatError(format, configs);
   if (findError(wanted) === undefined) return { configs: wanted, dropped, lowered };
-  // Some values are wrong only together, so each is checked with those that were accepted.
+  // Some setting is invalid here, so the settings are added one at a time. Each is checked together with those already accepted, because
+  // some values are invalid only in combination.
   const configs = new Map<string, string>();
   for (const [name, value] of wanted) {
     const reason = findError(configs.set(name, value));

@@ -1,7 +1,9 @@
 /**
- * Stops copying a topic that was deleted in a link's source cluster. Otherwise the offsets of all groups would wait for it, and nobody
- * could delete it. A broker of the source may only have had old metadata, so the copy goes on if the topic is listed again. Its owners then
- * compare its id. A topic without an id counts as created again.
+ * Stops copying a topic that was deleted in a link's source cluster. Otherwise the copying of consumer group offsets would wait for that
+ * topic, and nobody could delete its copy.
+ *
+ * A broker of the source may only have had outdated metadata. So copying resumes if the source lists the topic again, and the partition
+ * leaders then compare its topic id. If the source has no topic ids, a topic that reappears counts as recreated.
  */
 import type { Clock } from "../../base/clock.ts";
 import { groupBySize } from "../../base/collections/lists.ts";
@@ -22,7 +24,7 @@ const TOPICS_AT_ONCE = 500;
 
 export class GoneTopics {
   readonly #options: GoneTopicsOptions;
-  /** The ids of the copies that the last listing lacked. */
+  /** The ids of the copied topics that were missing from the last listing of the source's topics. */
   #unlisted: ReadonlySet<string> = new Set();
 
   constructor(options: GoneTopicsOptions) {
@@ -40,7 +42,8 @@ export class GoneTopics {
     const unlisted = topics.filter(({ name, entry }) => entry.state === "copying" && !isListed(name));
     const lasting = unlisted.filter(({ topicId }) => this.#unlisted.has(topicId));
     this.#unlisted = new Set(unlisted.map(({ topicId }) => topicId));
-    // A listing also lacks the topics that the link may no longer describe. Their owners report another problem.
+    // A topic is also missing from the listing if the link's user has lost DESCRIBE on it. The partition leaders report a different problem
+    // then, so their reports must confirm the deletion.
     const reported = lasting.length === 0 ? [] : await ports.clusterCopies.report(link, REPORT_MS);
     const missing = new Set(reported.flatMap(({ topicId, problem }) => (problem?.code === MISSING_AT_SOURCE ? topicId : [])));
     const gone = missing.intersection(new Set(lasting.map(({ topicId }) => topicId)));

@@ -20,8 +20,8 @@ export interface LinkControllerOptions extends ControlledLinkOptions {
 const STATES = ["waiting", "conflict", "copying", "promoting", "stopped", "promoted", "failed-over"] as const;
 
 /**
- * After a takeover the controller can be a broker that has left, until the next change. The lowest running node id then acts as the link
- * controller.
+ * Returns the node id of the broker that manages the cluster links. Normally that is the controller. After a broker failover, the metadata
+ * can still name a broker that has left as the controller, until its next change. The running broker with the lowest node id is used then.
  */
 function findLinkController(image: ImageView): number {
   const running = image.brokers().flatMap((broker) => (isRunning(broker) ? broker.nodeId : []));

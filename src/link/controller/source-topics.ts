@@ -1,4 +1,4 @@
-/** Reads the topics of a link's source cluster, many with one request. Each function rejects with a Trouble. */
+/** Reads the topics of a link's source cluster, with one request for many topics. Each function rejects with a Trouble. */
 
 import { Trouble } from "../../base/trouble.ts";
 import { describeConfigs } from "../../client/admin/configs.ts";
@@ -43,7 +43,7 @@ export function toSourceSetting({ name, value, configSource }: DescribeConfigsRe
   return { name, value, isOwn: configSource === SET_FOR_TOPIC };
 }
 
-/** The result has an entry for each name. */
+/** Reads the settings of topics at the source cluster. The result has an entry for each name, which is a Trouble if they cannot be read. */
 export async function readSourceSettings(
   source: KafkaClient,
   names: readonly string[],

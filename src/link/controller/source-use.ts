@@ -19,8 +19,8 @@ export class SourceUseTask implements LinkTask {
   readonly #metadata: Pick<ClusterMetadata, "image">;
   readonly #ports: Pick<LinkPorts, "switchedGroups">;
   /**
-   * The source's end offsets when this link controller first saw them, by topic id and partition. They are the baseline after a failover,
-   * which knows no end offsets of the source.
+   * The source's end offsets when this link controller first saw them, by topic id and partition. A promotion records the source's end
+   * offsets, but a failover cannot. So after a failover, new writes at the source are counted from these.
    */
   readonly #firstEnds = new Map<string, Map<number, number>>();
 
@@ -49,7 +49,7 @@ export class SourceUseTask implements LinkTask {
       let written = 0;
       for (const [partition, end] of ends.get(topic) ?? []) {
         if (endOffsets === undefined && !first.has(partition)) this.#firstEnds.set(topicId, first.set(partition, end));
-        // A source that returns from its failure may have skipped offsets.
+        // A Weir source that returns from its failure may have skipped a large range of offsets. Those are not counted as written records.
         written += dropWholeGaps(Math.max(0, end - ((endOffsets === undefined ? first.get(partition) : endOffsets[partition]) ?? 0)));
       }
       if (written > 0) {
@@ -62,7 +62,8 @@ export class SourceUseTask implements LinkTask {
       }
     }
     if (warnings.length === 0) return {};
-    // A topic that the source copies back from this cluster grows with this cluster's records, and its readers get them.
+    // The source may now have a link that copies a topic back from this cluster. Such a topic grows there with this cluster's records, and
+    // its consumers get them. So it needs no warning.
     const copiedBack = await readCopiedBack(source, image.clusterId).catch(ignoreTrouble);
     return { warnings: warnings.filter(({ topic = "" }) => copiedBack?.has(topic) !== true) };
   }

@@ -1,4 +1,7 @@
-/** Logs the state changes of the topics of cluster links, and ends a promotion whose broker has not finished it. */
+/**
+ * Logs the state changes of the topics of cluster links. It also aborts a promotion that the broker which began it has not finished in
+ * time.
+ */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
@@ -14,15 +17,18 @@ export interface StateWatchOptions {
 }
 
 /**
- * The maximum duration of a promotion. It counts from when this link controller saw the state, by its own clock. The revision makes a late
- * or early end harmless.
+ * How long a topic may stay in the state "promoting" before the promotion is aborted. The time counts from when this link controller saw
+ * that state. Aborting too early or too late is harmless, because each change of the state must name the current revision.
  */
 const PROMOTION_LIMIT_MS = 10_000;
 const RETRY_MS = 1_000;
 
 export class StateWatch {
   readonly #options: StateWatchOptions;
-  /** The last seen entries, by topic id. This is undefined until the first image, in which nothing counts as a change. */
+  /**
+   * The metadata entries of the linked topics as last seen, by topic id. It is undefined before the first call of `follow`, which logs no
+   * changes.
+   */
   #seen: Map<string, LinkedTopic> | undefined;
   readonly #timers = new Map<string, TimerHandle>();
 

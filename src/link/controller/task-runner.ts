@@ -26,7 +26,10 @@ export class TaskRunner {
     options.signal.addEventListener("abort", () => this.#disconnect(), { once: true });
   }
 
-  /** Throws a Trouble if the link's file cannot be used. */
+  /**
+   * The Kafka client for the source cluster, which is opened at its first use. Throws a Trouble if the link's file in `link.dir` cannot be
+   * used.
+   */
   get source(): KafkaClient {
     this.#source ??= this.#options.sources.open(this.#options.getLink());
     return this.#source;
@@ -45,10 +48,10 @@ export class TaskRunner {
     } catch (error) {
       // The previous report is kept, so that an outage of the source does not clear an alert.
       if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(error)] };
-      // The next client reads the link's file again.
+      // The client is closed, so that the next poll opens a new one and reads the link's file in `link.dir` again.
       this.#disconnect();
     }
-    // A task can connect again after the abort.
+    // The client is closed again here, because the task may have reconnected it after the abort.
     if (signal.aborted) source?.close();
     else onReport();
   }

@@ -1,4 +1,4 @@
-/** The controller's task that copies new topics, partition counts and settings from a link's source cluster. It deletes no topic. */
+/** The link controller's task that copies new topics, partition counts and settings from a link's source cluster. It deletes no topic. */
 
 import { type Random, randomUuid } from "../../base/random.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -52,7 +52,10 @@ export class TopicTask implements LinkTask {
   /** The source's topics as of the last listing. */
   #listed = new Map<string, SourceTopic>();
   #hasListed = false;
-  /** The source copies these topics from this cluster. Linking one would bring it back after its deletion here. */
+  /**
+   * The topics that the source cluster itself copies from this cluster. They are not linked, because the link would recreate such a topic
+   * after its deletion here.
+   */
   #copiedBack: ReadonlyMap<string, string> = new Map();
   /** Why a topic could not be linked. */
   readonly #refusals = new Map<string, LinkProblem>();
@@ -93,8 +96,9 @@ export class TopicTask implements LinkTask {
   }
 
   /**
-   * Warns of topics that only this cluster has, because producers that have moved rely on the source to get all their records. The warning
-   * ends with the last switch.
+   * Warns of topics that match a forwarding link but exist only in this cluster. Producers that have moved here rely on all their records
+   * being forwarded to the source, and those of such a topic are not. The warnings end when all the link's topics are promoted or failed
+   * over.
    */
   warnOfOwnTopics(link: Link): LinkProblem[] {
     const { image } = this.#options.metadata;
@@ -133,7 +137,10 @@ export class TopicTask implements LinkTask {
     return { problems, warnings: this.#listWarnings(link) };
   }
 
-  /** The source is asked only while a topic is not linked. A source that refuses to tell counts as having no links. */
+  /**
+   * Returns the topics that the source cluster copies from this cluster. The source is asked only if some matching topic is not linked yet.
+   * If it refuses the request, it counts as having no links.
+   */
   async #readCopiedBack(link: Link, source: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const { image } = this.#options.metadata;
     const isLinked = (name: string): boolean => LINKED_TOPICS.get(image, image.getTopic(name)?.topicId ?? "")?.link === link.name;
@@ -153,7 +160,10 @@ export class TopicTask implements LinkTask {
     return [...listLinkedTopics(image, link.name).keys()].flatMap((id) => (findCopy(image, id) && image.getTopicById(id)) ?? []);
   }
 
-  /** A topic that the source has created again under the same name is another topic. */
+  /**
+   * Whether the topic is being copied, and the source still has the original. A source topic with the same name and another topic id was
+   * recreated, and does not count.
+   */
   #isFollowed({ name, topicId }: TopicView): boolean {
     const entry = findCopy(this.#options.metadata.image, topicId);
     const listed = this.#listed.get(name);
@@ -170,7 +180,8 @@ export class TopicTask implements LinkTask {
   async #create(link: Link, listed: SourceTopic, settings: readonly SourceSetting[]): Promise<LinkProblem | undefined> {
     const { metadata, clock, random, findTopicError } = this.#options;
     const { name, replicationFactor, highestEpoch, topicId: sourceTopicId } = listed;
-    // The topic gets another id at the end of its restore. That would stop a copy that was made before.
+    // A topic that the source is restoring from a backup is not linked yet. It gets another topic id at the end of the restore, and that
+    // would stop its copy.
     if (settings.some((setting) => setting.name === RESTORE_SETTING && setting.value)) {
       const message = "the source is restoring the topic from a backup";
       return { code: "link-topic-restoring", message, remedy: "wait, or repeat `weir restore --topic` there if it was interrupted" };
@@ -230,7 +241,7 @@ export class TopicTask implements LinkTask {
         const sets = copy !== undefined && this.#isFollowed(copy) ? this.#listDifferences(copy, settings.get(name)!) : [];
         return sets.length === 0 ? [] : [{ resource: { kind: "topic", topicId } as const, sets }];
       });
-      // A change that conflicts is retried when the rotation reaches the topic again.
+      // A change of settings that conflicts with another one is retried in the next poll that compares this topic.
       if (changes.length > 0 && !signal.aborted) await metadata.alterConfigs(changes, EDIT_DEADLINE_MS);
     }
   }
@@ -268,7 +279,7 @@ export class TopicTask implements LinkTask {
 }
 
 function describeExclusion(link: Link, topic: string): string {
-  // An update replaces the whole list.
+  // The suggested command repeats the current `--exclude` patterns, because `weir link update` replaces the whole list.
   const kept =
     link.excludes.length > SHOWN_EXCLUDES ? ["--exclude <each present pattern>"] : link.excludes.map((pattern) => `--exclude '${pattern}'`);
   return `leave it out with \`${["weir link update", link.name, ...kept, "--exclude", tryGetSourceName(link, topic)].join(" ")}\``;

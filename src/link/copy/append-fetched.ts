@@ -11,19 +11,22 @@ import { type GapHooks, getGapEnd, LostMarkers } from "./lost-markers.ts";
 import { compactedAway } from "./stops.ts";
 
 export interface AppendHooks extends GapHooks {
-  /** This is awaited after each slice of the bytes, so that other work can run on the event loop. */
+  /** This is awaited after about each MiB of batches, so that other work can run on the event loop. */
   pause(): Promise<void>;
   countBytes(bytes: number): void;
-  /** As in `Storage.reserve`. */
+  /** Identifies who waits for space in the WAL, as in `Storage.reserve`. */
   readonly sender: object | undefined;
   readonly signal: AbortSignal;
 }
 
 const SHARE_BYTES = 1024 * 1024;
-/** The minimum size with which a batch counts towards such a slice. */
+/** The minimum size with which a batch counts towards the `SHARE_BYTES` between two pauses. So many tiny batches lead to a pause too. */
 const LEAST_BATCH_BYTES = 2_048;
 
-/** Returns the offset after the last whole batch. Nothing is checked, so it holds only if all batches are appended later. */
+/**
+ * Returns the offset after the last complete batch of a Fetch response. The batches are not validated here, so the result is right only if
+ * all of them are appended later.
+ */
 export function findNextOffset(records: Uint8Array, fetchOffset: number): number {
   let next = fetchOffset;
   for (let at = 0; at + BATCH_HEADER_BYTES <= records.length; ) {
@@ -36,7 +39,10 @@ export function findNextOffset(records: Uint8Array, fetchOffset: number): number
   return next;
 }
 
-/** Rejects with a Trouble if the WAL or the source has failed, and with `signal.reason`. */
+/**
+ * Validates the batches that were fetched from the source, and appends them to the partition's log. Rejects with a Trouble if the WAL or
+ * the source has failed, and with `signal.reason` after an abort.
+ */
 export async function appendFetched(
   options: CopyOptions,
   copy: CopiedPartition,
@@ -89,12 +95,16 @@ export async function appendFetched(
   }
 }
 
-/** Returns the `delete.retention.ms` of a compacted topic, if the copy has been behind for longer. */
+/**
+ * Returns the `delete.retention.ms` of a compacted topic if the copy has been behind its source for longer than that. The source may then
+ * have removed tombstones that the copy needs. Otherwise it returns undefined.
+ */
 function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, copy: CopiedPartition): number | undefined {
   const topic = metadata.image.getTopicById(copy.topicId);
   const rules = topic === undefined ? undefined : topicRules.get(topic);
   if (rules?.isCompacted !== true) return undefined;
-  // No tombstone can be missed until this log has a record that the tombstone could delete.
+  // The time behind the source counts only from the first copied record. Before that, the copy has no record that a missed tombstone should
+  // delete.
   if (copy.log!.logEndOffset <= (copy.sourceStartOffset ?? 0)) copy.begunAtMs = clock.monotonicMs();
   const { followingAtMs, changedAtMs } = copy.entry;
   const backfillMs = copy.begunAtMs === undefined ? undefined : clock.monotonicMs() - copy.begunAtMs;
@@ -104,7 +114,10 @@ function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, cop
   return behindMs > Math.max(deleteRetentionMs, FOLLOWING_LAG_MS) ? deleteRetentionMs : undefined;
 }
 
-/** Whether the batch shows log compaction at the source. As long as no offset lacks its record, the source has removed nothing. */
+/**
+ * Whether the batch shows that the source has compacted its log: offsets are missing before the batch or inside it. As long as every offset
+ * has its record, the source has removed nothing.
+ */
 function showsCompaction({ baseOffset, lastOffset, recordCount }: CopiedBatch, { log }: CopiedPartition): boolean {
   return lastOffset >= log!.logEndOffset && (baseOffset > log!.logEndOffset || recordCount <= lastOffset - baseOffset);
 }

@@ -1,4 +1,7 @@
-/** The leader's state of a partition that a cluster link copies. None of it is stored, because the log's end is the progress. */
+/**
+ * The leader's state of a partition that a cluster link copies. None of it is stored, because the log end offset already says how far the
+ * copy is.
+ */
 
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { countRecords, type Gaps } from "../../base/collections/offset-gaps.ts";
@@ -9,7 +12,10 @@ import type { StreamId } from "../../storage/types.ts";
 import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
 import { DirectWrites } from "./direct-writes.ts";
 
-/** An end offset that the source had at `askedAtMs` or later. */
+/**
+ * An end offset that the source reported for a request that was sent at `askedAtMs`. Once the copy has that offset, it has all records from
+ * before that time.
+ */
 interface Mark {
   readonly endOffset: number;
   readonly askedAtMs: number;
@@ -35,23 +41,25 @@ export class CopiedPartition implements StreamId {
   /** The partition's leader at the source. */
   leader = { nodeId: -1, epoch: -1 };
   /**
-   * In the phase "due", the partition is compared with the source at `dueAtMs`, and then fetched. In "ended", this object is no longer
-   * used.
+   * In the phase "due", the partition waits until `dueAtMs`. Its log is then compared with the source's ("checking"), and then fetched. In
+   * "ended", this object is no longer used.
    */
   phase: "due" | "checking" | "fetching" | "stopped" | "ended" = "due";
   dueAtMs = 0;
   failures = 0;
   problem: LinkProblem | null = null;
-  /** The reason to stop that this broker has found. The metadata log may not have it yet. */
+  /** The error for which this broker has stopped copying the partition. It may not be written to the metadata log yet. */
   stop: LinkStop | undefined;
-  /** The log's end when a batch was rejected. A second rejection there stops the topic. */
+  /** The log end offset at which a fetched batch was last rejected as invalid. A second rejection at the same offset stops the topic. */
   refusedAtOffset = -1;
   wasOutOfRange = false;
   sourceStartOffset: number | undefined;
   sourceEndOffset: number | undefined;
   sourceGaps: Gaps;
   skippedOffsets = 0;
-  /** Batches below this offset were at the source before this leader began to watch it. */
+  /**
+   * The source's end offset when this leader first saw it. Batches below it are older, so they do not count as recent writes at the source.
+   */
   watchedFromOffset = Number.POSITIVE_INFINITY;
   /** When the first record was copied into an empty log, by the monotonic clock. */
   begunAtMs: number | undefined;
@@ -85,7 +93,10 @@ export class CopiedPartition implements StreamId {
     return this.#currentAtMs === undefined ? undefined : this.#clock.monotonicMs() - this.#currentAtMs;
   }
 
-  /** Until this leader has reached an end offset of the source, the time that the link controller has stored bounds the lag. */
+  /**
+   * The lag behind the source. Until this leader has caught up once, it is an upper bound, derived from the time at which the link
+   * controller last recorded the topic as caught up.
+   */
   get lagMs(): number | undefined {
     const { followingAtMs } = this.entry;
     if (this.#currentAtMs !== undefined || followingAtMs === undefined) return this.ownLagMs;
@@ -113,7 +124,7 @@ export class CopiedPartition implements StreamId {
       this.#currentAtMs = Math.max(askedAtMs, this.#currentAtMs ?? askedAtMs);
       return;
     }
-    // Leaving a mark out can only overstate the lag.
+    // If the list is full, or its last entry has the same offset, that entry is replaced. Dropping an entry can only overstate the lag.
     if (this.#marks.length >= MAX_MARKS || this.#marks.at(-1)?.endOffset === endOffset) this.#marks.pop();
     this.#marks.push({ endOffset, askedAtMs });
   }
@@ -163,14 +174,18 @@ export class CopiedPartition implements StreamId {
     for (const waiter of this.#waiters) this.#answer(waiter, false);
   }
 
-  /** `stored` is the metadata log's view, for a log that is not open. */
+  /**
+   * Returns the partition's progress for the link's status. `stored` has its offsets from the cluster metadata. The end offset there is
+   * used if the log is not open.
+   */
   report(stored: { readonly logStartOffset: number; readonly committedEndOffset: number }): PartitionCopy {
     const { topicId, partition, log, lagMs, lagRecords, skippedOffsets, sourceEndOffset = null } = this;
     const nowMs = this.#clock.monotonicMs();
     const endOffset = log?.highWatermark ?? stored.committedEndOffset;
     const watchedMs = nowMs - (this.#watchedSinceMs ?? nowMs);
     const isSizeKnown = sourceEndOffset !== null && (lagRecords === 0 || this.#copiedOffsets > 0);
-    // The window is shortened while the moving average has not seen a whole one.
+    // The rate is an exponential moving average. The divisor is smaller while less than a whole window has been observed, so that the rate
+    // is not too low at first.
     const windowMs = RATE_WINDOW_MS * (1 - Math.exp(-Math.max(watchedMs, 100) / RATE_WINDOW_MS));
     return {
       ...{ topicId, partition, endOffset, sourceEndOffset, skippedOffsets },

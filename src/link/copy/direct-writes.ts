@@ -1,6 +1,7 @@
 /**
- * Distinguishes the batches that producers wrote directly to a link's source cluster from those that this broker forwarded there. The copy
- * of a forwarded batch and its acknowledgement arrive in either order.
+ * Distinguishes the batches that producers wrote directly to a link's source cluster from those that this broker forwarded there. A
+ * forwarded batch is recognized by the offset in the source's Produce response. That response may arrive before or after the batch is
+ * copied back.
  */
 
 interface Range {
@@ -9,16 +10,22 @@ interface Range {
   readonly copiedAtMs: number;
 }
 
-/** How long a copied batch stays unclassified while a forwarded one is unacknowledged. */
+/**
+ * How long a copied batch does not count as a direct write if this broker has just forwarded batches, because its Produce response may
+ * still come.
+ */
 const ANSWER_GRACE_MS = 2_000;
-/** Beyond these two limits, a batch counts as a direct write, which errs towards refusing a promotion. */
+/**
+ * The maximum sizes of `#unclaimed` and `#acknowledged`. A batch whose entry is dropped counts as a direct write, which errs towards
+ * refusing a promotion.
+ */
 const MAX_UNCLAIMED = 256;
 const MAX_ACKNOWLEDGED = 4_096;
 
 export class DirectWrites {
-  /** The ranges that are copied but not acknowledged, in offset order. */
+  /** The copied offset ranges that match no Produce response for a forwarded batch so far, in offset order. */
   readonly #unclaimed: Range[] = [];
-  /** The base offsets that are acknowledged and not copied. */
+  /** The base offsets of forwarded batches that the source has acknowledged, and that are not copied back yet. */
   readonly #acknowledged = new Set<number>();
   #copiedEndOffset = 0;
   #droppedAtMs: number | undefined;

@@ -5,7 +5,7 @@ import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/s
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { StableEnds } from "./stable-ends.ts";
 
-/** A partition's state in a fetcher. A partition that rejoins the fetcher gets a new one. */
+/** A partition's state in a fetcher. A partition that leaves and rejoins the fetcher gets a new state. */
 export interface FetchState {
   readonly copy: CopiedPartition;
   readonly stableEnds: StableEnds;
@@ -60,11 +60,12 @@ export class FetchSession {
     const request = newFetchRequest({ replicaId: -1, minBytes: 1, isolationLevel: 0, maxWaitMs, maxBytes, ...session });
     for (const fetchState of fetchStates.values()) {
       if (!isFull && fetchState.askedOffset === fetchState.position) continue;
-      // A new partition's end is reported without a wait.
+      // The first request for a partition does not wait for records, so that the source reports its end offset at once.
       if (fetchState.askedOffset < 0) request.maxWaitMs = 0;
       fetchState.askedOffset = fetchState.position;
       const { topic, partition, leader, entry } = fetchState.copy;
-      // The source serves partitions in this order, so a topic may appear twice.
+      // The partitions keep their order, because the source serves them in the order of the request. So a topic may appear in the request
+      // twice.
       if (request.topics.at(-1)?.topic !== topic) request.topics.push({ topic, topicId: entry.sourceTopicId ?? ZERO_UUID, partitions: [] });
       const fields = { partition, currentLeaderEpoch: leader.epoch, fetchOffset: BigInt(fetchState.position), partitionMaxBytes };
       request.topics.at(-1)!.partitions.push(newFetchPartition(fields));

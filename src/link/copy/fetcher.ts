@@ -1,9 +1,9 @@
 /**
- * Fetches partitions from one broker of a link's source cluster, on its own connection. The next fetch is sent before the last one's
- * batches are appended, and nothing waits for their durability. So a fetcher holds at most two responses.
+ * Fetches partitions from one broker of a link's source cluster, on its own connection. The next fetch is sent before the batches of the
+ * previous one are appended, and nothing waits for their durability. So a fetcher holds at most two responses.
  *
- * Invariant: a log assumes that a gap in the offsets comes from the source. So a partition whose batches were not all appended leaves the
- * fetcher, and what was fetched after them is dropped.
+ * Invariant: a partition's log assumes that any gap between appended batches exists at the source too. So if a batch of a partition is not
+ * appended, the partition leaves the fetcher, and its later batches are dropped.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -28,7 +28,9 @@ import { StableEnds } from "./stable-ends.ts";
 export interface FetcherKind {
   readonly nodeId: number;
   readonly isBackfill: boolean;
-  /** A request names all its topics by id, or none. */
+  /**
+   * Whether the source's topic ids are known. A Fetch request names either all its topics by id or none, so each case has its own fetcher.
+   */
   readonly hasTopicIds: boolean;
 }
 
@@ -39,7 +41,7 @@ export interface FetcherBudget {
   isDraining: boolean;
 }
 
-/** The partition has left the fetcher when one of the first four is called. */
+/** The callbacks of a fetcher. When it calls `retry`, `refuse`, `fetchState` or `skip`, it has already removed the partition. */
 export interface FetcherOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
@@ -70,7 +72,7 @@ const MEBIBYTE = 1024 * 1024;
 /** The `maxWaitMs` of a fetch. The lag of an idle partition is up to twice this. */
 const MAX_WAIT_MS = 400;
 const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
-/** The total size limit for one response of each fetcher. */
+/** The limit for the size of one Fetch response, summed over all fetchers of this broker. Each fetcher gets an equal share. */
 const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
 const LEAST_LIMITED_BYTES = 16 * 1024;
 /** The pause between empty fetches, if the source does not wait itself. */
@@ -88,7 +90,7 @@ export class Fetcher {
   readonly #session: FetchSession;
   /** The fetch states by `CopiedPartition.name`. The most recently served partitions come last. */
   readonly #fetchStates = new Map<string, FetchState>();
-  /** The topic names, by the identifier that a response uses for a topic. */
+  /** Maps the way a Fetch response identifies a topic, by the source's topic id or by name, to the topic's name. */
   readonly #topicNames = new Map<string, string>();
   readonly #closing = new AbortController();
   #maxVersion: number;
@@ -126,7 +128,7 @@ export class Fetcher {
     this.#topicNames.set(copy.entry.sourceTopicId ?? copy.topic, copy.topic);
   }
 
-  /** The fetcher ends with its last partition. */
+  /** Removes a partition, and returns whether the fetcher had it. Removing the last partition closes the fetcher. */
   remove(copy: CopiedPartition): boolean {
     const fetchState = this.#fetchStates.get(copy.name);
     if (fetchState?.copy !== copy) return false;
@@ -153,7 +155,8 @@ export class Fetcher {
     try {
       this.#askedAtMs = this.#options.clock.monotonicMs();
       const connection = await this.#client.broker(this.kind.nodeId);
-      // In a session, older Kafka does not check leader epochs. The fetcher would miss a change of leader, and go on with a follower.
+      // Older Kafka versions do not check leader epochs within a fetch session, so no session is used with them. The fetcher would
+      // otherwise miss a leader change, and go on fetching from a follower.
       if (connection.pickVersion(fetchApi, {}) < VERSIONS.withCheckedSessions) this.#session.decline();
       let next = this.#fetch(connection, undefined, []);
       for (;;) {
@@ -216,7 +219,7 @@ export class Fetcher {
       return [];
     }
     if (response.errorCode !== ErrorCodes.NONE) throw kafkaTrouble(response.errorCode, "a fetch from the source");
-    // A throttled answer is empty whatever the partitions have, and Kafka may not have applied it to the session.
+    // A throttled response is empty even if the partitions have records, and Kafka may not have applied its request to the fetch session.
     const isThrottled = response.throttleTimeMs > 0 && response.responses.length === 0;
     const isFull = this.kind.isBackfill || response.sessionId === 0;
     if (isThrottled) this.#session.reset();
@@ -235,7 +238,8 @@ export class Fetcher {
     const nowMs = this.#options.clock.monotonicMs();
     for (const fetchState of this.#fetchStates.values()) {
       const { copy, highWatermark, askedOffset, position } = fetchState;
-      // A session's response leaves out what has not changed. A new leader may report an end below the records that it has.
+      // Within a fetch session, a partition that the response omits still has its last high watermark. A high watermark below the requested
+      // offset is ignored, because a new leader may report one below the records that it has.
       if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(fetchState))) continue;
       copy.noteSourceEnd(highWatermark, askedAtMs);
       fetchState.stableEnds.advance(copy.log!, highWatermark);
@@ -256,7 +260,8 @@ export class Fetcher {
       this.#retry(fetchState, toProblem(trouble));
       return undefined;
     }
-    // Only the leader's end bounds the loss. Older versions are not sent to replicas.
+    // The source wants this fetcher to read from a follower. But only the leader's end offset shows how much a failover could lose. So the
+    // fetcher falls back to an older Fetch version, which is never redirected to followers.
     if (row.preferredReadReplica >= 0) {
       this.#maxVersion = VERSIONS.withoutReplicas;
       this.#session.reset();
@@ -274,8 +279,9 @@ export class Fetcher {
   }
 
   /**
-   * Older Kafka can compact the last batches of a log away, and then sends nothing below its end. Newer sources cover such offsets with an
-   * empty batch, and may also send nothing while they load records from an object store.
+   * Skips to the high watermark in a compacted partition that has returned nothing below it three times. Older Kafka versions can compact
+   * away the last batches of a log, and then send nothing for those offsets. This is not done for newer sources. They cover such offsets
+   * with an empty batch, and may also send nothing while they load records from an object store.
    */
   #passEmptyEnds(loads: readonly Load[]): void {
     const { metadata, topicRules } = this.#options;
@@ -327,7 +333,7 @@ export class Fetcher {
         this.#owner.countBytes(bytes);
         if (this.kind.isBackfill) this.#options.bandwidth.backgroundLimiter.spend(bytes);
       },
-      // A backfill has no sender, because it would otherwise count its own waits as those of producers.
+      // A backfill reserves WAL space without a `sender`. Its waits would otherwise be counted as waits of producers.
       sender: this.kind.isBackfill ? undefined : this,
       signal: this.#closing.signal,
     };
@@ -338,7 +344,8 @@ export class Fetcher {
       return this.#owner.refuse(copy, outcome);
     }
     if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(fetchState);
-    // The first batch of a response is whole, whatever its size (KIP-74).
+    // The first batch of a Fetch response is always complete, whatever its size (KIP-74). So if only this partition has bytes and they hold
+    // no new batch, the response is invalid.
     if (isAlone && nextOffset === fromOffset) return this.#retry(fetchState, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
     fetchState.appendedOffset = nextOffset;
     copy.problem = null;
@@ -364,7 +371,10 @@ export class Fetcher {
     while (this.kind.isBackfill && !signal.aborted && this.#mustYield) await clock.sleep(WAL_PAUSE_MS, signal);
   }
 
-  /** Backfill leaves half of the WAL and nearly all of a full network to producers, and all uploads to a drain. */
+  /**
+   * Whether a backfill must pause. It does while the broker drains, while the WAL is at least half full, and while producers need the
+   * network.
+   */
   get #mustYield(): boolean {
     const { wal, storage } = this.#options;
     return this.#budget.isDraining || 2 * wal.usedBlocks >= wal.capacityBlocks || storage.admission.mustBackgroundWait;

@@ -1,7 +1,7 @@
 /**
- * The controller's task that stores when each topic of a cluster link was last caught up with its source (following). A new owner that
- * cannot reach the source takes its lag from that time, and a compacted topic is judged by it. It also stores roughly where the source's
- * partitions end, for a failover.
+ * The link controller's task that records in the metadata log when each linked topic was last caught up with its source. A new partition
+ * leader that cannot reach the source derives its lag from that time. The time also decides whether a compacted topic has been behind for
+ * longer than `delete.retention.ms`. The task also records the approximate end offsets of the source's partitions, for a failover.
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
@@ -12,7 +12,7 @@ export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "t
   readonly copies: Pick<ClusterCopies, "report">;
 }
 
-/** The interval at which the stored time is renewed. Each renewal costs a write to the metadata log. */
+/** How often the time at which a topic was last caught up is recorded again. Each renewal costs a write to the metadata log. */
 const RENEWAL_MS = 10 * 60_000;
 const DEADLINE_MS = 4_000;
 const MAX_CLOCK_ERROR_MS = 10 * 60_000;
@@ -42,7 +42,8 @@ export class FollowingTimes implements LinkTask {
     const following = new Set(
       topics.filter(({ topicId, partitionCount }) => reported.get(topicId)?.filter(isFollowing).length === partitionCount),
     );
-    // With an unreliable clock, the time would either understate the lag or stop a compacted topic.
+    // No time is recorded if the wall clock is unreliable. A time that is too late would understate the lag, and one that is too early
+    // could stop a compacted topic.
     const isClockSuspect = clock.latestWallMs() - clock.earliestWallMs() > MAX_CLOCK_ERROR_MS;
     if (isClockSuspect || !following.values().some(({ isDue }) => isDue)) following.clear();
     const edits = topics.flatMap((topic): LinkedTopicEdit[] => {
@@ -59,7 +60,10 @@ export class FollowingTimes implements LinkTask {
   }
 }
 
-/** Returns undefined if no end offset has risen. */
+/**
+ * Returns the source's end offsets to store for a topic, rounded down to a multiple of `SOURCE_END_STEP`. Returns undefined if none has
+ * risen by that much.
+ */
 function raiseSourceEnds(stored: readonly number[], partitionCount: number, reports: readonly PartitionCopy[]): number[] | undefined {
   const ends = Array.from({ length: partitionCount }, (_, partition) => stored[partition] ?? 0);
   const risen = reports.filter(({ partition, sourceEndOffset }) => (sourceEndOffset ?? 0) - ends[partition]! >= SOURCE_END_STEP);

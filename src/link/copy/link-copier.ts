@@ -1,6 +1,6 @@
 /**
- * Copies this broker's partitions of one cluster link from the source. Before a partition is fetched, and after each failure, its leader is
- * looked up and its log is compared with the source's. It then gets a fetch state in a fetcher of that leader (`fetcher.ts`).
+ * Copies this broker's partitions of one cluster link from the source. Before a partition is fetched, and after each failure, its leader at
+ * the source is looked up, and its log is compared with the source's. The partition then joins a fetcher for that leader (`fetcher.ts`).
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -22,12 +22,17 @@ import { type Answers, SourceQuestions } from "./source-questions.ts";
 import { recreated, truncated } from "./stops.ts";
 
 const BACKOFF: Backoff = { firstPauseMs: 20, maxPauseMs: 2_000, shares: [0.8, 1.2] };
-/** Partitions that are due within this time are checked together. */
+/** Partitions whose comparison with the source is due within this time are compared together, so that they share requests. */
 const GATHER_MS = 10;
-/** After this number of failures, a problem counts as lasting. A leader change takes fewer retries. */
+/**
+ * The number of consecutive failures of a partition above which its problem counts as lasting, and is logged. A leader change at the source
+ * takes fewer retries.
+ */
 const LASTING_FAILURES = 5;
 const OPENED_AT_ONCE = 32;
-/** A lost machine sends no TCP reset. After this time without a response, the source is asked who leads its partitions now. */
+/**
+ * How long a Fetch may go without a response before the source is asked who leads its partitions now. A lost machine sends no TCP reset.
+ */
 const SILENCE_MS = 2_000;
 const STOP_DEADLINE_MS = 10_000;
 const STOP_PAUSE_MS = 1_000;
@@ -41,7 +46,10 @@ export class LinkCopier implements FetcherOwner {
   readonly #budget: FetcherBudget;
   readonly #fetchers = new Map<string, Fetcher>();
   readonly #due = new Set<CopiedPartition>();
-  /** The stops that the metadata log does not have yet, by topic id. */
+  /**
+   * The topics that this broker has stopped copying, and whose state is not written to the metadata log yet. It maps a topic id to the
+   * partition that failed.
+   */
   readonly #stops = new Map<string, CopiedPartition>();
   readonly #tasks: PeriodicTasks;
   readonly #checks: PeriodicTask;
@@ -84,7 +92,7 @@ export class LinkCopier implements FetcherOwner {
     this.#schedule(copy, 0);
   }
 
-  /** A stopped partition is still reported. */
+  /** Stops fetching a partition. In the phase "stopped" it still appears in the link's status. In "ended" it is forgotten. */
   leave(copy: CopiedPartition, phase: "stopped" | "ended"): void {
     copy.leave(phase);
     this.#due.delete(copy);
@@ -109,8 +117,8 @@ export class LinkCopier implements FetcherOwner {
   }
 
   /**
-   * Reads the source's log start offsets, because a long poll does not return when the source deletes records. Rejects with a Trouble, also
-   * if one partition has no response.
+   * Reads the source's log start offsets with ListOffsets, because a waiting Fetch does not return when the source deletes records. Rejects
+   * with a Trouble, even if only one partition fails.
    */
   async refreshStarts(nodeId: number, copies: readonly CopiedPartition[]): Promise<void> {
     for (const [copy, start] of await this.#getQuestions().listOffsets(nodeId, copies, EARLIEST)) {
@@ -135,7 +143,10 @@ export class LinkCopier implements FetcherOwner {
     this.#schedule(copy, drawPauseMs(BACKOFF, copy.failures, random));
   }
 
-  /** The bytes may have been damaged on their way, so they are fetched once more. */
+  /**
+   * Handles a fetched batch that cannot be appended. Its bytes may have been damaged in transit, so it is fetched once more. A second
+   * rejection at the same offset stops the topic.
+   */
   refuse(copy: CopiedPartition, { code, message, remedy }: LinkStop): void {
     const { logEndOffset } = copy.log!;
     const stop = { code, message: `${message} The copy of ${copy.name} ends at offset ${logEndOffset}.`, remedy };
@@ -197,14 +208,18 @@ export class LinkCopier implements FetcherOwner {
     this.#questions = undefined;
   }
 
-  /** This does not wait for any source leader, so that an unresponsive one delays only its own partitions. */
+  /**
+   * Looks up the source leaders of the partitions that are due, and starts to compare their logs. It does not wait for the comparisons, so
+   * that an unresponsive source broker delays only its own partitions.
+   */
   async #checkDue(): Promise<void> {
     const untilMs = this.#options.clock.monotonicMs() + GATHER_MS;
     let copies: CopiedPartition[] = [];
     this.#checkAtMs = Number.POSITIVE_INFINITY;
     const takesFailing = [...this.#due].some(({ dueAtMs, failures }) => dueAtMs <= untilMs && failures > LASTING_FAILURES);
     for (const copy of this.#due) {
-      // Partitions that have failed often are checked together, so that an outage costs one request for each backoff.
+      // All partitions with lasting failures are checked as soon as one of them is due. So an outage of the source costs one request per
+      // backoff, and not one per partition.
       if (copy.dueAtMs <= untilMs || (takesFailing && copy.failures > LASTING_FAILURES)) copies.push(copy);
       else this.#checkAtMs = Math.min(this.#checkAtMs, copy.dueAtMs);
     }
@@ -226,7 +241,7 @@ export class LinkCopier implements FetcherOwner {
         else copy.leader = leader;
       }
     } catch (error) {
-      // The next client reads the link's file again.
+      // The client is closed, so that the next attempt opens a new one and reads the link's file in `link.dir` again.
       this.#closeQuestions();
       this.#retryAll(copies, error);
     }
@@ -265,7 +280,7 @@ export class LinkCopier implements FetcherOwner {
     }
     const starts = await questions.listOffsets(nodeId, copies, EARLIEST);
     const [ends, epochEnds] = await Promise.all([questions.listOffsets(nodeId, copies, LATEST), questions.findEpochEnds(nodeId, epochs)]);
-    // The gaps only serve the statistics, so copying does not wait for them.
+    // The ranges of offsets that the source has skipped are needed only for statistics such as the lag, so copying does not wait for them.
     questions.noteGaps(nodeId, ends).catch(this.#options.onBug);
     for (const copy of copies) {
       if (!isChecking(copy)) continue;
@@ -282,7 +297,8 @@ export class LinkCopier implements FetcherOwner {
     const { start, end, epoch, epochEnd, askedAtMs } = source;
     const log = copy.log!;
     const { logEndOffset } = log;
-    // Below the source's log start nothing is left to compare.
+    // The source was truncated if the copy's last leader epoch ends there below the copy's end. That is ignored if the source's log starts
+    // at or after the copy's end, because no common offsets are left to compare.
     if (epochEnd >= 0 && epochEnd < logEndOffset && start < logEndOffset) return this.#stop(copy, truncated(copy, epochEnd));
     if (epochEnd < 0 && copy.leader.epoch >= 0 && copy.leader.epoch < epoch) return this.#stop(copy, truncated(copy, undefined));
     if (copy.wasOutOfRange && end < logEndOffset) return this.#stop(copy, truncated(copy, end));
@@ -299,8 +315,8 @@ export class LinkCopier implements FetcherOwner {
   }
 
   /**
-   * Skips to `offset`, below which the source has removed the records of all open transactions. Returns false if the partition is retried,
-   * or has left.
+   * Moves the copy's end forward to `offset`, because the source has no records below it any more. Open transactions are aborted first.
+   * Returns false if that failed, and the partition is retried or no longer copied here.
    */
   async #skipTo(copy: CopiedPartition, offset: number, isLoss = false): Promise<boolean> {
     const { storage, onBug } = this.#options;

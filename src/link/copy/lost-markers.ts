@@ -1,14 +1,15 @@
 /**
- * Ends the transactions in a linked partition whose commit or abort marker the source cluster may have removed before it was copied.
- * Retention does that, and so does log compaction at a Weir source. Such a transaction would stay open here, until a later marker of its
- * producer decided it.
+ * Aborts the transactions in a linked partition whose commit or abort marker the source cluster may have removed before it was copied.
+ * Retention removes markers, and so does log compaction at a Weir source. Such a transaction would otherwise stay open here, until a later
+ * marker of its producer decided it.
  *
- * A source keeps a marker as long as a record of its transaction. So a transaction is in doubt only if the source has none of its copied
- * records any more. They are aborted, superseded or deleted there, and an abort is right in each case. Its marker takes an offset of a gap.
- * If the transaction goes on after that gap, the rest is a new transaction here, and the source's marker decides it.
+ * A source keeps a marker as long as it has a record of that transaction. So a marker can be lost only if the source no longer has any of
+ * the transaction's copied records. Those records were aborted, superseded or deleted there, and an abort is right in each case. The abort
+ * marker takes an offset in a *gap*, a range of offsets for which the source has no records. If the transaction continues after that gap,
+ * the rest is a new transaction here, and the source's marker decides it.
  *
- * Nothing is stored but the markers. A transaction is left open at a gap only if a later one has room before its producer's next batch. So
- * the next owner finds it in time.
+ * Nothing is stored but the markers. A gap may be too short for all of them. A transaction is then left open only if a later gap has room
+ * before its producer's next batch. So even after a leader change, it is aborted in time.
  */
 import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
@@ -21,7 +22,7 @@ import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
 import { markersLost } from "./stops.ts";
 
 export interface GapHooks {
-  /** Appending ends when it returns false. */
+  /** Returns whether the partition is still being copied here. Once it returns false, nothing more is appended. */
   isWanted(): boolean;
   /** Fetches the source's batches from this offset on. Rejects with a Trouble. */
   fetchAt(offset: number): Promise<Uint8Array>;
@@ -30,7 +31,10 @@ export interface GapHooks {
 
 export type GapOutcome = "done" | "not-owner" | LinkStop;
 
-/** Returns the end of the offsets without records that precede the batch. An empty batch can stand for a marker. */
+/**
+ * Returns the end of the gap of offsets without records that precedes the batch. An empty batch with a single offset counts as part of the
+ * gap, because it can stand for a removed transaction marker.
+ */
 export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch): number {
   return recordCount === 0 && baseOffset === lastOffset ? baseOffset + 1 : baseOffset;
 }
@@ -40,7 +44,10 @@ export class LostMarkers {
   readonly #options: CopyOptions;
   readonly #copy: CopiedPartition;
   readonly #hooks: GapHooks;
-  /** A transaction that begins in the response still had its marker when the response was read. */
+  /**
+   * The copy's log end offset before this Fetch response. Only transactions that began below it can have lost their markers. One that
+   * begins inside the response still had its marker when the source read the response.
+   */
   readonly #answerOffset: number;
   /** The open transactions whose records the source has removed. This is undefined until the source has been asked. */
   #removed: OpenTransaction[] | undefined;
@@ -53,7 +60,8 @@ export class LostMarkers {
   }
 
   /**
-   * Handles the records that compaction has removed between the log end offset and `gapEnd`. Returns undefined if there is nothing to do.
+   * Handles a gap that log compaction has left at the source, between the copy's log end offset and `gapEnd`. It writes abort markers into
+   * the gap for open transactions whose records the source has removed. Returns undefined if there is nothing to do.
    */
   passGap(gapEnd: number): Promise<GapOutcome> | undefined {
     return gapEnd <= this.#copy.log!.logEndOffset || this.#removed?.length === 0 ? undefined : this.#passGap(gapEnd);
@@ -97,8 +105,9 @@ export class LostMarkers {
   }
 
   /**
-   * Sorts the transactions by their producers' next batches, without those that the source aborts. Returns undefined if the gaps before one
-   * are too short.
+   * Sorts the transactions by where their producers' next batches are at the source, because each must be aborted before that batch. A
+   * transaction whose next batch is an abort marker is left out. Returns undefined if the gaps before some producer's next batch have too
+   * few offsets for the markers.
    */
   async #orderByUrgency(removed: readonly OpenTransaction[]): Promise<OpenTransaction[] | undefined> {
     const unseen = new Map(removed.map((open) => [open.producerId, open]));
@@ -118,7 +127,7 @@ export class LostMarkers {
     return undefined;
   }
 
-  /** Reads at least one batch. Each batch ends after the previous one. */
+  /** Fetches at least one batch from the source, from `offset` on. The returned batches have ascending last offsets. */
   async #read(offset: number): Promise<CopiedBatch[]> {
     const context = { crc32c: this.#options.crc32c, largestBatchBytes: Number.POSITIVE_INFINITY };
     const records = await this.#hooks.fetchAt(offset);

@@ -42,7 +42,10 @@ export class OwnedCopies implements LocalCopies {
     this.#follow();
   }
 
-  /** Partitions that follow go on until their hand-over, because forwarded batches wait for them. */
+  /**
+   * Pauses backfills when the broker begins to drain. Partitions that are caught up are copied until their leadership moves, because
+   * forwarded batches wait to be copied back.
+   */
   beginDrain(): void {
     this.#budget.isDraining = true;
   }
@@ -79,7 +82,10 @@ export class OwnedCopies implements LocalCopies {
     return [...(this.#copiers.get(link)?.copies ?? [])].map((copy) => this.#describe(copy));
   }
 
-  /** This broker's part of `ClusterCopies.catchUp`. */
+  /**
+   * Waits until this broker's partitions of the topics have reached the source's current end offsets, and reports those that did so in
+   * time. This is its part of `ClusterCopies.catchUp`.
+   */
   async catchUp(topicIds: readonly string[], withinMs: number): Promise<PartitionCopy[]> {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + withinMs;
@@ -96,7 +102,10 @@ export class OwnedCopies implements LocalCopies {
     return [...reached].filter(({ phase }) => phase !== "ended" && phase !== "stopped").map((copy) => this.#describe(copy));
   }
 
-  /** Requests the end offsets alongside the long polls. A long poll returns by itself if the source has more records. */
+  /**
+   * Requests the source's end offsets with ListOffsets, and waits until the partitions have reached them. The Fetch requests in flight need
+   * no interruption, because they return by themselves if the source has more records.
+   */
   async #reachEnds(copies: readonly CopiedPartition[], reached: Set<CopiedPartition>, endMs: number): Promise<void> {
     const { clock } = this.#options;
     const copier = this.#copiers.get(copies[0]!.entry.link);
@@ -108,7 +117,8 @@ export class OwnedCopies implements LocalCopies {
       const [ends] = await Promise.all([copier.readEnds(nodeId, led), switching.length > 0 && copier.refreshStarts(nodeId, switching)]);
       const waits = [...ends].map(async ([copy, end]) => {
         if (typeof end !== "number" || copy.phase !== "fetching") return;
-        // A source that has less than the copy had at the time of the request may have been truncated.
+        // If the source's end is below the offset that the copy had before the request, the source may have been truncated. The partition
+        // does not count as caught up then.
         if (end < startEnds.get(copy)!) return;
         if (end >= (copy.sourceEndOffset ?? 0)) copy.noteSourceEnd(end, askedAtMs);
         if (await copy.awaitCopied(end, endMs - clock.monotonicMs())) reached.add(copy);

@@ -28,7 +28,8 @@ export const LINK_REPORT = peerCall<{ readonly link: string }, readonly Partitio
 export const LINK_CATCH_UP = peerCall<CatchUpRequest, readonly PartitionCopy[]>("link-catch-up");
 
 /**
- * The fraction of a deadline that a leader may use. Its response names the partitions that have caught up, and must still arrive in time.
+ * The fraction of the deadline of `catchUp` for which a leader may wait. The rest is left for its response, which names the partitions that
+ * have caught up.
  */
 const OWNER_SHARE = 0.9;
 
@@ -64,7 +65,10 @@ export class PeerCopies implements ClusterCopies {
     return metadata.image.slot < slot ? [] : owned.catchUp(topicIds, Math.max(0, endMs - clock.monotonicMs()));
   }
 
-  /** Only the present owner's response counts for a partition. */
+  /**
+   * Asks all leaders of the topics' partitions, and combines their reports. A partition's report counts only if it comes from its current
+   * leader.
+   */
   async #askOwners(topicIds: readonly string[], ask: (owner: number) => Promise<readonly PartitionCopy[]>): Promise<PartitionCopy[]> {
     const { metadata } = this.#options;
     const owners = new Set<number>();

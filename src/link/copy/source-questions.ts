@@ -1,4 +1,7 @@
-/** A link's short requests to its source cluster, such as ListOffsets. With their own connections, none waits behind a long poll. */
+/**
+ * A link's short requests to its source cluster, such as ListOffsets. They use their own connections, so that none waits behind a long
+ * Fetch.
+ */
 
 import type { Clock } from "../../base/clock.ts";
 import { GAP_STEP } from "../../base/collections/offset-gaps.ts";
@@ -26,7 +29,7 @@ export interface SourceLeader {
 
 /** The maximum throttle time that is accepted. A longer one is taken for a fault of the source. */
 export const MAX_THROTTLE_MS = 300_000;
-/** The limits of a small fetch. It waits, because a source may have to load the records first. */
+/** The limits of a one-off Fetch. It allows a wait, because the source may have to load the records from an object store first. */
 const SMALL_FETCH = { maxWaitMs: 500, maxBytes: 256 * 1024, partitionMaxBytes: 256 * 1024, isCommitted: false };
 
 export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble {
@@ -50,8 +53,8 @@ export class SourceQuestions {
   }
 
   /**
-   * Reads the source's offset gaps. They only serve the statistics, so a failure counts as no gaps. A new gap comes with a leader epoch,
-   * which makes a copy ask again.
+   * Reads the large ranges of offsets that a Weir source has skipped. They are needed only for statistics, so a failure is ignored. A new
+   * range always comes with a new leader epoch, after which they are read again.
    */
   async noteGaps(nodeId: number, ends: ReadonlyMap<CopiedPartition, number | Trouble>): Promise<void> {
     const long = [...ends].flatMap(([copy, end]) => (typeof end === "number" && end >= GAP_STEP ? [copy] : []));
@@ -81,7 +84,10 @@ export class SourceQuestions {
     return new Map(copies.map((copy) => [copy, find(copy)]));
   }
 
-  /** Unlike a fetch, this is rejected while a new leader's high watermark is below the former one's (KIP-207). */
+  /**
+   * Sends ListOffsets to a source broker. Unlike a Fetch, it is rejected while a new leader's high watermark is below the former leader's
+   * (KIP-207).
+   */
   async listOffsets(nodeId: number, copies: readonly CopiedPartition[], timestamp: bigint): Promise<Answers<number>> {
     const wanted = copies.map(({ topic, partition, leader }) => ({ topic, partition, leaderEpoch: leader.epoch }));
     const response = await this.#ask(() => listOffsets(this.#client, nodeId, wanted, timestamp, { timeoutMs: 10_000 }));
@@ -125,7 +131,7 @@ export class SourceQuestions {
       this.#quietUntilMs = this.#clock.monotonicMs() + Math.min(answer.throttleTimeMs, MAX_THROTTLE_MS);
       return answer;
     } finally {
-      // A client connects again when it is used after `close`.
+      // The client is closed again, because it reconnects if it is used after `close`.
       if (signal.aborted) this.#client.close();
     }
   }

@@ -1,12 +1,14 @@
 /**
- * Tracks the last stable offset of a linked partition, below which the source cluster has decided all transactions. Kafka reads the high
- * watermark and the last stable offset of a response one after the other, so the latter can rest on a marker beyond that response's high
- * watermark. It counts once the copy has the high watermark of a later response.
+ * Tracks the last stable offset of a linked partition, below which the source cluster has decided all transactions.
+ *
+ * Kafka reads the high watermark and the last stable offset of a Fetch response one after the other. So the last stable offset can depend
+ * on a transaction marker beyond that response's high watermark. It is therefore applied only once the copy has reached the high watermark
+ * of a later response.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 
 export class StableEnds {
-  /** The last stable offset of the newest answer that had the partition. */
+  /** The last stable offset in the newest Fetch response that had the partition. */
   reported = 0;
   #earlier = 0;
   #highestEnd = 0;

@@ -14,7 +14,10 @@ export function deletedAtSource(link: string, topic: string): LinkStop {
   return { code: DELETED_AT_SOURCE, message: `The topic ${topic} was deleted at the source.`, remedy };
 }
 
-/** A failover can lose nothing of such a topic, so it does not count for the link's lag. */
+/**
+ * Whether the copy has stopped because the topic was deleted at the source. A failover can lose no records of such a topic, so it does not
+ * count for the link's lag.
+ */
 export function isDeletedAtSource({ stop }: LinkedTopic): boolean {
   return stop?.code === DELETED_AT_SOURCE;
 }

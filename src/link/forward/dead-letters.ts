@@ -1,4 +1,7 @@
-/** If a cluster link copies a share group's dead-letter topic, dead letters are forwarded to the source like any batch, or wait. */
+/**
+ * Handles a share group's dead-letter topic that is a copy of a cluster link. Its dead letters are forwarded to the source like any
+ * produced batch. If that is not possible, they wait.
+ */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
@@ -10,7 +13,10 @@ import type { Forwarder } from "./forwarder.ts";
 import { isFailure } from "./source-answers.ts";
 
 const FORWARD_MS = 10_000;
-/** All dead letters of a broker share the connections of one client. */
+/**
+ * Forwarding identifies a client connection by its abort signal. All dead letters of a broker use this one, so they share their connections
+ * to the source.
+ */
 const NEVER_CLOSED = new AbortController().signal;
 
 export function forwardLetters(forwarder: Forwarder, metadata: { readonly image: ImageView }): ForwardLetters {

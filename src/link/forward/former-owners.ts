@@ -1,6 +1,7 @@
 /**
  * After a leader change, asks the former leader of a linked partition whether batches that it forwarded may still reach the source cluster.
- * Until it responds, a broker that starts or gains the partition assumes so. After a move without an unanswered batch, that takes one call.
+ * A broker that starts or becomes the leader assumes that they may, until it has the answer. If the former leader has no unacknowledged
+ * batch, that single call ends the doubt.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -27,7 +28,7 @@ export interface FormerOwnersOptions {
 
 interface OutcomesRequest {
   readonly partitions: readonly StreamId[];
-  /** The metadata log slot in which these partitions have another leader. */
+  /** The slot of the metadata log from which on these partitions have their new leader. */
   readonly slot: number;
 }
 
@@ -38,7 +39,7 @@ const ANSWER_WITHIN_MS = 2_000;
 
 export class FormerOwners {
   readonly #options: FormerOwnersOptions;
-  /** The image before the change that `ownership` reports. */
+  /** The previous metadata image. When `ownership` reports new partitions, it still has their former leaders. */
   #before: ImageView;
 
   constructor(options: FormerOwnersOptions) {
@@ -61,7 +62,7 @@ export class FormerOwners {
       if (entry === undefined) return [];
       const { leaderEpoch } = image.getPartition(topicId, partition)!;
       const before = this.#before.getPartition(topicId, partition);
-      // A leader epoch that this broker has not seen had an unknown owner.
+      // The former leader is known only if this broker has seen the previous leader epoch. Otherwise it is -1.
       const former = before?.leaderEpoch === leaderEpoch - 1 ? before.ownerNodeId : -1;
       if (leaderEpoch === entry.firstTerm || former === nodeId) return [];
       return [{ id: { topicId, partition }, former, correct: forwarder.inheritUnknownOutcome(topicId) }];
@@ -78,7 +79,10 @@ export class FormerOwners {
     }
   }
 
-  /** Until this broker has read the slot, it could forward further batches. */
+  /**
+   * Responds to the new leader. It first waits until this broker has read the leader change from the metadata log, because until then it
+   * could forward further batches.
+   */
   async #answer({ partitions, slot }: OutcomesRequest): Promise<number[]> {
     const { metadata, forwarder, clock } = this.#options;
     if (metadata.image.slot < slot) await withDeadline(clock, ANSWER_WITHIN_MS, metadata.reach(slot));

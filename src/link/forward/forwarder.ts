@@ -33,18 +33,21 @@ export interface Forward {
   readonly entry: LinkedTopic;
   readonly topicName: string;
   readonly log: PartitionLog;
-  /** The batch's bytes are not used once the outcome is known. */
+  /** The produced batch. The caller may reuse its memory once the outcome is known. */
   readonly batch: CheckedBatch;
-  /** This is called just before the batch is sent. */
+  /** This is called just before the batch is sent. If it returns false, the batch is not sent. */
   isWanted(): boolean;
   /** This is called as soon as the batch has failed, before a later batch is sent. */
   onFailure(): void;
 }
 
-/** The limit for batches that wait for the source or the copy. A request that finds less in use may exceed it. */
+/**
+ * The limit for the bytes of forwarded batches that wait for the source's response or to be copied back. It is checked before a request is
+ * forwarded, so one request may exceed it.
+ */
 export const MAX_FORWARDED_BYTES = 32 * 1024 * 1024;
 export const MOVE_WAIT_MS = 1_000;
-/** The maximum wait for unfinished batches during a promotion, which ends after 10 s. */
+/** How long a promotion waits at most for forwarded batches to finish. The link controller aborts a promotion after 10 s anyway. */
 const PROMOTION_WAIT_MS = 10_000;
 /** The minimum wait for a batch to be copied back. It applies even after the producer's timeout, because a retry could be written twice. */
 const LEAST_COPY_WAIT_MS = 1_000;
@@ -56,7 +59,10 @@ export class Forwarder {
   readonly #routes: SourceRoutes;
   readonly #metrics: ForwardMetrics;
   readonly #unknown = new UnknownOutcomes();
-  /** The batches that the source has not acknowledged, or whose producer has no response yet, by topic id. */
+  /**
+   * The forwarded batches that the source has not acknowledged, or whose producer has no response yet. It maps a topic id to the promise
+   * and the partition of each.
+   */
   readonly #unfinished = new Map<string, Map<Promise<unknown>, number>>();
   readonly #moving = new Set<StreamKey>();
   #change: PromiseWithResolvers<void> | undefined;
@@ -91,15 +97,15 @@ export class Forwarder {
     return this.#moving.size > 0 && this.#moving.has(streamKey(id));
   }
 
-  /** Resolves at the next image, and at the end of a move. */
+  /** Resolves at the next change of the cluster metadata, or when a move of partitions to another leader has ended. */
   awaitChange(): Promise<void> {
     this.#change ??= Promise.withResolvers();
     return this.#change.promise;
   }
 
   /**
-   * Forwards the batches of one request, whose partitions are caught up with the source. `closed` stands for the client's connection. No
-   * outcome rejects.
+   * Forwards the batches of one Produce request. Their partitions must be caught up with the source. `closed` is the abort signal of the
+   * client's connection, and identifies that connection. None of the returned promises rejects.
    */
   forward(forwards: readonly Forward[], closed: AbortSignal, timeoutMs: number): Promise<ForwardOutcome>[] {
     const begun = forwards.map((forward) => this.#begin(forward, timeoutMs));
@@ -116,8 +122,9 @@ export class Forwarder {
   }
 
   /**
-   * Holds new batches of these partitions until the function that it resolves with is called, and waits a short time for the forwarded
-   * ones. A producer without idempotence would repeat those at the next owner. Returns undefined if none of the partitions is a copy.
+   * Prepares linked partitions for a move to another leader. New batches wait until the function that it resolves with is called. It also
+   * waits a short time for the batches that are already forwarded, because a producer without idempotence would send those again to the
+   * next leader. Returns undefined if none of the partitions is a copy.
    */
   holdForMove(partitions: readonly StreamId[]): Promise<() => void> | undefined {
     const { metadata, clock } = this.#options;
@@ -132,8 +139,8 @@ export class Forwarder {
   }
 
   /**
-   * Notes that another process may have forwarded batches of the topic. The returned function corrects the time for which they may still
-   * arrive.
+   * Notes that a former leader or an earlier process of this broker may have forwarded batches of the topic, which may still reach the
+   * source. That blocks a promotion for `UNKNOWN_OUTCOME_MS`. The returned function replaces that time once the true one is known.
    */
   inheritUnknownOutcome(topicId: string): (doubtMs: number) => void {
     const key = Symbol();
@@ -143,8 +150,8 @@ export class Forwarder {
   }
 
   /**
-   * Tells the partition's next leader how long a forwarded batch may still reach the source. An unanswered batch stays on its connection
-   * until that times out, and its outcome is unknown from then.
+   * Returns, for the partition's next leader, how long a batch that this broker has forwarded may still reach the source. A batch without a
+   * response stays on its connection until that times out, and `UNKNOWN_OUTCOME_MS` counts from then.
    */
   getHandedDoubtMs(id: StreamId): number {
     return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + UNKNOWN_OUTCOME_MS : this.#getDoubtMs(id.topicId);
@@ -167,7 +174,10 @@ export class Forwarder {
     this.#change = undefined;
   }
 
-  /** The topic is "promoting", so nothing new is forwarded. */
+  /**
+   * Waits until the topic's forwarded batches have finished. Returns true if none is left that could still reach the source. The topic is
+   * in the state "promoting", so nothing new is forwarded meanwhile.
+   */
   async #settle(topicId: string): Promise<boolean> {
     const { clock } = this.#options;
     const work = this.#unfinished.get(topicId);
@@ -192,7 +202,8 @@ export class Forwarder {
       answered.resolve(said);
     };
     const leftMs = (): number => Math.max(LEAST_COPY_WAIT_MS, begunMs + timeoutMs - clock.monotonicMs());
-    // A batch that was sent waits for its connection's timeout. Otherwise the source could append it after the producer's later batches.
+    // The producer's timeout has passed. A batch that was already sent still waits for the source's response or for the connection's
+    // timeout. If it failed now, the source could append it after the producer's later batches.
     const giveUp = (): ForwardOutcome | Promise<ForwardOutcome> => {
       if (isSent) return answered.promise;
       isOver = true;
@@ -232,17 +243,22 @@ export class Forwarder {
     ofTopic.set(done, partition);
   }
 
-  /** `endBefore` is the copy's log end offset when the batch was forwarded. */
+  /**
+   * Waits until a batch that the source has written is copied back and durable. `said` is the source's response. `endBefore` is the copy's
+   * log end offset when the batch was forwarded.
+   */
   async #awaitCopy({ log, batch }: Forward, said: ForwardOutcome, endBefore: number, leftMs: number): Promise<ForwardOutcome> {
     if (said.kind !== "written" && said.kind !== "duplicate") return said;
-    // A source that has lost records, or has a new topic, assigns offsets at which the copy has other records.
+    // An offset below `endBefore` is plausible only for a retried batch that the copy already has. A source that has lost records, or whose
+    // topic was recreated, assigns offsets at which the copy has other records.
     const isOld = said.kind === "duplicate" || said.baseOffset < endBefore;
     if (isOld && !log.hasSequenceOf(batch)) return unknown("the source reports an offset for the batch at which the copy does not have it");
     const endOffset = said.kind === "written" ? said.baseOffset + batch.recordCount : log.logEndOffset;
     if (!(await this.#options.copies.awaitCopied(log, endOffset, leftMs)))
       return unknown("the source has the batch, and the copy does not yet");
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, log.topicId);
-    // After a switch the log also grows by its own records and by a failover's gap.
+    // After a promotion or failover, the log also grows by local writes and by skipped offsets. So reaching the batch's offset no longer
+    // proves that the batch was copied.
     const isCopied = entry?.state === "promoted" ? endOffset <= (entry.endOffsets?.[log.partition] ?? 0) : isCopy(entry);
     return isCopied ? said : unknown("the topic was switched before the batch was copied");
   }

@@ -2,7 +2,7 @@
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 
-/** The producer should retry. After "unknown" the source may have the batch, or may still get it. */
+/** A failed forward, which the producer should retry. With the kind "unknown", the source may have the batch or may still get it. */
 export interface ForwardFailure {
   readonly kind: "not-written" | "unknown";
   readonly message: string;
@@ -12,7 +12,7 @@ export type ForwardOutcome =
   | { readonly kind: "written"; readonly baseOffset: number; readonly logAppendTimeMs: bigint }
   /** The source already had the batch, and does not report its offset. */
   | { readonly kind: "duplicate" }
-  /** The error concerns the batch or its producer, so the producer receives it. */
+  /** The source has returned an error about the batch or its producer, so that error is passed on to the producer. */
   | { readonly kind: "refused"; readonly answer: PartitionProduceResponse }
   | ForwardFailure;
 
@@ -57,7 +57,7 @@ export const isFailure = (outcome: ForwardOutcome): outcome is ForwardFailure =>
 
 const shorten = (text: string): string => text.slice(0, MAX_MESSAGE_CHARACTERS);
 
-/** `answer` is undefined if the source has left the partition out. */
+/** Classifies the source's Produce response for one batch. `answer` is undefined if the response lacks the partition. */
 export function readSourceAnswer(answer: PartitionProduceResponse | undefined, recordCount: number): ForwardOutcome {
   if (answer === undefined) return unknown("the source has not responded for this partition");
   const { errorCode, baseOffset, logAppendTimeMs } = answer;

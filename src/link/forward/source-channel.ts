@@ -16,14 +16,20 @@ export interface ChannelBatch {
   readonly partition: number;
   readonly recordCount: number;
   /**
-   * This is called at the moment of sending, and the bytes are copied at once. It returns undefined if the batch must no longer be sent.
+   * Returns the batch's bytes, or undefined if the batch must no longer be sent. It is called at the moment of sending, and the bytes are
+   * copied at once.
    */
   takeBytes(): Uint8Array | undefined;
-  /** This is called once. `isInTransit` says that the source has not responded, so the batch may still arrive there. */
+  /**
+   * Receives the batch's outcome, exactly once. `isInTransit` says that the source has not responded, so the batch may still arrive there.
+   */
   settle(outcome: ForwardOutcome, isInTransit?: boolean): void;
 }
 
-/** The Produce timeout, for which the source waits for its replicas. It is below the connection's request timeout. */
+/**
+ * The `timeoutMs` of the Produce request, which is how long the source waits for its replicas. It is below the connection's request
+ * timeout.
+ */
 const SOURCE_TIMEOUT_MS = 10_000;
 const FIRST_WITH_TOPIC_IDS = 13;
 

@@ -7,7 +7,7 @@ import { ZERO_UUID } from "../../protocol/reader.ts";
 
 /** The minimum interval between Metadata requests for one topic, however many producers retry. */
 const LEAST_AGE_MS = 100;
-/** The maximum age of cached leaders. A Weir source may name a relay, which need not stay the best route. */
+/** The maximum age of cached leaders. A Weir source may name a zone proxy as a leader, and that need not stay the best route. */
 const MAX_AGE_MS = 300_000;
 
 interface TopicLeaders {
@@ -42,7 +42,7 @@ export class SourceLeaders {
     return isOther ? "the source has another topic of this name now" : "the partition has no leader at the source";
   }
 
-  /** The next `find` asks again. */
+  /** Marks the topic's cached leaders as stale, so that a later `find` sends a new Metadata request. */
   forget(topic: string): void {
     const asked = this.#topics.get(topic);
     if (asked !== undefined) asked.isStale = true;

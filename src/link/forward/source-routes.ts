@@ -1,8 +1,9 @@
 /**
- * Routes forwarded batches to the source clusters of links, with one connection for each client connection and source broker.
+ * Routes forwarded batches to the source clusters of links. There is one connection, called a channel, for each pair of a client connection
+ * and a source broker.
  *
- * The batches of a client connection are routed in order. While one is unanswered, later ones of its partition take the same channel, also
- * if the partition has another leader by then.
+ * The batches of a client connection are routed in order. While a batch has no response, later batches of its partition use the same
+ * channel, even if the partition has another leader by then.
  */
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -44,7 +45,9 @@ export class SourceRoutes {
   readonly #options: SourceRoutesOptions;
   readonly #tasks: PeriodicTasks;
   readonly #sweeping: PeriodicTask;
-  /** The sources, by name and address. One that `weir link update` has replaced stays until it is idle. */
+  /**
+   * The source clusters, by the link's name and address. If `weir link update` changes the address, the old entry stays until it is idle.
+   */
   readonly #sources = new Map<string, Source>();
   #channelCount = 0;
 
@@ -57,7 +60,10 @@ export class SourceRoutes {
     );
   }
 
-  /** Settles each batch. `closed` stands for the client's connection. */
+  /**
+   * Sends the batches to their leaders at the source. Each gets its outcome through its `settle`. `closed` is the abort signal of the
+   * client's connection, and identifies that connection.
+   */
   send(link: Link, closed: AbortSignal, batches: readonly ChannelBatch[]): void {
     const source = this.#findSource(link);
     if (typeof source === "string") {
@@ -118,7 +124,7 @@ export class SourceRoutes {
       }
       channel.usedMs = clock.monotonicMs();
       const request = requests.getOrInsertComputed(channel, () => new Map());
-      // If a request has two batches of one partition, Kafka keeps only one.
+      // A second batch of the same partition goes into a new request. If a Produce request had both, Kafka would keep only one.
       if (request.has(key)) {
         send(channel, request);
         request.clear();
@@ -143,7 +149,10 @@ export class SourceRoutes {
     return channel;
   }
 
-  /** A channel stays until the source has responded, because a promotion must know the outcome. */
+  /**
+   * Closes the connections to the source that are idle, or whose client has disconnected. A connection stays until the source has responded
+   * to all its batches, because a promotion must know their outcome.
+   */
   #sweep(idleMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [name, { leaders, queues, usedMs }] of this.#sources) {

@@ -1,27 +1,37 @@
 /**
- * Tracks the batches that were forwarded to a link's source cluster with an unknown outcome, and may still appear there. A topic with one
- * is not promoted, because the source would then get a batch beyond the end that was copied, and its producer would repeat it here.
+ * Tracks the batches that were forwarded to a link's source cluster with an unknown outcome, and may still appear there. A topic with such
+ * a batch is not promoted. Otherwise the source could append the batch beyond the end that was copied, and its producer would send it again
+ * here.
  */
 import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { StreamId } from "../../storage/types.ts";
 
-/** How long a batch's outcome stays unknown. By then the source has handled or dropped what a closed connection has left there. */
+/**
+ * How long a batch with an unknown outcome may still appear at the source. By then the source has handled or dropped the requests that a
+ * closed connection has left there.
+ */
 export const UNKNOWN_OUTCOME_MS = 15_000;
 
 const ANSWERED = "answered";
 const WITHOUT_ID = "plain";
 
 export class UnknownOutcomes {
-  /** The monotonic times at which the waits end. They are keyed by topic id, and then by partition and by what ends the wait early. */
+  /**
+   * For each topic id, the monotonic times until which batches may still appear at the source. The inner key has the partition and
+   * identifies the batch, so that `noteWritten` can remove its entry early.
+   */
   readonly #topics = new Map<string, Map<string | symbol, number>>();
   #sweepAtMs = 0;
 
-  /** `isInTransit` says that the source has not responded. Otherwise the source has the batch in its log, or never will. */
+  /**
+   * Records a batch with an unknown outcome. `isInTransit` says that the source has not responded. Otherwise the source has responded with
+   * an error, so the batch is either in its log already or never will be.
+   */
   note({ topicId, partition }: StreamId, batch: BatchProducer, isInTransit: boolean, nowMs: number): void {
     this.set(topicId, `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`, UNKNOWN_OUTCOME_MS, nowMs);
   }
 
-  /** Replaces the entry with that key. */
+  /** Records that a batch of the topic may appear at the source for another `forMs`. It replaces an earlier entry with the same key. */
   set(topicId: string, key: string | symbol, forMs: number, nowMs: number): void {
     if (nowMs >= this.#sweepAtMs) {
       for (const other of this.#topics.keys()) this.getLeftMs(other, nowMs);
@@ -31,8 +41,9 @@ export class UnknownOutcomes {
   }
 
   /**
-   * The source has committed this batch. If it has appended it after one of unknown outcome, that is committed too. If this is the retry of an
-   * idempotent batch, the source would drop the original.
+   * Notes that the source has acknowledged this batch, which ends the doubt about two kinds of earlier batches. If the source had responded
+   * to one with an error and has appended this one later, the earlier one is now replicated or gone for good. If this is the retry of an
+   * idempotent batch, the source would drop the original as a duplicate.
    */
   noteWritten({ topicId, partition }: StreamId, batch: BatchProducer, sentMs: number, isNew: boolean): void {
     const entries = this.#topics.get(topicId);

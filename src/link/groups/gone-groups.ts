@@ -1,6 +1,7 @@
 /**
  * Forgets the consumer groups that a link's source cluster has deleted or expired, so that short-lived groups do not pile up over years.
- * Their offsets first stay for `offsets.retention.minutes`, because the source may only be locked or emptied.
+ * Their copied offsets first stay for `offsets.retention.minutes`, because the source may only be denying access, or may have lost its
+ * data.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
@@ -16,7 +17,10 @@ export interface GoneGroupsOptions {
   readonly sender: OrderSender;
 }
 
-/** `listed` has all groups of the source. Rejects with a Trouble. */
+/**
+ * Notes which linked groups are missing at the source, and deletes those that have been missing for long enough. `listed` must have all
+ * groups of the source. Rejects with a Trouble.
+ */
 export async function forgetGoneGroups(options: GoneGroupsOptions, link: string, listed: ReadonlyMap<string, unknown>): Promise<void> {
   const { clock, config, metadata, sender } = options;
   const expiredMs = clock.earliestWallMs() - config.getNumber("offsets.retention.minutes") * 60_000;

@@ -9,8 +9,8 @@ const WRITE_MS = 5_000;
 const ENTRIES_PER_CHANGE = 500;
 
 /**
- * Writes group entries. An undefined value removes one. An entry that has changed since `seen` stays as it is, so callers read the image
- * afterwards. Rejects with a Trouble.
+ * Writes the entries of linked consumer groups to the metadata log. An undefined value removes an entry. An entry that has changed since
+ * the image `seen` is silently left as it is, so callers must check the metadata afterwards. Rejects with a Trouble.
  */
 export async function writeEntries(
   metadata: GroupMetadata,

@@ -1,7 +1,7 @@
 /**
- * Makes the clients of a consumer group wait until its cluster link has moved the group here for their topics. It runs at every
- * coordinator, and also handles the link controller's requests. Requests for the same topics share one attempt to move the group, and the
- * outcome of an attempt is reused for a moment.
+ * Makes the clients of a consumer group wait until its cluster link has moved the group here for their topics. It runs at every group
+ * coordinator, and also handles the link controller's requests. Requests for the same topics share one attempt to move the group, and a
+ * failed attempt is not repeated for 250 ms.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -30,8 +30,8 @@ import { LocalGroup } from "./local-group.ts";
 const CHANGE_WAIT_MS = 4_000;
 const HELD_REUSE_MS = 250;
 /**
- * How long the outcome for a group is remembered. Meanwhile the source is not asked again about a group that it lacks, and a held group is
- * reported.
+ * How long the outcome of an attempt to move a group is remembered. Meanwhile the source is not asked again about a group that it lacks,
+ * and a group that must wait appears in the link's status.
  */
 const REMEMBER_MS = 10_000;
 const MAX_REPORTED_HOLDS = 20;
@@ -50,9 +50,9 @@ interface Outcome {
   readonly request: Request;
   readonly link: string;
   readonly atMs: number;
-  /** The token of the linked topics when the attempt began. */
+  /** The change token of the linked topics' metadata when the attempt began. It differs once any linked topic has changed. */
   readonly token: object;
-  /** Why the group is held. It is undefined if the source has no such group. */
+  /** Why the group's clients must wait. It is undefined if the source has no such group. */
   readonly hold: Trouble | undefined;
 }
 
@@ -61,7 +61,7 @@ export class GroupHolds implements GroupGate {
   readonly #writer: GroupWriter;
   readonly #mover: GroupMover;
   readonly #getLinks = LINKS.derive(listLinks);
-  /** The running attempts. Like the outcomes, they are keyed by link, group and topics. */
+  /** The running attempts to move a group to this cluster. Like `#outcomes`, they are keyed by link, group id and topics. */
   readonly #attempts = new Map<string, { readonly token: object; readonly outcome: Promise<Trouble | undefined> }>();
   /** The recent outcomes, oldest first. */
   readonly #outcomes = new Map<string, Outcome>();
@@ -93,26 +93,30 @@ export class GroupHolds implements GroupGate {
     const hold = await withDeadline(clock, endMs - clock.monotonicMs(), this.#admit(request, local), () => UNDECIDED);
     if (hold === undefined) return undefined;
     if (isRateLimited) await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
-    // Some libraries pass COORDINATOR_LOAD_IN_PROGRESS of a JoinGroup on to the application.
+    // A JoinGroup gets UNKNOWN_MEMBER_ID, because some client libraries report COORDINATOR_LOAD_IN_PROGRESS for it to the application.
     if (use === "join") return "unknown-member";
     if (isRateLimited || (hold.code !== MEMBERS_AT_SOURCE && !local.hasMembers)) return "loading";
     return use === "commit" ? "unknown-member" : "non-empty-group";
   }
 
-  /** Returns the reason why the group must still wait. */
+  /**
+   * Tries to move the group to this cluster for each link that the request depends on. Returns why its clients must still wait, or
+   * undefined.
+   */
   async #admit(request: Request, local: LocalGroup): Promise<Trouble | undefined> {
     await this.#writer.tryAwaitChanges(request.groupId);
     for (const link of this.#listConcerned(request, local)) {
       const hold = await this.#attempt(link, request);
       if (hold !== undefined) return hold;
     }
-    // A group that the source lacks gets no state, and neither does a topic that is not linked yet.
+    // The final check ignores topics for which the group has no recorded state. A group that the source lacks never gets one, and neither
+    // does a topic that is not linked yet.
     return this.#listConcerned(request, local, false).length > 0 ? UNDECIDED : undefined;
   }
 
   /**
-   * Returns the links whose source may have offsets or members that the request depends on. Without `local` it may return too many. With
-   * `countsUnknown`, topics in which the group has no state count too.
+   * Returns the links whose source may have offsets or members that the request depends on. Without `local`, the group's state at this
+   * coordinator, it may return too many. With `countsUnknown`, topics for which the link has recorded nothing about the group count too.
    */
   #listConcerned({ groupId, use, topics }: Request, local?: LocalGroup, countsUnknown = true): readonly Link[] {
     const { image } = this.#options.metadata;
@@ -122,7 +126,7 @@ export class GroupHolds implements GroupGate {
       if (isOfOtherLink(image, entry, link) || !mayHaveGroup(image, link, groupId)) return false;
       if (topics === "any") {
         if (entry === undefined) return countsUnknown && use !== "administration" && !isOwn && hasCopies(image, link);
-        // The members of a moved group are held when they ask for the offsets of a further topic.
+        // A group that has moved here may join. Its members wait later, if they ask for the offsets of a topic for which it has not moved.
         if (entry.state === "moved" && use !== "administration") return false;
         if (listGroupTopics(image, link, entry, isFollowed).length > 0) return true;
         return entry.state === "copying" && hasCopies(image, link);
@@ -131,7 +135,7 @@ export class GroupHolds implements GroupGate {
         const topic = image.getTopic(name);
         const state = topic && getGroupState(image, entry, topic.topicId);
         if (!isOpen(getTopicState(image, link, name), state)) return false;
-        // Members from before a resync are not disturbed. Their commits are replaced when they have left.
+        // Members that joined before the topic was resynced need not wait. The source's offsets replace their commits when they have left.
         if (state !== undefined) return state !== "resynced" || use !== "member";
         if (!countsUnknown) return false;
         return topic === undefined ? !isOwn && entry?.state !== "moved" && use !== "member" : local?.owns(topic, entry) !== true;
@@ -144,7 +148,8 @@ export class GroupHolds implements GroupGate {
     const key = JSON.stringify([link.name, request.groupId, request.topics]);
     const last = this.#outcomes.get(key);
     const ageMs = clock.monotonicMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
-    // After a switch nobody waits for an earlier attempt, whose source may never answer.
+    // An earlier attempt is reused only if no linked topic has changed since. After a failover, nobody should wait for an attempt whose
+    // source may never respond.
     const token = LINKED_TOPICS.getToken(metadata.image);
     const running = this.#attempts.get(key);
     if (last?.hold !== undefined && last.token === token && ageMs < HELD_REUSE_MS) return Promise.resolve(last.hold);
@@ -205,7 +210,7 @@ export class GroupHolds implements GroupGate {
     return { results, holds: [...holds.values()] };
   }
 
-  /** Rejects with a Trouble. */
+  /** Carries out one request of the link controller for a group. `name` is the link's name. Rejects with a Trouble. */
   async #carryOut(name: string, order: GroupOrder): Promise<OrderResult> {
     const { groups, metadata } = this.#options;
     const { groupId } = order;
@@ -232,7 +237,10 @@ export class GroupHolds implements GroupGate {
     return { ...toResult((await this.#release(link, groupId))?.message), ...(!isNoted && { isTaken: true }) };
   }
 
-  /** Moves the group in its switched topics. One without topics moves when the link has no copies left. */
+  /**
+   * Moves the group to this cluster for its topics that were promoted or failed over. A group without topics moves when the link has no
+   * copied topics left.
+   */
   async #release(link: Link, groupId: string): Promise<Trouble | undefined> {
     const { image } = this.#options.metadata;
     const entry = findLinkedGroup(image, groupId);

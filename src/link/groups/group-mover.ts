@@ -33,7 +33,7 @@ export interface GroupMoverOptions extends GroupWriterOptions {
 }
 
 export const MEMBERS_AT_SOURCE = "link-group-at-source";
-/** The timeout for reading a group's last offsets. After a switch the source may be shut down. */
+/** The timeout for reading a group's last offsets from the source after a promotion or failover. The source may be shut down by then. */
 const LAST_COPY_MS = 5_000;
 
 const hold = (code: string, message: string, remedy: string): Trouble => new Trouble({ code, message, remedy, retryable: true });
@@ -48,8 +48,8 @@ export class GroupMover {
   }
 
   /**
-   * `used` may name topics in which the group has moved. Returns false, and stores nothing, if the source has no such group for the link's
-   * topics. Rejects with a Trouble that says why the group must wait.
+   * Moves a group to this cluster for the topics `used`, which may include some for which it has already moved. Returns false, and stores
+   * nothing, if the source has no such group for the link's topics. Rejects with a Trouble that says why the group must wait.
    */
   async move(link: Link, groupId: string, used: UsedTopics): Promise<boolean> {
     const { clock, metadata, pool } = this.#options;
@@ -71,7 +71,8 @@ export class GroupMover {
     const rest = open.filter((name) => !hasFailedOver(name));
     if (rest.length === 0 && named.length > 0) return true;
 
-    // The failover of one topic shows that the source may be lost, so its readers do not wait for their other topics.
+    // The group moves even without a response from the source if all its remaining topics are promoted. It also does if one of its topics
+    // has failed over, because the source may then be lost. The offsets that were copied earlier apply.
     const isSourceOptional = rest.length > 0 && (named.some(hasFailedOver) ? rest.map(getState).every(isFollowed) : rest.every(isPromoted));
     const reading = pool.use(link, (source) => readSourceGroup(source, groupId));
     const group = await (isSourceOptional ? withDeadline(clock, LAST_COPY_MS, reading.catch(ignoreTrouble)) : reading);
@@ -91,7 +92,10 @@ export class GroupMover {
     return true;
   }
 
-  /** Returns the topics that have caught up. */
+  /**
+   * Checks that the group can move: it has no members and no open transaction at the source, and its topics are copied up to the source's
+   * end. Otherwise it throws why the group must wait. Returns the topics that have caught up.
+   */
   async #awaitReady(link: Link, group: SourceGroup, names: readonly string[]): Promise<ReadonlySet<string>> {
     const { metadata, pool, clusterCopies } = this.#options;
     const { groupId, memberCount, unstableTopics } = group;

@@ -23,8 +23,8 @@ const HOLDS_MS = 1_000;
 const BYTES_PER_CALL = 512 * 1024;
 const FIELD_BYTES = 128;
 /**
- * These refusals are transient. A shard that nobody has used yet is loaded by the first request, and a coordinator's image can lag behind
- * the link controller's.
+ * The coordinator errors that are transient, and are retried. A partition of the offsets topic that nobody has used yet is loaded by the
+ * first request. Also, a coordinator's metadata can lag behind the link controller's.
  */
 const PASSING = new Set(["loading", "not-coordinator", "not-available", "moved"]);
 const RETRY_PAUSES_MS = [100, 400];
@@ -55,7 +55,7 @@ export class OrderSender {
     return results;
   }
 
-  /** A coordinator that does not answer is left out. */
+  /** Asks all group coordinators which of the link's groups they make wait. A coordinator that does not respond is left out. */
   async listHolds(link: string): Promise<LinkProblem[]> {
     const { image } = this.#options.metadata;
     const { topicId = "", partitionCount = 0 } = image.getTopic(GROUPS_TOPIC) ?? {};

@@ -1,8 +1,10 @@
 /**
- * The controller's task for the consumer groups of a cluster link. It records the source's groups, copies their offsets, and moves them for
- * topics that were promoted or failed over. The offsets are read first, then the topics catch up, and only then are the offsets committed.
+ * The link controller's task for the consumer groups of a cluster link. It records the source's groups, copies their offsets, and moves
+ * them here for topics that were promoted or failed over. The offsets are read first, then the copied topics catch up, and only then are
+ * the offsets committed here.
  *
- * Neighbours: `source-groups.ts` (the reading), `group-orders.ts` (the way to the coordinators), `group-writer.ts` (what they do).
+ * Neighbours: `source-groups.ts` reads the source's groups, `group-orders.ts` sends requests to the coordinators, and `group-writer.ts`
+ * carries those out.
  */
 
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
@@ -52,10 +54,15 @@ const TAKEN: LinkProblem = {
   remedy: "to copy them, delete the group or those offsets here",
 };
 const MAX_NAMES = 10;
-/** Unchanged offsets are sent again after this number of polls, because a lost WAL removes them here. */
+/**
+ * The number of polls after which even unchanged offsets are sent to the coordinator again. It may have lost them together with its WAL.
+ */
 const POLLS_PER_RENEWAL = 12;
 
-/** Creates one problem for each of the first groups, because the status shows a client only the groups that it may describe. */
+/**
+ * Creates a separate problem for each of the first ten groups, and one for all the rest. They are separate because the link's status shows
+ * a client only the groups that it may describe.
+ */
 function listProblems(groupIds: readonly string[], { code, message, remedy }: LinkProblem | Trouble): LinkProblem[] {
   const common = { code, ...(remedy === undefined ? {} : { remedy }) };
   const named = groupIds.slice(0, MAX_NAMES).map((group) => ({ ...common, group, message: `Group ${group}: ${message}.` }));
@@ -115,8 +122,9 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Records the source's groups, and returns the warnings. Of the switched topics only `promoted` count, because later the source may have
-   * its offsets from this cluster.
+   * Records in the metadata log which linked topics each group of the source reads, and returns the warnings. Topics that are no longer
+   * copied are ignored, except those in `promoted`, which were promoted just now. Later the source's offsets in such a topic may come from
+   * this cluster.
    */
   async #note(link: Link, groups: ReadonlyMap<string, SourceGroup>, promoted: readonly string[]): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
@@ -148,8 +156,8 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Follows the source again for groups whose members there read topics in which they have moved. Returns warnings for the groups that stay
-   * split.
+   * Handles groups that have moved here, but have members at the source again that read the same topics. Where possible, the link resumes
+   * copying their offsets. Returns a warning for each group that still counts as moved and has members at the source.
    */
   async #giveBack(link: Link, groups: ReadonlyMap<string, SourceGroup>): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
@@ -175,7 +183,10 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     );
   }
 
-  /** Copies the offsets, and returns the problems. `before` has the entries from the time when `groups` were read. */
+  /**
+   * Copies the changed offsets of the source's groups, and returns the problems. `before` has the groups' metadata entries from the time
+   * when `groups` was read.
+   */
   async #copy(link: Link, groups: ReadonlyMap<string, SourceGroup>, before: ReadonlyMap<string, LinkedGroup>): Promise<LinkProblem[]> {
     const { metadata, sender, clusterCopies } = this.#options;
     const { image } = metadata;
@@ -210,7 +221,8 @@ export class GroupTask implements LinkTask, SwitchedGroups {
       if (refusal === undefined) for (const each of order.offsets) memory.copied.set(keyOf(each), each);
       else if (refusal !== "moved") refused.getOrInsertComputed(refusal, () => []).push(order.groupId);
     }
-    // A source that has deleted or locked a topic hides its offsets too. That topic has not caught up, so a failover still finds them here.
+    // Offsets that the source no longer has are deleted here only if their topic has caught up. A source that has deleted a topic, or
+    // denies access to it, hides its offsets too. Such a topic does not catch up, so its offsets stay here for a failover.
     const deletions = due.flatMap(({ group: { groupId }, memory, deleted }): GroupOrder[] => {
       const topics = deleted.filter((name) => caughtUp.has(name));
       if (topics.length > 0) memory.copied.clear();
@@ -219,13 +231,19 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     await sender.send(link.name, deletions);
     return [...refused].flatMap(([refusal, groupIds]) => listProblems(groupIds, offsetsRefused(refusal)));
 
-    /** The key uses the topic id, because a topic that is linked again has lost its offsets. */
+    /**
+     * The key of an offset in `Memory.copied`. It has the topic id, because a topic that is deleted and linked again needs its offsets
+     * copied again.
+     */
     function keyOf({ topic, partition }: SourceOffset): string {
       return `${partition}:${image.getTopic(topic)?.topicId}`;
     }
   }
 
-  /** A group that is not released now is released by a later poll, or by its first client. */
+  /**
+   * Has the coordinators move the groups to this cluster for topics that were promoted or failed over. If that fails for a group, a later
+   * poll or the group's first client moves it.
+   */
   async #release(link: Link): Promise<void> {
     const { metadata, sender } = this.#options;
     const { image } = metadata;

@@ -25,20 +25,29 @@ import type { SourceOffset } from "./source-groups.ts";
 const REPORT_MS = 2_000;
 const CATCH_UP_MS = 4_000;
 
-/** An entry that was written while its link was being deleted counts as absent. */
+/**
+ * Returns a consumer group's link entry from the cluster metadata. An entry whose link no longer exists counts as absent. It can have been
+ * written while the link was being deleted.
+ */
 export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup | undefined {
   const entry = LINKED_GROUPS.get(image, groupId);
   return entry !== undefined && LINKS.get(image, entry.link) !== undefined ? entry : undefined;
 }
 
-/** The link neither holds nor writes the groups of other tenants. A tenant can have adopted a group that the link was copying. */
+/**
+ * Whether the link may copy this group's offsets and make its clients wait. It must not for the groups of other tenants. The exception is a
+ * group that the link was already copying when a tenant adopted it.
+ */
 export function mayHaveGroup(image: ImageView, link: Link, groupId: string): boolean {
   if (isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name) return true;
   // A controller of release 0.2.0 copies the topics of tenants without noting them in `Link.tenants`.
   return link.tenant === undefined && listTopicPrefixes(image, link.name).has(tryReadTenantName(groupId));
 }
 
-/** An entry belongs to one link. Another link may take it over when the first has nothing left to copy. */
+/**
+ * Whether the group's metadata entry belongs to another link that still copies its offsets. An entry belongs to one link. Another link may
+ * take it over once the first has nothing left to copy.
+ */
 export function isOfOtherLink(image: ImageView, entry: LinkedGroup | undefined, link: Link): boolean {
   if (entry === undefined || entry.link === link.name) return false;
   return listGroupTopics(image, LINKS.get(image, entry.link)!, entry, isFollowed).length > 0;
@@ -47,8 +56,8 @@ export function isOfOtherLink(image: ImageView, entry: LinkedGroup | undefined, 
 type TopicState = LinkedState | "waiting" | undefined;
 
 /**
- * Returns "waiting" if the link will create the topic once the source has it, and undefined if it is not one of the link's topics. A resync
- * changes the state only when it is finished.
+ * Returns the state of a topic in the link. That is "waiting" if the link will create the topic once the source has it, and undefined if it
+ * is not one of the link's topics. During a resync it returns the state from before the resync.
  */
 export function getTopicState(image: ImageView, link: Link, name: string): TopicState {
   const topic = image.getTopic(name);
@@ -91,7 +100,7 @@ export function hasCopies(image: ImageView, link: Link): boolean {
   return listLinkedTopics(image, link.name).values().some(hasOnlyCopies);
 }
 
-/** Describes a group for the link's status. An entry of release 0.1.3 does not tell its topics. */
+/** Returns the group's state and topics for the link's status. For a metadata entry of release 0.1.3, the topics are not known. */
 export function describeGroupStates(image: ImageView, link: Link, groupId: string): Partial<LinkedGroupStatus> {
   const entry = findLinkedGroup(image, groupId);
   if (entry?.topics === undefined) return entry === undefined ? {} : { state: entry.state };
@@ -105,8 +114,9 @@ export function isStreamsTopic(groupId: string, name: string): boolean {
 }
 
 /**
- * Waits until every topic that is past its backfill has what the source had before this call, and returns their names. Offsets that were
- * read before then do not run ahead of what their group has written. Rejects with Trouble "link-copy-behind".
+ * Waits until every linked topic that has finished its initial backfill has all records that the source had before this call. Returns the
+ * names of those topics. Group offsets that were read before the call can then be committed here, because the records that the group had
+ * produced by then are here too. Rejects with the Trouble "link-copy-behind".
  */
 export async function catchUpTopics(image: ImageView, link: Link, copies: ClusterCopies): Promise<ReadonlySet<string>> {
   const active = [...listLinkedTopics(image, link.name)].flatMap(([topicId, entry]) => {
@@ -141,8 +151,8 @@ function countByTopic(copies: readonly PartitionCopy[]): (topicId: string) => nu
 }
 
 /**
- * Picks the offsets of topics that have caught up or are promoted. Beyond a promoted topic's end at the switch, the two logs have different
- * records.
+ * Returns the source's offsets that may be committed here: those of topics that have caught up or are promoted. In a promoted topic an
+ * offset is capped at the end offset of the promotion, because beyond it the two clusters have different records.
  */
 export function pickOffsets(image: ImageView, link: Link, offsets: readonly SourceOffset[], caughtUp: ReadonlySet<string>): SourceOffset[] {
   return offsets.flatMap((each) => {

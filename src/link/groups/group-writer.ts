@@ -1,10 +1,11 @@
 /**
- * At a group coordinator: writes the offsets that a cluster link copies, and the link's entry for the group.
+ * At a group coordinator: writes the offsets that a cluster link copies, and the link's metadata entry for the group.
  *
  * Invariants
- * - The source's offsets reach only topics in which the group has not moved. After a topic's switch, only the group's move brings any.
- * - The source's last offsets are durable here before the entry says "moved". Nobody is admitted before that.
- * - Offsets are checked and applied in one synchronous step. One change of an entry runs at a time, and no copy runs beside it.
+ * - The source's offsets are written only for topics for which the group has not moved here. After a topic's promotion or failover, they
+ *   are written only as part of the group's move.
+ * - The source's last offsets are durable here before the entry says "moved". No client of the group is admitted before that.
+ * - Offsets are checked and applied in one synchronous step. One change of an entry runs at a time, and no offsets are copied meanwhile.
  * - A group leaves the state "moved" only with a new revision, so offsets that were read before its move are rejected.
  *
  * Neighbours: `group-mover.ts` (when a group moves), `group-task.ts` (the link controller's side), `metadata/links/group-states.ts`.
@@ -30,7 +31,7 @@ export interface GroupWriterOptions {
 }
 
 export interface Move {
-  /** The revision of the entry, before the offsets were read. */
+  /** The revision of the group's metadata entry before the source's offsets were read. The move is skipped if it has changed. */
   readonly revision: number;
   readonly topics: readonly NamedTopic[];
   readonly isShare: boolean;
@@ -40,7 +41,7 @@ export interface Move {
 
 type Order<Op extends GroupOrder["op"]> = Extract<GroupOrder, { readonly op: Op }>;
 
-/** A group and its entry when a change begins. */
+/** The state of a linked group at the start of one change of its metadata entry. */
 interface Turn {
   readonly image: ImageView;
   readonly entry: LinkedGroup | undefined;
@@ -65,7 +66,10 @@ export class GroupWriter {
     return this.#changes.get(groupId);
   }
 
-  /** Commits copied offsets, and returns the reason if any are rejected. The offsets of other topics are stored all the same. */
+  /**
+   * Commits the offsets that were read from the source, and returns the reason if any are rejected. If one topic's offsets are rejected,
+   * those of the other topics are still stored.
+   */
   copy(link: Link, { groupId, revision, isShare, offsets }: Order<"copy">): Promise<string | undefined> {
     return this.#options.groups.withShard(groupId, async (shard) => {
       const { image } = this.#options.metadata;
@@ -86,8 +90,9 @@ export class GroupWriter {
   }
 
   /**
-   * Begins to follow the source's offsets in the copies among `names` that have no state. Returns false if one is skipped, because the
-   * local group has begun to read it by itself. With `isNeeded`, a group without such topics gets an entry too. Rejects with a Trouble.
+   * Records that the link copies the group's offsets for those copied topics among `names` that have no state in its entry yet. Returns
+   * false if a topic is skipped, because a local group of that id already reads it independently. With `isNeeded`, the group gets an entry
+   * even if no topic is added. Rejects with a Trouble.
    */
   note(link: Link, groupId: string, names: readonly string[], isShare: boolean, isNeeded = false): Promise<boolean> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -95,7 +100,7 @@ export class GroupWriter {
         return false;
       const topics = findTopics(image, link, names).filter(({ name }) => isCopied(image, link, name));
       if (entry !== undefined && entry.topics === undefined) {
-        // An entry of release 0.1.3 gets the topics that the group is known to read.
+        // An entry of release 0.1.3 has no list of topics. It now gets those that the group is known to read.
         for (const topic of listGroupTopics(image, link, entry, isFollowed))
           if (!local.hasOffsets(topic) && !names.includes(topic.name)) states.delete(topic.topicId);
         if (entry.state === "moved") for (const topic of topics) if (local.hasOffsets(topic)) states.set(topic.topicId, "moved");
@@ -121,10 +126,10 @@ export class GroupWriter {
       const byTopic = Map.groupBy(toCommits(image, offsets), ({ topicId }) => topicId);
       const commits = topics.flatMap((topic) => {
         const last = getTopicState(image, link, topic.name) === "failed-over" ? [] : (byTopic.get(topic.topicId) ?? []);
-        // Members from before a resync have positions in the former topic, so the group waits until they are gone.
+        // Members that joined before the topic was resynced have positions in its former log, so the move waits until they have left.
         if (last.length > 0 && states.get(topic.topicId) === "resynced" && local.reads(topic)) throw offsetsRefused("non-empty-group");
         if (isShare) return local.reads(topic) ? [] : last;
-        // The offsets that stay are written again, so that their retention begins now.
+        // The offsets that are already here are committed again too, so that their retention begins now.
         return [...new Map([...local.listOffsets(topic), ...last].map((each) => [each.partition, each])).values()];
       });
       const refusal = await this.#write(local, entry, isShare, commits);
@@ -136,7 +141,10 @@ export class GroupWriter {
     });
   }
 
-  /** Follows the source again in each copy in which the source has all that the group did here. Rejects with a Trouble. */
+  /**
+   * Resumes copying the offsets of a group that had moved here and now runs at the source again. This applies to each copied topic that no
+   * member reads here, and in which the source's offsets have reached those here. Rejects with a Trouble.
+   */
   giveBack(link: Link, { groupId, isShare, offsets, topics: names }: Order<"give-back">): Promise<void> {
     const { groups, logger } = this.#options;
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -162,7 +170,10 @@ export class GroupWriter {
     });
   }
 
-  /** The offsets are deleted first, because offsets without a state count as this cluster's own. Rejects with a Trouble. */
+  /**
+   * Deletes a group's copied offsets, and then removes their topics from its metadata entry. The order matters, because offsets of a topic
+   * that the entry lacks count as this cluster's own. Rejects with a Trouble.
+   */
   forget(link: Link, { groupId, topics: names }: Order<"forget">): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
       if (entry?.link !== link.name || (names === undefined && entry.goneAtMs === undefined)) return;
@@ -220,7 +231,10 @@ export class GroupWriter {
   }
 }
 
-/** After a resync the offsets here may be above the source's, so any of them may be lowered. */
+/**
+ * Returns the source's offsets that must be committed, because they differ from those `stored` here. A lower offset counts only if it has
+ * `mayLower`, or after a resync, when any offset here may be above the source's.
+ */
 function listNews(offsets: readonly CopiedOffset[], stored: readonly OffsetToCommit[], isResynced: boolean): CopiedOffset[] {
   const byPartition = new Map(stored.map((each) => [each.partition, each]));
   return offsets.filter(({ partition, offset, leaderEpoch, metadata, mayLower }) => {

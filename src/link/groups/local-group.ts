@@ -1,4 +1,7 @@
-/** What a linked consumer group has in this cluster, by topic. Offsets that remain from a former topic of the same name do not count. */
+/**
+ * The members and offsets that a linked consumer group has in this cluster, by topic. Offsets that remain from a former topic of the same
+ * name do not count.
+ */
 import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
 import type { GroupError, OffsetToCommit } from "../../group/group-types.ts";
 import { listTopicIds } from "../../group/share/state-index.ts";
@@ -50,14 +53,18 @@ export class LocalGroup {
   }
 
   /**
-   * Whether the group began to read a topic in which it has no state here, when the source did not have the group. A moved group gets a
-   * state whenever a member is admitted. So its members have subscribed before the topic was linked, and still wait.
+   * Whether the group uses the topic here independently of the link. Call it for a topic that has no state in the group's entry. That is so
+   * if the group has offsets for it or subscribes to it. The subscription of a moved group does not count. Such a group gets a state for a
+   * topic whenever a member is admitted, so its members have subscribed before the topic was linked, and are still waiting.
    */
   owns(topic: NamedTopic, entry: LinkedGroup | undefined): boolean {
     return this.hasOffsets(topic) || (entry?.state !== "moved" && this.reads(topic));
   }
 
-  /** The shard takes the offsets within this call. It resolves when they and all earlier ones are durable. */
+  /**
+   * Commits offsets for the group. The coordinator applies them synchronously in this call. The promise resolves when they and all earlier
+   * ones are durable.
+   */
   async write(isShare: boolean, offsets: readonly OffsetToCommit[]): Promise<GroupError | undefined> {
     const [shard, groupId] = [this.#shard, this.#groupId];
     if (offsets.length === 0) return shard.whenDurable();

@@ -41,14 +41,14 @@ export interface SourceGroup extends Positions, Members {
 const GROUPS_PER_REQUEST = 200;
 const BROKERS_AT_ONCE = 4;
 const NO_MEMBERS: Members = { memberCount: 0, assignedTopics: [] };
-/** The members of a group with an assignment that cannot be decoded. */
+/** Stands in for the members of a group whose assignment cannot be decoded. Such a group counts as having a member with unknown topics. */
 const SOME_MEMBERS: Members = { memberCount: 1, assignedTopics: [] };
 
 export function listTopicsOf({ offsets, unstableTopics, assignedTopics }: SourceGroup): string[] {
   return [...new Set([...offsets.map(({ topic }) => topic), ...unstableTopics, ...assignedTopics])].sort();
 }
 
-/** Whether the group has members that may read anything, because it is rebalancing or they are not consumers. */
+/** Whether the group has members whose topics are unknown. That is so while it rebalances, or if its members are not consumers. */
 export function hasUnknownTopics({ memberCount, assignedTopics }: SourceGroup): boolean {
   return memberCount > 0 && assignedTopics.length === 0;
 }
@@ -58,7 +58,10 @@ export function listReadTopics(group: SourceGroup): readonly string[] {
   return hasUnknownTopics(group) ? listTopicsOf(group) : group.assignedTopics;
 }
 
-/** A group that the source lacks has neither members nor offsets. The offsets are read last, so they are final if it has no members. */
+/**
+ * Reads one consumer group from the source cluster. A group that the source lacks has neither members nor offsets. The offsets are read
+ * after the members, so they are final if the group has no members.
+ */
 export async function readSourceGroup(source: KafkaClient, groupId: string): Promise<SourceGroup> {
   let view: GroupView | undefined;
   let members: Members;
@@ -130,7 +133,10 @@ function toMembers(view: GroupView | undefined): Members {
   return { memberCount: view.members.length, assignedTopics: [...topics] };
 }
 
-/** The returned function throws the Trouble of a single group. */
+/**
+ * Reads the committed offsets of several groups with one request. The returned function gives those of one group, or throws that group's
+ * error.
+ */
 async function readPositions(coordinator: ClientConnection, groupIds: string[], isShare: boolean): Promise<(groupId: string) => Positions> {
   if (!isShare) {
     const getAnswer = byGroupId(await fetchOffsets(coordinator, groupIds, true));
@@ -170,7 +176,7 @@ function toPositions({ groupId, errorCode, topics }: OffsetFetchResponseGroup): 
   return { offsets, unstableTopics: [...unstable] };
 }
 
-/** A client can commit any int64, but no log has an offset outside this range. */
+/** Whether a committed offset is usable. A client can commit any int64, but no log has an offset that is negative or above 2^53. */
 function isOffset(offset: bigint): boolean {
   return offset >= 0n && offset <= BigInt(Number.MAX_SAFE_INTEGER);
 }

@@ -23,7 +23,10 @@ export class SourcePool {
     this.#clock = clock;
   }
 
-  /** After a failure the next user gets a new client, which reads the link's file again. */
+  /**
+   * Runs `work` with the Kafka client for the link's source cluster. After a failure the next caller gets a new client, which reads the
+   * link's file in `link.dir` again.
+   */
   async use<Result>(link: Link, work: (source: KafkaClient) => Promise<Result>): Promise<Result> {
     const key = toSourceKey(link);
     const pooled = this.#pooled.getOrInsertComputed(key, () => ({ client: this.#sources.open(link), users: 0 }));

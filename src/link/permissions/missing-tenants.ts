@@ -1,7 +1,7 @@
 /**
- * Finds the tenants of a link's source cluster that this cluster lacks. A link copies names with their tenant prefixes, but no tenants.
- * Without its tenant, a member would be an ordinary user here, and its ACLs would prevent the tenant's creation. So they wait until the
- * tenant exists.
+ * Finds the tenants of a link's source cluster that this cluster lacks. A link copies names with their tenant prefixes, but does not create
+ * tenants. Without its tenant, a member would be an ordinary user here, and its ACLs would prevent the tenant's creation. So the ACLs of
+ * such members are not copied until the tenant exists.
  */
 
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -26,7 +26,10 @@ export async function readSourceTenants(source: KafkaClient, wanted: readonly (s
   return new Set(answer?.kind === "tenants" ? answer.tenants.map(({ name }) => name).filter((name) => names.has(name)) : []);
 }
 
-/** Read the ACLs first. A tenant is never removed, so none of theirs is missed then. Rejects with a Trouble. */
+/**
+ * Returns the tenants of the source that have members in `acls`, and that this cluster lacks. Read `acls` before this call. A tenant is
+ * never removed, so the source then still lists every tenant that they name. Rejects with a Trouble.
+ */
 export function readMissingTenants(source: KafkaClient, image: ConfigSource, acls: readonly Acl[]): Promise<ReadonlySet<string>> {
   const unknown = acls.map(tryReadMembership).filter((name) => name !== undefined && TENANTS.get(image, name) === undefined);
   return readSourceTenants(source, unknown);

@@ -1,9 +1,10 @@
 /**
- * Copies the ACLs and quotas of a link's source cluster, before the link's first topic and for as long as it follows them. It copies all of
- * them, also for a link that chooses few topics: groups and transactional ids belong to no topic, and a later choice must not find a topic
- * unprotected. `tenants/narrow-permissions.ts` keeps them from changing other tenants.
+ * Copies the ACLs and quotas of a link's source cluster. It does so once before the link copies its first topic, and continuously with
+ * `--acls follow`. It copies all of them, even if the link copies only a few topics. Groups and transactional ids belong to no topic, and a
+ * topic that is added to the link later must not be unprotected. `tenants/narrow-permissions.ts` keeps them from affecting other tenants.
  *
- * What this cluster has set itself is never changed. A permission and the note that the link has added it are written in one call.
+ * An ACL or quota that was set in this cluster is never changed. A copied one is written in the same call as the record that the link has
+ * added it.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -32,7 +33,10 @@ export interface PermissionsTaskOptions {
   readonly logger: Logger;
 }
 
-/** An undefined value removes the permission. `isNoteOnly` says that somebody else has changed it, so the link only forgets it. */
+/**
+ * A change of one copied ACL or quota. An undefined value removes it. `isNoteOnly` says that somebody else has changed it here. It then
+ * stays, and only the record that the link has added it is removed.
+ */
 interface Edit {
   readonly key: RightKey;
   readonly value: string | undefined;
@@ -77,7 +81,8 @@ export class PermissionsTask implements LinkTask {
     const problems = [...describeMissingTenants(missing), ...narrowed.obstacles];
     // Problems block only the first copy. After it, all other permissions must still follow the source.
     if (problems.length > 0 && !link.hasCopiedRights) return { problems };
-    // What cannot be listed is not known to be removed.
+    // If the source's ACLs or quotas could not be listed, the ones copied earlier are left alone, because they are not known to be removed
+    // there.
     const isListed = ({ type }: Right): boolean => typeof (type === OwnResourceType.ACL ? acls : quotas) !== "string";
     const added = link.acls === "follow" ? [...listLinkedPermissions(metadata.image, link.name)].filter(isListed) : [];
     const edits = this.#planAllowedEdits(narrowed, added).sort((left, right) => Number(isWidening(left)) - Number(isWidening(right)));
@@ -96,7 +101,10 @@ export class PermissionsTask implements LinkTask {
     return { warnings, problems: refusal === undefined ? [] : [refusal] };
   }
 
-  /** This uses the newest image, because a switch or an update may come while the source is being read. */
+  /**
+   * Whether the link must still copy ACLs and quotas. It reads the newest metadata, because the link may be updated, promoted or failed
+   * over while the source is being read.
+   */
   #isDue({ name, acls, createdAtMs }: Link): boolean {
     const link = LINKS.get(this.#options.metadata.image, name);
     if (link?.createdAtMs !== createdAtMs || link.acls !== acls) return false;
@@ -107,7 +115,7 @@ export class PermissionsTask implements LinkTask {
     const { image } = this.#options.metadata;
     const untouched = new Set(toRights(withheld).map(idOf));
     const edits = this.#planEdits(toRights(wanted), added).filter(({ key }) => !untouched.has(idOf(key)));
-    // Without that DENY, a new ALLOW could allow more than at the source.
+    // If one of the source's DENY ACLs is not copied, no edit that grants more is made either. It could allow more here than at the source.
     const lacksDenial = withheld.acls.some(
       (acl) => acl.permission === Permission.DENY && acl.resourceType !== AclResource.CLUSTER && ACLS.get(image, acl) === undefined,
     );

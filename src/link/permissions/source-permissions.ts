@@ -1,4 +1,7 @@
-/** Reads the ACLs and quotas of a link's source cluster. What this cluster could not store or obey is set aside here. */
+/**
+ * Reads the ACLs and quotas of a link's source cluster. Those that this cluster could not store or enforce are listed separately, as
+ * `unusable`.
+ */
 
 import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
 import { listSome } from "../../base/text/list-some.ts";
@@ -100,7 +103,7 @@ export function warnOfLeftPermissions(acls: Listing<Acl>, quotas: Listing<Quota>
   ];
 }
 
-/** A source has chosen the names, so they may be long or have control characters. */
+/** Lists names for a message. They come from the source cluster, so they are truncated and their control characters are escaped. */
 export function listEscaped(names: readonly string[]): string {
   return listSome(names, SHOWN_NAMES, { show: (name) => escapeControls(name.slice(0, 300)) });
 }

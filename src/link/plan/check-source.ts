@@ -1,4 +1,7 @@
-/** The dry run of a cluster link checks its ACLs at the source, and what will not be copied. Each function rejects with a Trouble. */
+/**
+ * Checks for the dry run of a cluster link: whether the link's user has the permissions that it needs at the source, and what would not be
+ * copied. Each function rejects with a Trouble.
+ */
 
 import { describeConfigs } from "../../client/admin/configs.ts";
 import { expectNone } from "../../client/client-troubles.ts";

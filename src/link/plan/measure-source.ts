@@ -90,8 +90,8 @@ export async function measureRead(source: KafkaClient, { topics, starts, ends }:
 }
 
 /**
- * Estimates the copy time from the speed of one connection, so several brokers may need less. Returns null if a size or the speed is
- * unknown.
+ * Estimates how long the initial copy takes. It uses the speed of one connection, so several brokers may need less time. Returns null if a
+ * size or the speed is unknown.
  */
 export function estimateSeconds(topics: readonly PlannedTopic[], sample: ReadSample | undefined, limit: BackfillLimit): number | null {
   const filled = topics.filter(({ records }) => records > 0);
@@ -100,7 +100,8 @@ export function estimateSeconds(topics: readonly PlannedTopic[], sample: ReadSam
   const bytes = filled.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0);
   const readSeconds = (bytes * Math.max(1, sample.elapsedMs)) / (1000 * sample.bytes);
   if (limit.bytesPerSecond === 0) return Math.ceil(readSeconds);
-  // One partition is copied by one broker.
+  // The rate limit applies to each broker. The busiest broker copies at least an equal share of all bytes, and at least one whole
+  // partition.
   const brokerBytes = filled.reduce((most, topic) => Math.max(most, (topic.sizeBytes ?? 0) / topic.partitions), bytes / limit.brokerCount);
   return Math.ceil(Math.max(readSeconds, brokerBytes / limit.bytesPerSecond));
 }

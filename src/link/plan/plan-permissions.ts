@@ -58,7 +58,10 @@ export async function planPermissions(
   return { acls, aclCount: acls.length, quotaCount: narrowed.quotas.length, warnings, obstacles };
 }
 
-/** A DENY removes a permission. So does the first ACL of a resource, if resources without ACLs are open. */
+/**
+ * Warns if the source's ACLs could lock administrators out of this cluster. A DENY on the cluster can do that. So can any ACL on the
+ * cluster, if resources without ACLs are open to everyone.
+ */
 function warnOfLockOut(acls: readonly Acl[], { superUsers, isAllowedWithoutAcl }: AuthorizerSettings): LinkProblem[] {
   const ofCluster = acls.filter(({ resourceType }) => resourceType === AclResource.CLUSTER);
   const governing: readonly number[] = [Operation.ALL, Operation.ALTER, Operation.DESCRIBE];

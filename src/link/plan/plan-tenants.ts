@@ -21,8 +21,8 @@ export function warnOfOtherTenants(topics: readonly string[]): LinkProblem[] {
 }
 
 /**
- * Checks that the topics fit into the link's tenant. An application cannot move with only some of its topics, so otherwise the link does
- * not begin.
+ * Checks that the topics fit the name length and the partition limit of the link's tenant. If not, the link is not created at all, because
+ * an application cannot move with only some of its topics.
  */
 export function checkRoom(image: ImageView, topics: readonly TopicInfo[]): Findings {
   const obstacles: LinkProblem[] = [];
@@ -44,7 +44,9 @@ export function checkRoom(image: ImageView, topics: readonly TopicInfo[]): Findi
   return { obstacles };
 }
 
-/** Rejects with a Trouble. */
+/**
+ * Compares the tenants of the two clusters for the source's topics and ACLs, and reports those that only one has. Rejects with a Trouble.
+ */
 export async function planTenants(
   image: ConfigSource,
   source: KafkaClient,

@@ -1,7 +1,8 @@
 /**
- * For the resync of a linked topic: finds the offset up to which a partition's log equals that of the source cluster. Leader epochs propose
- * an end, as between Kafka's replicas. Two clusters can use one epoch for different records, so the last batch must be equal too. If that
- * is not certain, the end is lower, which only costs a longer copy.
+ * For the resync of a linked topic: finds the *common end*, the offset up to which a partition's log equals that of the source cluster.
+ * Leader epochs give a candidate, as they do between Kafka's replicas. Two clusters can use the same epoch for different records, so the
+ * last batch before that offset must be equal too. If that cannot be proved, a lower offset is used, which only means that more is copied
+ * again.
  */
 import { expectNone } from "../../client/client-troubles.ts";
 import { fetchFrom } from "../../client/consumer.ts";
@@ -25,7 +26,10 @@ export interface SourcePartition {
   readonly leaderId: number;
 }
 
-/** The result is a batch boundary, or 0. The log takes no appends, and all of it is durable. Rejects with a Trouble. */
+/**
+ * Returns the offset up to which the log equals the source's. It is a batch boundary, or 0. The log must take no appends meanwhile, and all
+ * of it must be durable. Rejects with a Trouble.
+ */
 export async function findCommonEnd(log: PartitionLog, source: SourcePartition): Promise<number> {
   const { logStartOffset } = log;
   for (let end = log.logEndOffset; end > logStartOffset; ) {
@@ -51,8 +55,9 @@ export async function readEpochEnd({ client, topic, partition, leaderId }: Sourc
 }
 
 /**
- * Returns undefined if the batches that end at `end` differ. Otherwise it returns `end`, or the first record of a transaction that spans it
- * and that the source has aborted or not decided. A fork would take that transaction for committed if it was committed here.
+ * Checks a candidate for the offset up to which both logs are equal. Returns undefined if the batches that end at `end` differ. Otherwise
+ * it returns `end`, or the first offset of a transaction that spans `end` and that the source has aborted or not decided. If that
+ * transaction was committed here, the resynced topic, which is a fork of this log, would wrongly treat it as committed.
  */
 async function checkEnd(log: PartitionLog, source: SourcePartition, end: number): Promise<number | undefined> {
   const own = await readBatchAt(log, end);
@@ -67,8 +72,9 @@ async function checkEnd(log: PartitionLog, source: SourcePartition, end: number)
     const stableEnd = Number(decided.lastStableOffset);
     const first = firstOffsets.reduce((lowest, offset) => Math.min(lowest, offset), Math.min(cut, stableEnd));
     if (first <= log.logStartOffset) return first === 0 ? 0 : undefined;
-    // Beyond the last stable offset, the source lists no aborted transactions. A copy can have offsets without a batch before the
-    // transaction, and no range may end with those.
+    // The source lists no aborted transactions beyond its last stable offset. So if that is below `cut`, the check is repeated at the lower
+    // offset. The result must be the end of a batch. A copy can have offsets without a batch before the transaction, and a stored range of
+    // offsets must not end with those.
     if (stableEnd >= cut) return first === end || (await readBatchAt(log, first)) !== undefined ? first : undefined;
     cut = first;
   }

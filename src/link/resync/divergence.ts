@@ -1,7 +1,7 @@
 /**
  * For the resync of a linked topic: describes where a partition's log diverges from the source's, for its Iceberg table and for log
- * compaction. The common end must be proved by equal bytes, which retention and log compaction remove. A table still has the rows of those
- * records, so leader epochs decide here.
+ * compaction. `common-end.ts` accepts an offset only if both logs have equal bytes there, and retention or log compaction may have removed
+ * those. A table still has the rows of such records. So here the leader epochs can show a later point of divergence.
  */
 import { LEADER_EPOCH_DISTANCE } from "../../metadata/links/link-maps.ts";
 import { readStoredBatch, type StoredBatch } from "../../partition/batch/batch-layout.ts";
@@ -13,13 +13,16 @@ import { viewOf } from "../../protocol/big-endian.ts";
 import { BATCH_HEADER_BYTES, CONTROL_BIT, DELETE_HORIZON_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 import { fetchAt, readBatchAt, readEpochEnd, type SourcePartition } from "./common-end.ts";
 
-/** Brokers exchange this as JSON. */
+/** Where and how a partition's log diverges from the source's. Brokers exchange this as JSON. */
 export interface Divergence {
-  /** The offset below which both logs have had the same records. It is at or above the common end. */
+  /** The offset below which both logs have had the same records. It is at or above the result of `findCommonEnd`. */
   readonly offset: number;
-  /** Whether committed records from `offset` on, or of a transaction that spans it, are cut off. In doubt it is true. */
+  /** Whether the resync cuts off committed records, either from `offset` on or of a transaction that spans it. In doubt it is true. */
   readonly cutsRecords: boolean;
-  /** Whether the source has or may get other records at offsets that this log has used. After a failover it has its gap there. */
+  /**
+   * Whether the source has or may get other records at offsets that this log has used. A source that has failed over has skipped those
+   * offsets instead.
+   */
   readonly reusesOffsets: boolean;
   readonly sourceStart: number;
   /** Whether the source's log compaction may have removed a tombstone that this log has not seen. */
@@ -36,8 +39,8 @@ export const FAILOVER_GAP = 2 * MAX_EMPTY_OFFSETS;
 const SCAN_BYTES = 4 * 1024 ** 2;
 
 /**
- * `source` is undefined if the source lacks the partition. In a compacted topic, tombstones older than `expiredBeforeMs` may be gone.
- * Rejects with a Trouble.
+ * Finds where the log diverges from the source's. `source` is undefined if the source lacks the partition. `expiredBeforeMs` is set for a
+ * compacted topic, where tombstones older than that time may have been removed. Rejects with a Trouble.
  */
 export async function findDivergence(
   log: PartitionLog,
@@ -58,8 +61,9 @@ export async function findDivergence(
 }
 
 /**
- * A copy's own leader epochs begin far above its source's. So if the source was a copy of this log, its epochs show where it was switched.
- * If it has deleted records beyond that, they show its log start.
+ * If the source was a copy of this log, returns the offset at which it was promoted or failed over. Its leader epochs show that offset,
+ * because the epochs of a former copy begin far above those that it copied. If the source has deleted records beyond that offset, the
+ * epochs give its log start offset instead.
  */
 async function findSwitch(log: PartitionLog, source: SourceLog): Promise<number | undefined> {
   if (source.leaderEpoch < log.leaderEpoch + LEADER_EPOCH_DISTANCE / 2) return undefined;
@@ -67,7 +71,7 @@ async function findSwitch(log: PartitionLog, source: SourceLog): Promise<number 
   if (endOffset <= 0) return undefined;
   if (endOffset <= source.start) return Math.min(endOffset, log.logEndOffset);
   if (endOffset > log.logEndOffset) return undefined;
-  // The topic may have been created again here.
+  // The batches before that offset are compared if possible, because the topic may have been deleted and recreated here.
   const own = endOffset > log.logStartOffset ? await readBatchAt(log, endOffset) : undefined;
   const theirs = own && (await fetchAt(source, endOffset - 1, false))?.records;
   const isComparable = own !== undefined && theirs instanceof Uint8Array && [own, theirs].every(isUncompacted);
@@ -91,7 +95,10 @@ async function readSourceBatch(source: SourceLog, offset: number): Promise<Store
   return records instanceof Uint8Array ? readHeader(records) : undefined;
 }
 
-/** Returns the offset of the source's next record from `offset` on. The source's fetches leave out a failover's gap. */
+/**
+ * Returns the offset of the source's next record from `offset` on. A Fetch from the source passes over the offsets that a failover has
+ * skipped.
+ */
 async function findNextRecord(source: SourceLog, offset: number): Promise<number> {
   const next = await readSourceBatch(source, offset);
   if (next === undefined) return offset >= source.end || offset + FAILOVER_GAP === source.end ? source.end : offset;

@@ -1,7 +1,11 @@
 /**
- * `weir link resync`, which makes a diverged topic a copy of its link's source again. One metadata log entry stops the topic, the leaders
- * upload and compare (`resync-owner.ts`), and a second entry exchanges the topic for a copy (`controller/links/resync-rules.ts`). A resync
- * that fails between them is cancelled: at once, or by the link controller after a crash.
+ * `weir link resync`, which makes a diverged topic a copy of its link's source again. It has three steps:
+ *
+ * 1. An entry of the metadata log stops the topic.
+ * 2. The partition leaders upload their records, and compare their logs with the source's (`resync-owner.ts`).
+ * 3. A second entry replaces the topic by a copy (`controller/links/resync-rules.ts`).
+ *
+ * A resync that fails between the two entries is cancelled at once. If its broker has crashed, the link controller cancels it later.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -35,11 +39,11 @@ export interface ResyncParts extends OwnerParts {
   readonly logger: Logger;
   /** Returns undefined if the topic has no table. Rejects with a Trouble. */
   loadTable(topic: TopicView): Promise<ResyncedTable | undefined>;
-  /** Whether a broker runs a release whose resync drops tables. Rejects with a Trouble. */
+  /** Returns whether some broker runs an earlier release, in which a resync drops the topic's Iceberg table. Rejects with a Trouble. */
   findsEarlyBroker(): Promise<boolean>;
 }
 
-/** What the command has read of the source for one topic, and what it allows. */
+/** The input for the resync of one topic: its metadata and its consumer groups at the source, and whether the user accepts data loss. */
 interface Request {
   readonly atSource: TopicInfo;
   readonly groupIds: readonly string[];
@@ -55,7 +59,7 @@ const MAX_SOURCE_PARTITIONS = 100_000;
 
 export class Resync implements LinkTask {
   readonly #parts: ResyncParts;
-  /** When this link controller first saw each attempt, by link and then by attempt id. */
+  /** When this link controller first saw each resync in progress, by link name and then by attempt id. */
   readonly #seenMs = new Map<string, Map<string, number>>();
 
   constructor(parts: ResyncParts) {
@@ -63,7 +67,10 @@ export class Resync implements LinkTask {
     parts.peers.handle(RESYNC, (_from, request) => findEnds(parts, request));
   }
 
-  /** Rejects with a Trouble if nothing was changed. */
+  /**
+   * Resyncs the link's topics that match `patterns`, and returns a result for each. It rejects with a Trouble only before any topic is
+   * changed.
+   */
   async run(link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<readonly TopicResult[]> {
     const { sources, metadata } = this.#parts;
     const source = sources.open(link);
@@ -119,7 +126,8 @@ export class Resync implements LinkTask {
     try {
       await this.#expectNoCircle(source, name);
       await this.#edit({ op: "begin-resync", link: link.name, topicId, attemptId, nowMs: clock.latestWallMs() });
-      // If both clusters have begun a resync from each other, at least one of them sees that now.
+      // The check is repeated after the resync has begun. If both clusters begin to resync the topic from each other, at least one of them
+      // sees that now.
       await this.#expectNoCircle(source, name);
       return await this.#exchange(link, topic, attemptId, request);
     } catch (error) {
@@ -223,7 +231,7 @@ export class Resync implements LinkTask {
     );
   }
 
-  /** If it fails, `poll` tries again. */
+  /** Cancels a resync that has failed. If the cancellation fails too, `poll` repeats it later. */
   async #cancel(link: string, topicId: string, attemptId: string, reason: string): Promise<void> {
     const { metadata, logger } = this.#parts;
     const topic = metadata.image.getTopicById(topicId)?.name ?? topicId;

@@ -21,7 +21,7 @@ import { type Divergence, findDivergence, type SourceLog } from "./divergence.ts
 export interface EndsRequest {
   readonly topicId: string;
   readonly attemptId: string;
-  /** The slot that has stopped the topic, or a later one. */
+  /** The slot of the metadata log that has stopped the topic, or a later one. The leader reads the log up to there first. */
   readonly slot: number;
   readonly partitions: readonly number[];
   /** Whether the divergence point is needed, because the topic has an Iceberg table. */
@@ -32,7 +32,7 @@ export interface PartitionEnds {
   readonly partition: number;
   readonly endOffset: number;
   readonly commonEnd: number;
-  /** This is set only if it was requested, or if the topic is compacted. */
+  /** Where the log diverges from the source's. This is set only with `needsParting`, or if the topic is compacted. */
   readonly parting?: Divergence;
 }
 
@@ -50,7 +50,10 @@ export interface OwnerParts {
   readonly clock: Clock;
 }
 
-/** Rejects with a Trouble. */
+/**
+ * Uploads the records of this broker's partitions. Returns each one's end offset, and the offset up to which it equals the source's log.
+ * Rejects with a Trouble.
+ */
 export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise<PartitionEnds[]> {
   const { metadata, partitions, storage, sources, topicRules, clock } = parts;
   const { topicId } = request;
@@ -79,7 +82,8 @@ export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise
       const commonEnd = leaderId === undefined ? 0 : await findCommonEnd(log, { client, topic, partition, leaderId });
       const parting = sourceLogs && (await findDivergence(log, sourceLogs[partition], commonEnd, expiredBeforeMs));
       assert(Math.max(commonEnd, parting?.offset ?? 0) <= endOffset, "two logs part at or below the end of this one", topic, partition);
-      // A copy that kept the older records would keep the keys of those tombstones.
+      // If the source may have removed tombstones that this log lacks, the partition is copied again from the start. Otherwise the keys
+      // that they deleted would stay here.
       ends.push({ partition, endOffset, commonEnd: parting?.mayLackTombstones ? 0 : commonEnd, ...(parting && { parting }) });
     });
     return ends;

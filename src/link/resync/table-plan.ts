@@ -1,11 +1,12 @@
 /**
- * Decides what the resync of a linked topic does with the topic's Iceberg table. Pure. The first rule that applies counts.
+ * Decides what the resync of a linked topic does with the topic's Iceberg table. It does no I/O. A resync cuts off the records that only
+ * this cluster has. The first rule that applies counts.
  *
- * 1. The table has no row that the copy contradicts. It continues.
- * 2. The copy will have the records of all other rows. The table is rebuilt.
- * 3. It only appends, and no offset gets a second record. It continues, and keeps the rows of the records that are cut off.
- * 4. It is in an outside catalog, where Weir drops nothing. It stops.
- * 5. A rebuild loses rows, so that loss must be accepted.
+ * 1. If the table has no row that contradicts the resynced topic, it continues.
+ * 2. If the resynced topic will have the records of all other rows, the table is rebuilt.
+ * 3. If it is an append table, and no offset gets a second record, it continues. It keeps the rows of the records that are cut off.
+ * 4. If it is in an external catalog, where Weir drops no table, it stops.
+ * 5. Otherwise a rebuild loses rows, and the user must accept that loss.
  */
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
@@ -29,7 +30,7 @@ export interface DivergedPartition extends Divergence {
   readonly partition: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
-  /** The copy begins with this cluster's records below this offset, and fetches the rest from the source. */
+  /** The resynced topic keeps this cluster's records below this offset, and fetches the rest from the source. */
   readonly forkEnd: number;
 }
 
@@ -45,8 +46,8 @@ export interface TableCase {
 
 export interface TablePlan extends Required<Pick<TopicResult, "table" | "warnings">> {
   /**
-   * For each partition, the offset at which the table continues, unless it is below that. This is undefined if the table stays with the
-   * former topic.
+   * For each partition, the highest offset at which the table may continue in the resynced topic. A higher table offset is lowered to it.
+   * This is undefined if the table does not continue.
    */
   readonly endOffsets?: readonly number[];
 }
@@ -57,7 +58,8 @@ const SHOWN_PARTITIONS = 5;
 export function planTable(given: TableCase): TablePlan {
   const { table, partitions, hasEarlyBroker } = given;
   const isAppend = table.mode === "append";
-  // An enabled table may get the cut-off records before the resync ends.
+  // The partitions whose cut-off records may be in the table. An enabled table counts even if it lacks them now, because it may get them
+  // before the resync ends.
   const cut = partitions.filter(
     ({ cutsRecords, partition, offset }) => cutsRecords && (table.isOn || getOffset(table, partition) > offset),
   );
@@ -100,7 +102,8 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
     const ranges = describeRanges(deleted, ({ offset, sourceStart }) => [offset, sourceStart]);
     const gap = `table ${table.name} misses what the source has deleted by now (${ranges})`;
     const message = table.mode === "append" ? gap : `${gap}, so it may keep rows that were changed or deleted`;
-    // The copy covers these offsets, so the table itself would not stop there.
+    // An upsert table would not notice this gap and stop by itself, because the resynced topic covers these offsets. So the user must
+    // accept the loss here.
     if (table.mode !== "append" && !acceptsLoss) throw lossNotAccepted(message, "turn the table off and drop it first");
     warnings.push({ code: "link-table-gap", message });
   }
@@ -119,7 +122,8 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
 function describeRebuildLoss({ table, partitions, isCompacted }: TableCase): string | undefined {
   const findStart = ({ logStartOffset, sourceStart, forkEnd }: DivergedPartition) =>
     Math.max(sourceStart, forkEnd > 0 ? logStartOffset : 0);
-  // The copy follows the source's log start. What this log has deleted beyond the divergence point is not in the fork either.
+  // Finds the partitions whose oldest records a rebuilt table would lack. The resynced topic deletes what the source has deleted. Records
+  // that this log has deleted beyond the divergence point are not in the fork that keeps the former records either.
   const deleted = partitions.filter((each) => (findStart(each) > 0 && each.endOffset > 0) || each.logStartOffset > each.offset);
   if (deleted.length > 0) {
     const ranges = describeRanges(deleted, (each) => [0, Math.min(each.endOffset, Math.max(findStart(each), each.logStartOffset))]);

@@ -1,7 +1,8 @@
 /**
  * Copies the schemas of a link with a tenant. The link copies the source's `_schemas` like any topic, as `TENANT._schemas`, which the
- * registry does not read. While that topic is a copy, this task imports the source's schemas into the tenant's context, and keeps that
- * context in the mode IMPORT. After the topic's switch, the mode shows that the last step is still to do.
+ * registry does not read. While that topic is a copy, this task imports the source's schemas into the tenant's registry context, and keeps
+ * that context in the mode IMPORT. After the topic is promoted or failed over, a final step ends that mode. So a context that is still in
+ * IMPORT shows that this step is due.
  */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { RegistryClient } from "../../client/registry/registry-client.ts";
@@ -26,7 +27,8 @@ const toScope = ({ tenant }: Link): string => `:.${tenant}:`;
 export class SchemasTask implements LinkTask {
   readonly #options: SchemasTaskOptions;
   /**
-   * The replayed schemas, by the signal of a link's polls. That aborts when the link ends, or when this broker stops being the controller.
+   * The source's registry state for each link. The key is the abort signal of the link's polls, which aborts when the link is deleted or
+   * this broker stops being the controller.
    */
   readonly #sources = new WeakMap<AbortSignal, SourceSchemas>();
 
@@ -44,7 +46,10 @@ export class SchemasTask implements LinkTask {
     return this.#finish(link, source, false);
   }
 
-  /** Extends the group operations, so that a command does the last step itself. The link may be deleted before its next poll. */
+  /**
+   * Wraps the link's group operations, so that a promotion, failover or deletion also finishes the schema import itself. The next poll
+   * cannot be relied on for that, because the link may be deleted before it.
+   */
   extend(groups: SwitchedGroups): SwitchedGroups {
     const has = ({ tenant }: Link, topics: readonly string[]) => tenant !== undefined && topics.includes(toTenantSchemasTopic(tenant));
     return {
@@ -67,7 +72,10 @@ export class SchemasTask implements LinkTask {
     return entry?.link === name ? entry : undefined;
   }
 
-  /** If `isJustPromoted` is set, it is possible that no poll has begun the import yet. */
+  /**
+   * Finishes the schema import after `TENANT._schemas` was promoted or failed over, and ends the mode IMPORT. `isJustPromoted` skips the
+   * check for that mode, because no poll may have begun the import yet.
+   */
   async #finish(link: Link, source: KafkaClient | undefined, isJustPromoted: boolean): Promise<TaskReport> {
     const state = this.#findEntry(link)?.state;
     if (state !== "promoted" && state !== "failed-over") return {};

@@ -39,7 +39,10 @@ export class SourceSchemas {
     this.#options = options;
   }
 
-  /** Versions with a conflict are left out. Rejects with a Trouble. */
+  /**
+   * Reads the new records of the source's `_schemas`, and imports its schemas. Versions that conflict with those here are left out. Rejects
+   * with a Trouble.
+   */
   async copy(source: KafkaClient, destination: Destination, isStopped: () => boolean): Promise<ImportPlan> {
     await this.#read(source);
     if (this.#imported?.offset === this.#offset && destination.staysInImport) return this.#imported.plan;
@@ -66,7 +69,7 @@ export class SourceSchemas {
       const { partitions } = await fetchFrom(source, leaderId, { ...ask, offsets: [[0, this.#offset]] });
       for (const { errorCode } of partitions) expectNone(errorCode, `reading ${SCHEMAS_TOPIC} of the source`);
       const batches = partitions.flatMap(listBatches).filter(({ nextOffset }) => nextOffset > this.#offset);
-      // Log compaction or a lost WAL has left no record before the end.
+      // No record is left below the end offset. Log compaction or a lost WAL at the source can cause that.
       if (batches.length === 0) return;
       for (const { bytes, nextOffset, isHidden } of batches) {
         if (slices.isOver) await slices.next();

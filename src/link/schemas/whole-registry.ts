@@ -1,4 +1,7 @@
-/** A link without a tenant copies `_schemas` as the whole registry. All tenants would then inherit its settings, and could register nothing. */
+/**
+ * A link without a tenant that copies `_schemas` replaces this cluster's whole schema registry. All tenants would then inherit the source's
+ * registry settings, and could register nothing. This file decides when that is refused.
+ */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ResourceSource } from "../../metadata/maps/metadata-map.ts";
@@ -6,7 +9,10 @@ import { listLiveTenants } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
-/** Returns undefined if the source has all tenants of this cluster, so that its registry is theirs. Rejects with a Trouble. */
+/**
+ * Returns why `_schemas` must not be copied. Returns undefined if the source has all tenants of this cluster, so that its registry is
+ * theirs too. Rejects with a Trouble.
+ */
 export async function findRegistryRefusal(source: KafkaClient, image: ResourceSource): Promise<LinkProblem | undefined> {
   const tenants = listLiveTenants(image).map(({ name }) => name);
   const atSource = await readSourceTenants(source, tenants);

@@ -5,7 +5,10 @@ import { askLinks } from "../../client/links/ask-links.ts";
 
 const COPY_STATES = ["copying", "following", "promoting", "stopped"];
 
-/** Maps each such topic to the name of the source's link. A Kafka source has no links. Rejects with a Trouble. */
+/**
+ * Maps each topic that the source copies from this cluster to the name of the source's link. The map is empty for a Kafka source, which has
+ * no links. Rejects with a Trouble.
+ */
 export async function readCopiedBack(source: KafkaClient, ownClusterId: string): Promise<ReadonlyMap<string, string>> {
   const copied = new Map<string, string>();
   try {

@@ -1,6 +1,7 @@
 /**
- * Reads the client settings of cluster links from the files `NAME.properties` in `link.dir`. Only such a file pairs credentials with an
- * address. It is read for each new connection, and parsed again when it has changed, or a file that it names.
+ * Reads the client settings of cluster links from the files `NAME.properties` in `link.dir`. Credentials for a source can only be given in
+ * such a file, together with the source's address. The file is read for each new connection. It is parsed again if it has changed, or if a
+ * file that it refers to has.
  */
 import { join } from "node:path";
 import { decodeTextFile } from "../../base/text/text-file.ts";
@@ -23,7 +24,7 @@ interface Parsed {
   readonly contents: ReadonlyMap<string, Uint8Array>;
 }
 
-/** A name that matches cannot lead out of the folder. */
+/** The link names for which a file is looked up. They have no slash, so the path cannot lead out of `link.dir`. */
 const FILE_NAME = /^[\w.-]+$/;
 /** The maximum number of cached files, because dry runs can name any number of links. */
 const MAX_PARSED = 100;

@@ -1,6 +1,6 @@
 /**
- * A Kafka client for the source cluster of a link. Each connection takes the settings of that moment, and is checked before anybody uses
- * it. Credentials go only to the addresses beside them in the file, and to the brokers that the cluster there names.
+ * A Kafka client for the source cluster of a link. Each new connection uses the link's current settings, and is checked before it is used.
+ * Credentials are sent only to the bootstrap addresses in the same file, and to the brokers that the cluster at those addresses advertises.
  */
 import { escapeControls, keepTrouble, messageOf, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { ClientConnection, type ConnectionOptions, formatPlace, type Place } from "../../client/client-connection.ts";
@@ -15,10 +15,10 @@ export type SourceSettings = Pick<ClientSettings, "bootstrap" | "tls" | "login" 
 
 export interface SourceClientOptions extends Pick<ConnectionOptions, "transport" | "clock" | "random" | "softwareVersion">, Reacher {
   readonly ownClusterId: string;
-  /** If this is undefined, the cluster id of the first connection is expected. */
+  /** The cluster id that every connection must report. If this is undefined, it is the id that the first connection reports. */
   readonly sourceClusterId: string | undefined;
   readonly namePrefix: string;
-  /** Throws a Trouble. */
+  /** Returns the link's current client settings. Throws a Trouble if its file cannot be used. */
   readSettings(): SourceSettings;
 }
 
@@ -33,8 +33,8 @@ export class SourceClient extends KafkaClient {
   readonly #bootstrap: Place[];
   #clusterId: string | undefined;
   /**
-   * The allowed broker addresses. This is set when the file's address changes, and lacks the brokers that only the former address has
-   * named.
+   * The addresses to which connections may be opened, or undefined for any. It is set when the bootstrap address in the link's file
+   * changes, so that the new credentials do not go to brokers that only the former cluster has advertised.
    */
   #allowed: Set<string> | undefined;
 
@@ -92,16 +92,18 @@ export class SourceClient extends KafkaClient {
     if (allowed?.has(formatPlace(place)) === false) throw connectionTrouble(formatPlace(place), "the link's file has another address now");
     let connection: ClientConnection | undefined;
     try {
-      // If the link logs in as a member of a tenant, the source is that tenant.
+      // With `usesShortNames`, a link that logs in as a member of a tenant sees that tenant as its whole source, without the tenant's
+      // prefix in names.
       const own = { softwareVersion, namePrefix, usesShortNames: true, reword: this.#reword };
       connection = await ClientConnection.open(place, { ...settings, transport, clock, random, ...own });
       for (const broker of (await this.#check(connection)).brokers) allowed?.add(formatPlace(broker));
       return connection;
     } catch (error) {
       connection?.close();
-      // A login fails in this way if it cannot parse the source's messages.
+      // An error that is not a Trouble comes from a SASL exchange that could not parse the source's messages.
       if (!(error instanceof Trouble)) throw connectionTrouble(formatPlace(place), `authentication has failed: ${messageOf(error)}`);
-      // With the client's own error code, the next bootstrap server is tried.
+      // The original "broker-unreachable" error is thrown instead of the reworded one, because that code makes the client try the next
+      // bootstrap server.
       throw error.cause instanceof Trouble && error.cause.code === "broker-unreachable" ? error.cause : error;
     }
   }

@@ -22,8 +22,8 @@ export function tooOld(detail: string): Trouble {
 }
 
 /**
- * The codes are "source-unreachable", "source-slow", "source-tls-failed", "source-login-refused" and "source-too-old". Other Troubles stay
- * as they are.
+ * Rewords a connection or login error of the Kafka client for a link's status. The new codes are "source-unreachable", "source-slow",
+ * "source-tls-failed", "source-login-refused" and "source-too-old". Other Troubles stay as they are.
  */
 export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): Trouble {
   const detail = escapeControls(trouble.message.replace("no bootstrap server responds: ", "").replace(CLOSED_HINT, ""));

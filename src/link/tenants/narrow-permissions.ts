@@ -1,4 +1,7 @@
-/** Limits the ACLs and quotas of a link's source to what changes no other tenant. The plan and the link use the same result. */
+/**
+ * Limits the ACLs and quotas of a link's source to those that affect no other tenant of this cluster. The dry run and the running link use
+ * the same result.
+ */
 
 import { moveAclsIntoTenant } from "../../client/links/tenant-permissions.ts";
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
@@ -16,9 +19,11 @@ export interface Permissions {
 }
 
 export interface NarrowedPermissions extends Permissions {
-  /** These permissions are not added. A link that has added one before keeps it, because applications rely on it. */
+  /**
+   * The source's ACLs and quotas that the link must not add. One that it has added earlier is not removed, because applications rely on it.
+   */
   readonly withheld: Permissions;
-  /** With any of these obstacles, the team would not have the permissions that it has at the source. */
+  /** The reasons not to create the link. With any of them, the source's users would lack permissions here that they have at the source. */
   readonly obstacles: readonly LinkProblem[];
   readonly warnings: readonly LinkProblem[];
 }

@@ -1,4 +1,7 @@
-/** Finds a link that has written something for the whole cluster, which a new tenant would be subject to. */
+/**
+ * Checks whether a new tenant may be created. It may not if a link has copied ACLs, quotas or a schema registry that would also apply to
+ * it.
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";

@@ -1,4 +1,7 @@
-/** Finds the tenants that a link without `--tenant` may change (`metadata/links/link-scope.ts`), and keeps them in its entry. */
+/**
+ * Finds the tenants that a link without `--tenant` may copy into (`metadata/links/link-scope.ts`), and records them in the link's metadata
+ * entry.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -12,7 +15,8 @@ import type { PlannedLink } from "../link-services.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
 /**
- * Returns the tenants among `names` that the source has too, or that have topics of the link, as after an adoption. Rejects with a Trouble.
+ * Returns the tenants among `names` that the link may copy into. Those are the tenants that the source has too, and those that have topics
+ * of the link, for example because the tenant has adopted them. Rejects with a Trouble.
  */
 export async function findOwnTenants(
   image: ImageView,

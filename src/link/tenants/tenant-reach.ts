@@ -6,7 +6,10 @@ import { type Acl, PatternType, WILDCARD } from "../../security/acl.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import type { QuotaEntity } from "../../security/quota-entity.ts";
 
-/** The prefixed pattern `pa` reaches the tenant `pay`. So does ALTER on the cluster, with which a user can give itself any ACL. */
+/**
+ * Whether the ACL would affect one of the tenants. For example, the prefixed pattern `pa` affects the tenant `pay`. So does ALTER on the
+ * cluster, with which a user can give itself any ACL.
+ */
 export function aclReaches(acl: Acl, tenants: readonly string[]): boolean {
   const { resourceType, resourceName, patternType } = acl;
   if (tenants.length === 0 || isIdempotentWrite(acl)) return false;
@@ -17,7 +20,10 @@ export function aclReaches(acl: Acl, tenants: readonly string[]): boolean {
   });
 }
 
-/** Client ids and addresses belong to no tenant, so only the quota of a named user is limited to that user's team. */
+/**
+ * Whether the quota would affect one of the tenants. A quota of a named user affects only that user's tenant. Any other quota affects all
+ * tenants, because client ids and addresses belong to none.
+ */
 export function quotaReaches(entity: QuotaEntity, tenants: readonly string[]): boolean {
   const user = entity.get("user");
   return typeof user === "string" ? tenants.includes(tryReadTenantName(user) ?? "") : tenants.length > 0;
