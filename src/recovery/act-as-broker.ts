@@ -135,8 +135,9 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 }
 
 /**
- * Both facts hold in every image from the registration on, because a WAL cannot change sides once its takeover has begun. `remoteWal` is
- * undefined if this process was paused until another one had finished the takeover, and the WAL was removed.
+ * Asserts that the controller has recorded a failover attempt for the WAL, and that the replica to be read is the one in the metadata log.
+ * Both stay true after the registration, because a WAL cannot switch replicas once its failover has begun. `remoteWal` is undefined if this
+ * process was paused until another one had finished the failover, and the WAL was removed.
  */
 function assertClaimAccepted(remoteWal: RemoteWal | undefined, { source }: TakeoverClaim): void {
   if (remoteWal === undefined) return;

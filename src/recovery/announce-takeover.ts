@@ -1,6 +1,7 @@
 /**
  * Tells a fenced broker of its failover through the bucket of its WAL replica. That broker may be unable to read the metadata log, and
- * renews its lease for as long as its replica shows no seal (`storage/wal/sides/seal-check.ts`). Two failovers would never show one:
+ * renews its lease for as long as it finds no fence object in its replica (`storage/wal/sides/seal-check.ts`). In two cases the failover
+ * itself would never create one:
  *
  * - The broker creates objects faster than the failover can follow them, so the fence at the next key always comes too late.
  * - No partition depends on the WAL, so the replica is not read at all.
@@ -14,10 +15,16 @@ import { commitsKey, FENCE, HIGHEST_LSN } from "../storage/wal/sides/bucket-keys
 import { CLUSTER_STORE, describeSide } from "../storage/wal/sides/wal-side.ts";
 import type { SourceStep } from "./wal-sources.ts";
 
-/** A bucket whose zone is down never responds, and the failover may not need it otherwise. */
+/**
+ * The deadline for writing the fence object. A bucket whose zone is down never responds, and the failover may not need that bucket
+ * otherwise.
+ */
 const CALL = { deadlineMs: 5_000 };
 
-/** Call it only after the metadata log has fenced the broker. A failure is logged, and does not reject. */
+/**
+ * Writes a fence object into the WAL's replica, so that its broker notices the failover. Call it only after the metadata log has fenced
+ * that broker. A failure is logged, and does not reject.
+ */
 export async function announceTakeover({ world, image }: Pick<SourceStep, "world" | "image">, { walId, side }: RemoteWal): Promise<void> {
   if (side.place.kind !== "bucket" || side.place.store === CLUSTER_STORE) return;
   try {

@@ -60,9 +60,9 @@ export interface EvacuationOptions {
    */
   readonly standby?: Standby;
   /**
-   * A broker starts a child process to recover a failed broker's WAL. With this relay, the child sends its requests to the controller
-   * through the broker that started it. It is used only for a failover from a remote WAL replica. Controllers of older releases reject
-   * relayed requests, but a cluster with remote WAL replicas never has such a controller.
+   * A broker starts a child process to recover a failed broker's WAL. With this function, the child sends its requests to the controller
+   * through the broker that started it. It is used only for a failover from a remote WAL replica. Controllers of older releases reject such
+   * forwarded requests, but a cluster with remote WAL replicas never has such a controller.
    */
   readonly relay?: Relay;
 }
@@ -186,7 +186,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
-      // An owner that finds its side in a bucket sealed exits, without asking the metadata log.
+      // // The failed broker must be fenced in the metadata log first. If it is still running and finds its replica in a bucket closed to
+      // writes, it exits without checking the metadata log.
       assert((attempts.ownEpoch ?? -1) > expectedEpoch, "a side is sealed before its owner is fenced", walId);
       const announcing = plan.unlocked && announceTakeover({ world, image: cluster.image }, plan.unlocked).catch(world.onBug);
       undo.push(() => announcing);
@@ -275,7 +276,7 @@ async function leaveUnassigned({ storage, ownership, metadata }: ActingBroker): 
   return true;
 }
 
-/** Whether a partition has stayed because its records in the WAL are damaged. The hand-over only logs that. */
+/** Returns whether a partition could not be moved because its records in the WAL are damaged. The hand-over only logs that cause. */
 async function findDamage({ storage, ownership, partitions }: ActingBroker): Promise<boolean> {
   const unopened = [...ownership.list()].filter((id) => storage.isRecovering(id));
   for (const { topicId, partition } of unopened) {
@@ -292,7 +293,10 @@ function overtaken(nodeId: number): Trouble {
   return mistake(BROKER_LIVES, `broker ${nodeId} has responded, switched its WAL replica or registered again; nothing was changed`);
 }
 
-/** The messages about partitions name topics, which a user who describes the cluster may not be allowed to see. */
+/**
+ * Converts a failover's error for the cluster's status. Details about partitions are left out, because they name topics that a user who
+ * describes the cluster may not be allowed to see.
+ */
 function reportFailure(trouble: Trouble): TroubleReport {
   const { code, cause } = trouble;
   if (code !== INCOMPLETE) return reportTrouble(trouble);

@@ -1,13 +1,14 @@
 /**
- * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine.
- * A running broker would be fenced, and would lose what it has acknowledged and not uploaded.
+ * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine. A running broker would be fenced, and
+ * would lose the records that it has acknowledged and not uploaded.
  *
  * - The command fails if the broker's process exists, its WAL is locked, or one of its addresses responds as that broker.
  * - Without `--force`, it fails if an address accepts connections and does not identify itself, or if the WAL's location cannot be read.
  * - If no address can be reached, a firewall or a changed address may be the cause. The command then watches the metadata log, and fails if
  *   the broker writes to it.
  *
- * From cluster format 6 on, the command also logs a suspicion against an unreachable broker, which even an idle broker must respond to.
+ * From cluster format 6 on, the command also writes a metadata log entry that asks an unreachable broker for a sign of life (a suspicion).
+ * Even an idle broker must respond to that.
  */
 
 import { mistake } from "../base/trouble.ts";
@@ -38,7 +39,10 @@ export interface LivenessOptions {
 }
 
 const ANSWER_WITHIN_MS = 3_000;
-/** The time allowed for one upload. A broker that has acknowledged records commits them within upload.interval.ms plus this time. */
+/**
+ * The time allowed for one upload. A broker that has acknowledged records writes their upload to the metadata log within upload.interval.ms
+ * plus this time.
+ */
 const UPLOAD_MS = 2_000;
 const LONGEST_WATCH_MS = 30_000;
 const WATCH_STEP_MS = 500;

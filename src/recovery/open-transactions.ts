@@ -1,7 +1,7 @@
 /**
- * Lists the transactions that are open where a lost WAL begins, for the output of `weir restore` and `weir wal abandon`. It only reads the
- * bucket. `abandonment.ts` writes the markers of proven commits. The partitions' next owners end all others
- * (`transaction/reconciliation.ts`).
+ * Lists the transactions that are open where a partition's uploaded records end and its lost WAL begins, for the output of `weir restore`
+ * and `weir wal abandon`. It only reads the bucket. `abandonment.ts` writes the markers of transactions that are proven to be committed.
+ * The partitions' next leaders end all others (`transaction/reconciliation.ts`).
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { Trouble } from "../base/trouble.ts";

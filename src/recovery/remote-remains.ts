@@ -1,9 +1,9 @@
 /**
- * Checks whether a WAL still has a remote replica, before `weir wal abandon` gives it up.
- * With a replica in a bucket or on a running broker, the WAL is not lost, and is recovered instead.
+ * Checks whether a WAL still has a remote replica, before `weir wal abandon` gives it up. With a replica in a bucket or on a running
+ * broker, the WAL is not lost, and is recovered instead.
  *
- * `--force` gives up a WAL with a readable replica in a bucket only after a failover has been tried. A failover that has failed shows that
- * some of the records cannot be recovered.
+ * If the replica is in a bucket and readable, `--force` gives up the WAL only after a failover has been tried. A failover that has failed
+ * shows that some of the records cannot be recovered.
  */
 import { mistake, Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";

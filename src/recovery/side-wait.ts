@@ -31,7 +31,9 @@ export interface SideWaitStep extends RemoteStep {
   readonly reachMore: () => Promise<readonly WalSource[]>;
   /** Sleeps for `forMs` while following the metadata log. Rejects if another process has meanwhile begun to fail over the same broker. */
   readonly pause: (forMs: number) => Promise<void>;
-  /** Called before each pause, and with undefined when the wait is over. */
+  /**
+   * Reports the state of the wait for the WAL's second replica. It is called before each pause, and with undefined when the wait is over.
+   */
   readonly onSideWait: (wait: SideWait | undefined) => void;
 }
 

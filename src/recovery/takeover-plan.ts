@@ -31,7 +31,10 @@ export interface TakeoverPlan {
    * broker. It is undefined for a WAL without a remote replica.
    */
   readonly claim: TakeoverClaim | undefined;
-  /** The broker's WAL, if it has a remote replica and its device is not locked here or may be a copy. The broker may then still be running. */
+  /**
+   * The failed broker's WAL, set only if that broker may still be running. That is so if the WAL has a remote replica, and its device is
+   * not locked by this process or may be only a copy.
+   */
   readonly unlocked?: RemoteWal;
 }
 
@@ -99,7 +102,7 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   // The failover request (`claim`) names the replica from which the failed broker's WAL will be read. The controller rejects the request if
   // that broker has meanwhile begun to write to another replica.
   const claim = { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker };
-  // The controller compares only a claim of a side with the listed side.
+  // // If a remote replica is read, the claim must name it. Only then does the controller check that it is still the WAL's current replica.
   assert(
     claim.source.kind === "side" || sources.every((each) => each.claim.kind !== "side"),
     "a takeover reads a side that it does not claim",
@@ -133,9 +136,9 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
 
 /** If another process is already failing over this broker, waits for as long as that process makes progress. */
 async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
-  // There is no need to wait for an earlier recovery of the failed broker's WAL if no running broker ordered it and this process has locked
-  // the WAL device. Such a recovery was run by the failed broker itself, after a restart on that device. Its process must have ended,
-  // because it would otherwise still hold the lock.
+  // // There is no need to wait for an earlier recovery of the failed broker's WAL if no running broker ordered it and this process has
+  // locked the WAL device. Such a recovery was run by the failed broker itself, after a restart on that device. Its process must have
+  // ended, because it would otherwise still hold the lock.
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);
