@@ -7,7 +7,7 @@ import type { Confirmations } from "../storage/wal/confirmations.ts";
 
 export interface RegistryOptions extends CoordinatorOptions {
   readonly peers: Pick<PeerNetwork, "request" | "handle" | "getState">;
-  /** This is undefined if the WAL's lock already guarantees that every response is current. */
+  /** Proves that this broker has not been failed over, before it responds. It is undefined if the WAL's lock already guarantees that. */
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm"> | undefined;
   readonly authorizer: Authorizer;
   /** The version of this program. */

@@ -14,7 +14,10 @@ import type { Caller } from "./cluster/registry-call.ts";
 import { quote, RegistryError } from "./registry-error.ts";
 import { TenantSubjects } from "./tenant-subjects.ts";
 
-/** Any one of the operations allows the action. Kafka's READ, WRITE, DELETE and ALTER include DESCRIBE. */
+/**
+ * The Kafka ACL operations for each registry action. Any one of them allows the action. Kafka's READ, WRITE, DELETE and ALTER include
+ * DESCRIBE.
+ */
 const OPERATIONS = {
   list: [Operation.DESCRIBE],
   read: [Operation.READ, Operation.WRITE],
@@ -25,7 +28,10 @@ const OPERATIONS = {
 } as const;
 export type Action = keyof typeof OPERATIONS;
 
-/** What the permission to import allows, and the operations whose DENY takes it away. */
+/**
+ * The actions on `.proto` subjects that WRITE on `subject:*.proto` allows. A DENY of one of the listed operations on the subject takes the
+ * action away.
+ */
 const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
   list: [Operation.READ, Operation.DESCRIBE],
   read: [Operation.READ],
@@ -36,12 +42,12 @@ const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
 const API_NAME = "SchemaRegistry";
 
 export class RegistryPermissions {
-  /** The subjects as the same caller names them. */
+  /** Translates between the subject names that this caller uses and the stored ones. */
   readonly names: TenantSubjects;
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
 
-  /** `hasStoredNames`: as in `RegistryRequest`. */
+  /** `hasStoredNames` is true if the request may name a tenant's subjects by their stored names (see `RegistryRequest`). */
   constructor(authorizer: Authorizer, image: SharingSource, caller: Caller, hasStoredNames = false) {
     this.names = new TenantSubjects(image, caller, hasStoredNames);
     this.#authorizer = authorizer;
@@ -72,7 +78,8 @@ export class RegistryPermissions {
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
     const name = this.names.toResourceName(subject);
-    // With authorizer.log.only a quiet question is always answered with yes, and the missing ACL would not be logged.
+    // // Look for an ACL that explicitly allows the action. With authorizer.log.only, a check without logging always says yes, and the
+    // missing ACL would not be logged.
     const isStated = (operation: Operation): boolean =>
       this.#authorizer.findStated(caller, operation, AclResource.TOPIC, name) === "allowed";
     if (operations.some(isStated) || this.#mayAsImport(caller, action, subject)) return;
@@ -102,7 +109,7 @@ export class RegistryPermissions {
     return caller !== "broker" && this.#authorizer.listAdministered(caller).some(({ name }) => name === tenant);
   }
 
-  /** Demands the permission for the settings of a context, or of the registry. Throws a RegistryError. */
+  /** Throws a RegistryError unless the caller may change the settings of the context `scope`, or of the whole registry. */
   demandContext(scope: string, what: string): void {
     this.demandInside(scope);
     if (this.administers(scope)) return;
@@ -111,7 +118,7 @@ export class RegistryPermissions {
     else throw new RegistryError("FORBIDDEN", `Only an administrator of the tenant ${member} may ${what}.`);
   }
 
-  /** Demands the permission for a change that affects the subjects of others. Throws a RegistryError. */
+  /** Throws a RegistryError unless the caller has ALTER_CONFIGS on the cluster, which a change that affects other users' subjects needs. */
   demandCluster(what: string): void {
     const caller = this.#caller;
     if (caller === "broker") return;
@@ -120,7 +127,7 @@ export class RegistryPermissions {
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${what}. That needs ALTER_CONFIGS on the cluster.${remedy}`);
   }
 
-  /** A member lists and reads the subjects of the topics that are shared with it. */
+  /** Returns whether a tenant's user may list or read the subject because another tenant shares its topic with that user. */
   #mayAsReader(action: Action, subject: string): boolean {
     const [caller, names] = [this.#caller, this.names];
     if (caller === "broker" || (action !== "list" && action !== "read") || !names.isOfOwner(subject)) return false;

@@ -18,8 +18,8 @@ import type { RegistryOptions } from "./registry-options.ts";
 
 export interface RegistryPort {
   /**
-   * Responds within 20 s, apart from a wait for a link. Rejects only for a bug. A status from 500 on, and 429, mean that a retry may
-   * succeed.
+   * Handles one request of the registry's REST API. It responds within 20 s, unless it waits for a cluster link to copy a schema. It
+   * rejects only for a bug. A status from 500 on, and 429, mean that a retry may succeed.
    */
   ask(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer>;
 }
@@ -27,11 +27,17 @@ export interface RegistryPort {
 const DISABLED = "the schema registry is off, because this broker has schema.registry.enable=false";
 const COPY_BEHIND = `This schema is not known yet, and the link that copies ${SCHEMAS_TOPIC} is behind its source. Try again.`;
 const BY_ID = /\/(?:schemas\/(?:ids|guids)|validation)\//;
-/** The polls with which a request waits for an import. A link imports the schemas of a tenant every 5 s. */
+/**
+ * How often, and at which interval, a look-up of an unknown id is repeated while a cluster link may still import the schema. A link imports
+ * a tenant's schemas every 5 s.
+ */
 const IMPORT_WAIT = { checks: 12, pauseMs: 1_000 } as const;
 
 export class Registry implements RegistryPort {
-  /** Set by the links. Resolves with true when the copy of `_schemas` has all that its source had at the call. */
+  /**
+   * Waits until a cluster link's copy of `_schemas` has all that its source had at the call, and then resolves with true. The code of
+   * cluster links sets it.
+   */
   catchUpCopy: ((topicId: string) => Promise<boolean>) | undefined;
   readonly #options: RegistryOptions;
   /** The request counters, by the first digit of the status. */
@@ -42,7 +48,8 @@ export class Registry implements RegistryPort {
   constructor(options: RegistryOptions) {
     const { peers, metrics } = options;
     this.#options = options;
-    // A broker with schema.registry.enable=false may own the topic, and must then serve the others.
+    // // Handle forwarded requests even with schema.registry.enable=false, because this broker may lead `_schemas`, and must then serve the
+    // others.
     peers.handle(REGISTRY_CALL, (_from, call) => this.#load().forwarding.serve(call));
     const help = "Schema registry requests that this broker has handled, by the class of their HTTP status.";
     const count = (digit: number): Counter => metrics.counter("weir_registry_requests_total", help, { status: `${digit}xx` });
@@ -63,7 +70,7 @@ export class Registry implements RegistryPort {
     return answer;
   }
 
-  /** Later requests go to another owner, or fail. */
+  /** Stops serving the registry. Later requests go to another leader of `_schemas`, or fail. */
   close(): void {
     this.#isClosed = true;
     this.#parts?.owner.close();
@@ -83,7 +90,10 @@ export class Registry implements RegistryPort {
     return this.#load().forwarding.ask(request, caller);
   }
 
-  /** Like `#askAfterCopy`, but for a link with a tenant. Returns undefined if the schema is still unknown. */
+  /**
+   * Repeats a look-up of an unknown id for a few seconds, if a cluster link is importing the schemas of the request's tenant. Returns
+   * undefined if the schema is still unknown.
+   */
   async #askAfterImport(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer | undefined> {
     const { clock, metadata } = this.#options;
     const member = caller === "broker" ? undefined : findTenantOfMember(metadata.image, caller.principal)?.name;

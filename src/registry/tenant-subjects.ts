@@ -1,10 +1,11 @@
 /**
  * Maps the registry subjects of tenants to the names that one caller sees. The tenant `shop` has the context `.shop`. It also has the
- * subjects `shop.T-key` and `shop.T-value` of the default context, which an adopted topic brings along.
+ * subjects `shop.T-key` and `shop.T-value` of the default context, which a topic `shop.T` from before the tenant may have.
  *
- * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Members call it
- * `orders-value`, and others `shop.orders-value`. These names are only convenience: `registry-permissions.ts` decides by the stored name.
- * If the topic is shared, the members of other tenants call the subject `__tenant.shop.orders-value`, after the name of the topic.
+ * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. The tenant's users (its
+ * members) call it `orders-value`, and others `shop.orders-value`. These names are only a convenience, because `registry-permissions.ts`
+ * decides by the stored name. If the topic is shared, the members of other tenants call the subject `__tenant.shop.orders-value`, after the
+ * name of the topic.
  */
 
 import { tryReadSubjectTopic } from "../config/topics/record-parts.ts";
@@ -34,17 +35,17 @@ function toExplicit(subject: string): string {
 export class TenantSubjects {
   /** The tenant whose member the caller is. */
   readonly member: string | undefined;
-  /** The context of the caller's subjects. */
+  /** The caller's default context: that of its tenant, or else the registry's default context. */
   readonly home: string;
-  /** The tenants that share topics with the caller, if it is a member. */
+  /** The other tenants that share topics with the caller, if the caller belongs to a tenant. */
   readonly owners: readonly string[];
-  /** The tenants among `owners` that have an accepted grant. */
+  /** The tenants among `owners` whose offer to share a topic with the caller has been accepted. */
   readonly acceptedOwners: readonly string[];
   readonly #caller: Caller;
   readonly #image: SharingSource;
   readonly #hasStoredNames: boolean;
 
-  /** `hasStoredNames`: as in `RegistryRequest`. */
+  /** `hasStoredNames` is true if the request may name a tenant's subjects by their stored names (see `RegistryRequest`). */
   constructor(image: SharingSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
@@ -77,20 +78,23 @@ export class TenantSubjects {
     return this.member !== undefined && this.findTenant(subject) !== this.member;
   }
 
-  /** Whether the subject is of one of `owners`. The caller may still lack the permission for it. */
+  /**
+   * Whether the subject belongs to another tenant that shares topics with the caller. The caller may still lack the permission for this
+   * subject.
+   */
   isOfOwner(subject: string): boolean {
     return this.owners.length > 0 && this.owners.includes(this.findTenant(subject) ?? "");
   }
 
-  /** Whether an accepted grant shares the subject with the caller. */
+  /** Whether another tenant shares the subject's topic with the caller, and that offer has been accepted. */
   isAccepted(subject: string): boolean {
     const caller = this.#caller;
     return caller !== "broker" && mayUseShared(this.#image, caller, Operation.DESCRIBE, this.toResourceName(subject), "accepted");
   }
 
   /**
-   * Whether the subject appears in a list of the names that begin with `prefix`. Offered subjects appear if the list asks for other
-   * tenants, or is for `weir` or the console.
+   * Whether the subject appears when the caller lists the subjects that begin with `prefix`. If another tenant has only offered to share
+   * it, it appears only if the prefix names other tenants, or the request is from the `weir` command or the console.
    */
   isListed(subject: string, prefix: string): boolean {
     if (!this.isOutside(subject)) return true;
@@ -107,7 +111,10 @@ export class TenantSubjects {
     return toTenantPrefix(context.slice(1)) + toResource(name);
   }
 
-  /** Returns the stored name for a name that the caller has written. Without `state`, it returns a name with the same permissions. */
+  /**
+   * Returns the stored name of a subject that the caller has named. A tenant's subject has two possible stored names, and `state` tells
+   * which exists. Without `state`, either is returned, because both have the same permissions.
+   */
   read(written: string, state?: RegistryState, context = this.home): string {
     if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
     const isStored = this.#hasStoredNames && (this.findTenant(written) === this.member || this.isOfOwner(written));
@@ -117,14 +124,15 @@ export class TenantSubjects {
     const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
     const exists = (subject: string): boolean =>
       state.getVersions(subject).length > 0 || (state.getSetting("CONFIG", subject) ?? state.getSetting("MODE", subject)) !== undefined;
-    // The list of a member shows short names, and that of others stored ones. Each must find what it has listed.
+    // // Both stored names may exist. A tenant's user lists subjects by their short names, and other callers by their stored names. Each
+    // must get the subject that its own list has shown.
     if (this.member === undefined) return exists(adopted) || getMode(state, adopted) === "IMPORT" ? adopted : inContext;
     return exists(inContext) || !exists(adopted) ? inContext : adopted;
   }
 
   /**
-   * Returns, for a broker, the stored name of a subject in the settings of `topic`. Returns undefined if the two belong to different
-   * tenants.
+   * Returns the stored name of a subject that a setting of `topic` names. It is for the broker's own requests. Returns undefined if the
+   * subject and the topic belong to different tenants.
    */
   readForTopic(topic: string, written: string, state?: RegistryState): string | undefined {
     const tenant = this.findTenantOfTopic(topic);
@@ -134,7 +142,7 @@ export class TenantSubjects {
     return this.findTenant(subject) === tenant ? subject : undefined;
   }
 
-  /** Returns the name that `read` turns into `subject`. */
+  /** Returns the name under which the caller sees the stored `subject`. `read` turns that name back into `subject`. */
   show(subject: string, state: RegistryState): string {
     if (this.member === undefined) return subject;
     const short = splitSubject(subject.startsWith(":.") ? subject : (this.#findTwin(subject) ?? subject)).name;
@@ -145,15 +153,15 @@ export class TenantSubjects {
   }
 
   /**
-   * Returns the subject of a reference or an alias as `from` stores it, if the caller has written it without regard to the context of
-   * `from`.
+   * Returns the subject name to store in a reference or an alias of the subject `from`. The caller has written that name as it names its
+   * own subjects, but the stored one is relative to the context of `from`.
    */
   readReference(from: string, written: string, state: RegistryState): string {
     const target = this.read(written, state);
     return getContext(target) === getContext(from) ? splitSubject(target).name : toExplicit(target);
   }
 
-  /** The reverse of `readReference`. */
+  /** Returns the name under which the caller sees the subject of a stored reference or alias of the subject `from`. */
   showReference(from: string, stored: string, state: RegistryState): string {
     const target = qualify(stored, getContext(from));
     return this.member === undefined || this.isOutside(target) ? toExplicit(target) : this.show(target, state);

@@ -2,8 +2,8 @@
  * Forwards a schema registry request to the leader of `_schemas`, which may be this broker. It waits while the partition moves or fails
  * over.
  *
- * A request whose outcome is unknown is sent again, because the second one has no further effect. That is not true of a DELETE of the
- * latest version, or of a request for the next version. These are sent again only if they certainly did nothing.
+ * A request whose outcome is unknown is sent again, because repeating it has no further effect. That is not true of a DELETE of the latest
+ * version, or of a request that always creates a new version. Those are sent again only if the first attempt certainly did nothing.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
@@ -35,8 +35,9 @@ const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
 const FIRST_ROOM_BYTES = 64 * 1024;
 const ROOM_GROWTH = 16;
 /**
- * The total response bytes that the calls in flight may reserve, for each queue. A leader closes a connection in which 32 MiB are queued,
- * and transactions need their share of that. Changes wait for each other, and must not hold up reads.
+ * The total response bytes that the forwarded requests in flight may reserve, for each kind of request. A leader closes a connection
+ * between brokers in which 32 MiB are queued, and transaction requests need their share of that. Reads have their own limit, because
+ * changes wait for each other and must not hold up reads.
  */
 const QUEUE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
 type Queue = keyof typeof QUEUE_BYTES;
@@ -46,7 +47,10 @@ type Queue = keyof typeof QUEUE_BYTES;
  */
 export const MAX_TENANT_CALLS = 4;
 const PARSING_READ = /[?&](?:format|findTags|maps)=[^&]/;
-/** How long a cached response is trusted. Another registry that writes the topic deletes schemas without a note in the metadata log. */
+/**
+ * How long a cached response is used without asking the leader again. The cache must expire, because another registry that writes
+ * `_schemas` deletes schemas without recording that in the metadata log.
+ */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
 const MAX_CACHED_BYTES = 16 * 1024 ** 2;
@@ -58,7 +62,7 @@ const ENTRY_BYTES = 300;
  */
 interface LastingAnswer {
   readonly answer: RegistryAnswer;
-  /** Whoever may read this subject may get the response. */
+  /** The cached response may be given to any caller who may read this subject. */
   readonly subject: string;
   /** When the response was cached, by the monotonic clock. */
   readonly keptAtMs: number;
@@ -94,7 +98,7 @@ export class Forwarding {
     const known = found !== undefined && permissions.may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
-    // The response to a registration repeats its schema.
+    // // Reserve room for a response larger than the request, because the response to a registration repeats its schema.
     let roomBytes = Math.max(FIRST_ROOM_BYTES, Math.ceil(1.25 * body.length));
     let queue: Queue = method === "GET" ? "GET" : "other";
     const tenant = method !== "GET" || PARSING_READ.test(target) ? names.member : undefined;
@@ -119,8 +123,8 @@ export class Forwarding {
   }
 
   /**
-   * Handles a forwarded call at the leader. It always ends by the call's deadline, because only a limited number of calls of each peer may
-   * be open.
+   * Handles a forwarded request at the leader of `_schemas`. It always ends by the request's deadline, because each broker may have only a
+   * limited number of requests open here.
    */
   serve(call: RegistryCall): Promise<RegistryReply> {
     return this.#await(this.#owner.answer(call), call.withinMs);
@@ -139,8 +143,8 @@ export class Forwarding {
   }
 
   /**
-   * Returns the cache key. The same target has a different response in each tenant, and for the readers of shared topics. An offered grant
-   * changes only what a stored name means.
+   * Returns the cache key for a request. The same URL has a different response for each tenant, and for callers with whom other tenants
+   * share topics. A share that was offered but not accepted matters only if the request uses stored subject names.
    */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
     const { home, owners, acceptedOwners } = new TenantSubjects(this.#options.metadata.image, caller);
@@ -166,7 +170,7 @@ export class Forwarding {
       this.#await(peers.request(owner, REGISTRY_CALL, call, Math.max(1, call.withinMs)), call.withinMs, isReplaced),
     );
     if (reply.lasting?.purges === getRegistryNote(metadata.image, "purges")) {
-      // The decoded body may be a view of a larger buffer.
+      // // Copy the body for the cache, because it may be a view of a larger buffer.
       const answer = { status: reply.status, body: reply.body.slice() };
       const [key, { subject }] = [this.#toKey(call), reply.lasting];
       const sizeBytes = ENTRY_BYTES + key.length + subject.length + answer.body.length;
@@ -199,7 +203,7 @@ export class Forwarding {
   }
 
   async #askWithoutTopic(call: RegistryCall): Promise<RegistryReply> {
-    // Another broker may have created the topic a moment ago.
+    // // Read the metadata log first, because another broker may have created `_schemas` a moment ago.
     if ((await this.#options.metadata.readOn()) === false) throw notNow("the metadata log cannot be read");
     if (this.#getOwner() !== undefined) throw notNow(`${SCHEMAS_TOPIC} has just been created`);
     return this.#owner.answerWithoutTopic(call);
@@ -236,7 +240,7 @@ function asksForNextVersion(target: string, body: Uint8Array): boolean {
 }
 
 function answerFailure(method: string, failures: readonly Trouble[]): RegistryAnswer {
-  // The last attempt often just times out, while an earlier one knows the cause.
+  // // Report the last error that is not a timeout. The last attempt often just times out, while an earlier one shows the cause.
   const error = failures.findLast(({ code }) => !code.endsWith("-timeout")) ?? (failures[0] as Trouble);
   if (error.code === "peer-unsupported") {
     return answerError(

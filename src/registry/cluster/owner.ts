@@ -57,7 +57,7 @@ export class Owner {
     return [...this.#shards.all()][0]?.versionCount ?? 0;
   }
 
-  /** Rejects with a Trouble. */
+  /** Handles one registry request as the leader of `_schemas`. Rejects with a Trouble. */
   async answer(call: RegistryCall): Promise<RegistryReply> {
     const { clock, confirmations } = this.#options;
     const deadlineMs = clock.monotonicMs() + call.withinMs;
@@ -66,13 +66,17 @@ export class Owner {
       if (typeof shard === "string") throw notNow(`${SCHEMAS_TOPIC} is not open on broker ${this.#options.config.nodeId}`);
       return { purges: shard.purges, ...(await this.#route(call, () => shard.open(deadlineMs))) };
     };
-    // The response to a look-up by id has a `subject`. It needs no confirmation, because it is true even at a leader that was replaced.
+    // // Before responding, confirm that this broker has not been failed over. A look-up by id, whose response has a `subject`, skips that,
+    // because its result is true even at a replaced leader.
     const routed = confirmations === undefined ? route() : answerConfirmed(confirmations, route, ({ subject }) => subject !== undefined);
     const { subject, purges, ...answer } = await routed;
     return subject === undefined || purges === undefined ? answer : { ...answer, lasting: { subject, purges } };
   }
 
-  /** Rejects with a Trouble, also when it has created the topic. */
+  /**
+   * Handles a request while `_schemas` does not exist. A request that would change something creates the topic, and then rejects with a
+   * Trouble so that it is retried.
+   */
   answerWithoutTopic(call: RegistryCall): Promise<RegistryReply> {
     const state = new RegistryState();
     const create = async (): Promise<never> => {
@@ -91,7 +95,8 @@ export class Owner {
   async #route(call: RegistryCall, openStore: () => Promise<RegistryStore>): ReturnType<typeof answerRequest> {
     const { clock, getDecoder } = this.#options;
     const deadlineMs = clock.monotonicMs() + call.withinMs;
-    // A comparison with many slow versions would hold up all changes, long after its own was rejected.
+    // // Stop parsing schemas once the request's deadline has passed. Otherwise a compatibility check against many slow versions would hold
+    // up all other changes, long after its own request has failed.
     const getDecoderInTime = (): SchemaDecoder => {
       if (clock.monotonicMs() > deadlineMs) throw notNow("the checks of the schema have taken too long");
       return getDecoder();

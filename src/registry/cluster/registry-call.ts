@@ -3,12 +3,12 @@ import { peerCall } from "../../peer/peer-call.ts";
 import type { RegistryAnswer, RegistryRequest } from "../../protocol/registry-request.ts";
 import type { Who } from "../../security/authorizer.ts";
 
-/** The caller "broker" has all permissions. */
+/** Who has sent a registry request: a client, or "broker" for an internal request, which has all permissions. */
 export type Caller = Who | "broker";
 
 export interface RegistryCall extends RegistryRequest {
   readonly caller: Pick<Who, "principal" | "host" | "groups"> | "broker";
-  /** The time within which a change must begin. */
+  /** The request's timeout. A change that has not begun within it is not made. */
   readonly withinMs: number;
   /**
    * The size limit of the response. A larger one is replaced by status 413, and the request may be repeated. A DELETE cannot be repeated,
@@ -19,8 +19,8 @@ export interface RegistryCall extends RegistryRequest {
 
 export interface RegistryReply extends RegistryAnswer {
   /**
-   * The response may be cached for all who may read `subject`, as long as the count of purges (`metadata/registry-notes.ts`) equals
-   * `purges`.
+   * If this is set, the response may be cached for all callers who may read `subject`. It is valid as long as the registry's count of
+   * permanent deletions (`metadata/registry-notes.ts`) equals `purges`.
    */
   readonly lasting?: { readonly subject: string; readonly purges: number };
 }

@@ -1,10 +1,11 @@
 /**
- * The schema registry at the leader of `_schemas`. It follows the partition's log, and writes it if the topic is Weir's.
+ * The schema registry at the leader of `_schemas`. It reads the partition's log, and also writes it if Weir's registry owns the topic.
  *
  * Invariants
- * - The state is a replay of durable records, also of the shard's own. So one path serves a load, a write and a topic of another registry.
+ * - The state in memory changes only by replaying durable records, including those that this class wrote. So the same code handles a load,
+ *   a write and a topic that another registry writes.
  * - Changes run one at a time, each on the state at the log's end.
- * - The partition's leader epoch is the fence. An owner that was replaced while it waited for the decoder cannot append.
+ * - The partition's leader epoch fences writes. A leader that was replaced while it waited for the schema parser cannot append.
  */
 
 import { TimeSlices } from "../../base/time-slices.ts";
@@ -32,8 +33,8 @@ const LOAD_BUFFER_BYTES = 2 * 1024 ** 2;
 const BATCH_BYTES = 1024 ** 2;
 const MAX_WAITING_CHANGES = 256;
 /**
- * How long new requests may join a running read of the log. A read waits for the bucket without a timeout. Later requests are retried
- * instead, or they would all stay in memory.
+ * For how long new requests may wait for a running read of `_schemas`. A read waits for the bucket without a timeout. Later requests are
+ * rejected and retried instead, or they would all stay in memory.
  */
 const JOIN_READ_WITHIN_MS = 5_000;
 
@@ -53,7 +54,7 @@ export class RegistryShard implements LogShard {
   readonly #log: ShardLog;
   readonly #setAside: SetAside;
   readonly #ids: SchemaIds;
-  /** The log's end when the shard was opened. An earlier leader may have served everything below it. */
+  /** The end offset of `_schemas` when this broker became its leader. An earlier leader may have served everything below it. */
   readonly #endAtOpen: number;
   #registry = new RegistryState();
   /** The offset below which the records have been replayed. */
@@ -80,7 +81,9 @@ export class RegistryShard implements LogShard {
     return this.#registry.versionCount;
   }
 
-  /** The count of permanent deletions, all of which are in the state. It is undefined while one is in progress. */
+  /**
+   * The number of permanent schema deletions so far, all of which the state in memory reflects. It is undefined while one is in progress.
+   */
   get purges(): number | undefined {
     return this.#isPurging ? undefined : getRegistryNote(this.#options.metadata.image, "purges");
   }
@@ -121,7 +124,7 @@ export class RegistryShard implements LogShard {
   async #read(): Promise<void> {
     const { clock, logger, metadata } = this.#options;
     const { log } = this.#log;
-    // Log compaction may have removed a deletion that this shard has not read yet.
+    // // Reload from the start if log compaction may have removed a tombstone that was not replayed here yet.
     const completeFrom = metadata.image.getPartition(log.topicId, 0)?.compaction?.completeFromOffset ?? 0;
     const isLoad = this.#offset === 0 || this.#offset < Math.max(completeFrom, log.logStartOffset);
     const registry = isLoad && this.#offset > 0 ? new RegistryState() : this.#registry;
@@ -136,7 +139,8 @@ export class RegistryShard implements LogShard {
       onProblem: ({ message, offset }) =>
         logger.warn("registry.load-waits", `the schema registry cannot read its topic yet: ${message}`, { offset }),
       isClosed: () => {
-        // A hand-over that fails lets the log serve again, and the state would then lack records.
+        // // If the partition stops serving during the read, close this registry for good. After a failed hand-over the partition serves
+        // again, and the state would lack records.
         if (!this.isServing) this.close();
         return this.state === "closed";
       },
@@ -181,7 +185,8 @@ export class RegistryShard implements LogShard {
       throw new RegistryError("TOO_MANY_REQUESTS", `${MAX_WAITING_CHANGES} changes of the registry are waiting. Try again.`);
     }
     const run = async (): Promise<Result> => {
-      // Another broker may have adopted the topic a moment ago.
+      // // Read the metadata log first, because `weir schema adopt` may have given the topic to Weir's registry a moment ago, through
+      // another broker.
       if (!this.#isOwn) await this.#options.metadata.readOn();
       if (!this.isServing) throw notNow(GONE);
       if (findCopy(this.#options.metadata.image, this.#log.log.topicId) !== undefined)

@@ -1,6 +1,6 @@
 /**
- * Assigns schema ids. Each is reserved in the metadata log first, because the topic forgets a schema that is deleted or lost with a WAL,
- * while records in other topics still carry its id.
+ * Assigns schema ids. Each id is reserved in the metadata log first, so that it is never reused. `_schemas` forgets a schema that is
+ * deleted or lost with a WAL, while records in other topics still carry its id.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -19,7 +19,7 @@ const MAX_RESERVED = 1000;
 
 export class SchemaIds {
   readonly #metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
-  /** The ids above `#lastId` and up to `#reservedId` belong to this owner. */
+  /** This broker has reserved the ids above `#lastId` and up to `#reservedId`, and has not assigned them yet. */
   #lastId = 0;
   #reservedId = 0;
   #assignedCount = 0;
@@ -44,7 +44,10 @@ export class SchemaIds {
     return id;
   }
 
-  /** Call it before a permanent deletion. It also reserves the imported ids, which were not reserved until now. */
+  /**
+   * Counts a permanent deletion in the metadata log. Call it before the deletion. It also reserves all ids up to `highestId`, because
+   * imported ids were not reserved until now.
+   */
   notePurge(highestId: number): Promise<void> {
     const { image } = this.#metadata;
     return this.#note([

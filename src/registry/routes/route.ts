@@ -12,9 +12,9 @@ export interface RouteRequest extends Asked {
   readonly context: string;
   /** Whether the path or its subject names a context, which may be the default one. */
   readonly namesContext: boolean;
-  /** The path's `:subject` in its stored form. Without one it stands for the context. */
+  /** The path's `:subject`, translated to its stored name. If the path has no subject, it is the name that stands for the whole context. */
   readonly subject: string;
-  /** The path's other parameter. */
+  /** The path's parameter other than `:subject`, such as a version or an id. */
   readonly parameter: string;
   readonly query: URLSearchParams;
   readonly body: Uint8Array;
@@ -25,7 +25,10 @@ export interface RouteRequest extends Asked {
   readonly release: { readonly version: string; readonly commitId: string };
 }
 
-/** Whether the caller reads and writes the references of `subject` as its own subjects, and not as those of that subject's context. */
+/**
+ * Returns whether the subject names in the references of `subject` must be translated for this caller. If so, the caller names them like
+ * its own subjects, and not relative to the context of `subject`.
+ */
 export function translatesReferences({ names, namesContext }: RouteRequest, subject: string): boolean {
   return names.member !== undefined || (!namesContext && names.isInTenantContext(subject));
 }
@@ -56,14 +59,14 @@ const MIN_MISTYPED_LENGTH = 5;
  */
 const MAX_BODY_VALUES = 100_000;
 
-/** Client libraries write these for a parameter that was not set. */
+/** The values that client libraries send for a query parameter that was not set. */
 const ABSENT = /^(?:|null|undefined|none)$/i;
 
 export function getText({ query }: RouteRequest, name: string): string | undefined {
   return query.get(name) || undefined;
 }
 
-/** Python writes "True". */
+/** Reads a boolean query parameter. Case is ignored, because Python's client writes "True". */
 export function getFlag({ query }: RouteRequest, name: string): boolean {
   const text = query.get(name)?.toLowerCase() ?? "";
   if (text === "true" || text === "false" || ABSENT.test(text)) return text === "true";
@@ -86,7 +89,10 @@ export function getVersionName({ parameter }: RouteRequest): VersionName {
   throw new RegistryError("INVALID_VERSION", `The specified version ${quote(parameter)} is not a valid version id. ${allowed}`);
 }
 
-/** An unknown name is ignored, because newer clients send more. One that is almost a known name is a mistake. Throws a RegistryError. */
+/**
+ * Throws a RegistryError if one of `names` is almost a known name, and so probably a typo. Other unknown names are ignored, because newer
+ * clients send more of them.
+ */
 export function refuseMistyped(what: string, names: Iterable<string>, known: readonly string[], code: ErrorName = "BAD_REQUEST"): void {
   for (const name of names) {
     const meant = known.includes(name) || name.length < MIN_MISTYPED_LENGTH ? undefined : findMistypedKey(name, known);
@@ -121,7 +127,7 @@ export function parseBody<Shape extends z.ZodObject>({ body }: RouteRequest, sha
   throw new RegistryError(code, `Invalid ${issue?.path.length ? quote(issue.path.join(".")) : "body"}: ${issue?.message.slice(0, 300)}.`);
 }
 
-/** Throws a RegistryError. */
+/** Throws a RegistryError if a response of `sizeBytes` exceeds the request's size limit. */
 export function expectRoom({ roomBytes }: RouteRequest, sizeBytes: number): void {
   if (sizeBytes <= roomBytes) return;
   const remedy = "Request parts of a list with the parameters offset and limit, and a schema without the parameter format.";

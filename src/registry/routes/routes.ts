@@ -21,7 +21,7 @@ const ROOT_ROUTES: Routes = {
     id: "",
   }),
   "GET /v1/metadata/version": ({ release }) => release,
-  // An import asks for the tenants, so that it leaves their subjects and settings alone.
+  // // A command that imports schemas from another registry asks for the tenants, so that it leaves their subjects and settings alone.
   "GET /v1/metadata/tenants": ({ permissions, names }) => {
     permissions.demandCluster("import schemas");
     return names.listTenants();
@@ -52,7 +52,7 @@ function decodeSegment(segment: string): string {
   }
 }
 
-/** `home` is the caller's default context. Throws a RegistryError. */
+/** Finds the handler for a request, and extracts the path's parameters. `home` is the caller's default context. Throws a RegistryError. */
 function findRoute(method: string, path: string, home: string) {
   const all = splitPath(path).map(decodeSegment);
   const named = all[0] === "contexts" && all.length > 2 ? all[1] : undefined;
@@ -65,7 +65,7 @@ function findRoute(method: string, path: string, home: string) {
   if (route === undefined && fitting.length > 0) {
     throw new RegistryError("METHOD_NOT_ALLOWED", `HTTP 405 Method Not Allowed. Use ${fitting.map((each) => each.method).join(" or ")}.`);
   }
-  // Serializers ask for /associations, and go on after this response.
+  // // An unknown path gets 404. Serializers ask for /associations, which Weir does not have, and continue after this response.
   if (route === undefined) {
     const remedy = all[0] === "registry" ? ". The registry's URL has one /registry too many. Its own listener serves it at the root." : "";
     throw new RegistryError("NO_SUCH_ROUTE", `HTTP 404 Not Found${remedy}`);
@@ -76,7 +76,10 @@ function findRoute(method: string, path: string, home: string) {
   return { run: route.run, context, namesContext, written, parameter };
 }
 
-/** Rejects with a RegistryError or a Trouble. `subject` is as in `Written`. */
+/**
+ * Runs one request of the REST API. For a look-up by id, the result's `subject` is the one whose permissions allowed the read. Rejects with
+ * a RegistryError or a Trouble.
+ */
 export async function answerRequest(
   { method, target, body, caller, roomBytes, hasStoredNames }: RegistryCall,
   { authorizer, config, clock, logger, getDecoder, metadata, release }: RegistryOptions,

@@ -17,7 +17,10 @@ const Int32 = z.preprocess(
   z.int().min(-1).max(MAX_INT32),
 );
 const Name = z.string().min(1).max(1000);
-/** `../work/contract-shapes.ts` checks it before it is stored. A look-up must also find what an earlier release has accepted. */
+/**
+ * The `metadata` or `ruleSet` of a request. Any object is accepted here, because a look-up must also find what an earlier release has
+ * stored. `../work/contract-shapes.ts` validates it before it is stored.
+ */
 const ContractPart = z.looseObject({}).nullish();
 const EntityType = z.preprocess((type) => (typeof type === "string" ? type.toLowerCase() : type), z.enum(ENTITY_TYPES));
 const Tags = z
@@ -56,14 +59,20 @@ function toChanges(action: TagChange["action"], tags: z.output<typeof Tags>): Ta
   return (tags ?? []).map(({ schemaEntity, tags }) => ({ action, ...schemaEntity, tags }));
 }
 
-/** The caller must be allowed to read the references, because a rejection may quote them. */
+/**
+ * Applies tag changes to a schema's text. The caller must be allowed to read the schema's references, because an error message may quote
+ * them.
+ */
 async function changeTags(request: RouteRequest, subject: string, content: SchemaContent, changes: readonly TagChange[]) {
   if (changes.length === 0) return content;
   const { given } = await Candidate.open(request, subject, content, false);
   return { ...content, text: await askDecoder(request.getDecoder().changeTags(toSource(request.state, subject, given), changes)) };
 }
 
-/** A request without a schema changes the contract or the tags of the latest version. Rejects with a RegistryError. */
+/**
+ * Parses the body of a request that registers or looks up a schema. A request without a schema changes the metadata, rules or tags of the
+ * latest version. Rejects with a RegistryError.
+ */
 export async function readRegistration(request: RouteRequest, subject: string): Promise<Registration> {
   const { state, getDecoder, names } = request;
   if (!request.permissions.may("read", subject)) request.permissions.demandInside(subject);

@@ -14,15 +14,21 @@ import { getFlag, getText, type RouteRequest, type Routes, Written, writeList } 
 import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showSubject, showVersion } from "./show-schema.ts";
 
 interface Found {
-  /** These versions all have the same schema. */
+  /** The subject versions that have the requested id or GUID. They all have the same schema. */
   readonly versions: readonly Version[];
   /** A version that the caller may read. */
   readonly first: Version;
-  /** The subject by whose permissions the caller may read it. It is undefined if the response may change without a deletion. */
+  /**
+   * The subject whose permissions let the caller read the schema. The response may be cached for that subject's readers. It is undefined if
+   * the response must not be cached, because it may change without a deletion.
+   */
   readonly lastingBy: string | undefined;
 }
 
-/** The parameter `subject` chooses the context. If it names none, the id may be of any context that has that subject. */
+/**
+ * Finds the schema with the id in the request's path. The query parameter `subject` chooses the context. If it names no context, the id may
+ * be of any context that has that subject.
+ */
 function findById(request: RouteRequest): Found {
   const { state, parameter, names } = request;
   const all = /^\d{1,10}$/.test(parameter) ? state.findById(Number(parameter)) : [];
@@ -36,7 +42,7 @@ function findById(request: RouteRequest): Found {
   const inContext = (context: string): readonly Version[] => all.filter(({ subject }) => getContext(subject) === context);
   const versions = inContext(getContext(qualify(named, request.context)));
   const hasName = ({ subject }: Version): boolean => named === "" || splitSubject(subject).name === splitSubject(named).name;
-  // Imported contexts may each have this id, for different schemas.
+  // // Search the other contexts only if this one lacks the subject. Imported contexts may each use this id for a different schema.
   const maySearch = !versions.some(hasName) && !namesContext;
   const other = maySearch ? all.find((each) => hasName(each) && (named === "" || !names.isInTenantContext(each.subject))) : undefined;
   if (other === undefined) return expectReadable(request, versions, hasName);
@@ -44,14 +50,14 @@ function findById(request: RouteRequest): Found {
 }
 
 /**
- * Finds an id in a tenant. A member sees no schema outside it. Other callers may write a tenant's topic with schemas that belong to no
- * tenant.
+ * Finds a schema id among a tenant's schemas. The tenant's users see no schema outside it. Other callers also find schemas that belong to
+ * no tenant, because they may write those to the tenant's topics.
  */
 function findForTenant(request: RouteRequest, all: readonly Version[], tenant: string, meant: string): Found {
   const { names } = request;
   const own = all.filter((each) => names.findTenantOfVersion(each) === tenant);
   const usable = own.length > 0 || names.member !== undefined ? own : all.filter((each) => names.findTenantOfVersion(each) === undefined);
-  // After "not found", clients ask again without the subject.
+  // // Respond with 403 and not 404, because after "not found" clients ask again without the subject.
   if (usable.length === 0 && all.length > 0 && names.member === undefined) {
     throw new RegistryError("FORBIDDEN", `Schema ${request.parameter} belongs to another tenant than subject ${quote(meant)}.`);
   }
@@ -66,8 +72,8 @@ const isShared = (request: RouteRequest, version: Version): boolean =>
   request.names.isOfOwner(version.subject) && findReadingRight(request, [version]) !== undefined;
 
 /**
- * Finds the schema for a record of another tenant's topic. After "not found", a client would ask again without the subject, and might get
- * its own schema.
+ * Finds the schema for a record of a topic that another tenant shares with the caller. It fails with 403 and not 404. After "not found", a
+ * client would ask again without the subject, and might get its own tenant's schema with that id.
  */
 function findShared(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
@@ -79,17 +85,19 @@ function findShared(request: RouteRequest, all: readonly Version[], meant: strin
   throw new RegistryError("FORBIDDEN", `Schema ${quote(parameter)} is not shared with the tenant ${names.member}. ${remedy}`);
 }
 
-/** Whether the caller reads `version` by an accepted grant. */
+/** Returns whether the caller may read `version` because another tenant has shared its topic, and the caller's tenant has accepted that. */
 function isAccepted(request: RouteRequest, version: Version): boolean {
   const subject = request.names.isOfOwner(version.subject) ? findReadingRight(request, [version]) : undefined;
   return subject !== undefined && request.names.isAccepted(subject);
 }
 
 /**
- * Finds an id for a member that reads shared topics. Imports keep their ids, so one id may stand for a schema of its own and for another
- * one of an owner. Only the subject tells which is meant. An offered grant counts only for an id that the member would otherwise not find.
+ * Finds a schema id for a tenant's user with whom other tenants share topics. Imported schemas keep their ids, so one id may stand for
+ * different schemas in the user's tenant and in a sharing one. Only the subject tells which is meant. A share that was offered but not
+ * accepted counts only for an id that the user would otherwise not find.
  *
- * The subject of a topic that is not shared does not count. One of RecordNameStrategy does, because a shared record may have its id.
+ * In a sharing tenant, the subject of a topic that is not shared does not count. A subject of RecordNameStrategy does, because a shared
+ * record may have its id.
  */
 function findForReader(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
@@ -111,7 +119,10 @@ function findForReader(request: RouteRequest, all: readonly Version[], meant: st
   return own.length > 0 && owners.length === 0 ? found : { ...found, lastingBy: undefined };
 }
 
-/** An offered grant counts only for a GUID that the caller could otherwise not read. */
+/**
+ * Finds the schema with the GUID in the request's path. Topics that another tenant has offered to share, without that being accepted, count
+ * only if the caller could otherwise not read the schema.
+ */
 function findByGuid(request: RouteRequest): Found {
   const all = request.state.findByGuid(request.parameter.toLowerCase());
   const isOwn = ({ subject }: Version): boolean => !request.names.isOutside(subject);
@@ -124,7 +135,7 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
   const name = /^[\w-]{1,40}$/.test(request.parameter) ? request.parameter : quote(request.parameter);
   const [first] = all;
   if (first === undefined) throw new RegistryError("SCHEMA_NOT_FOUND", `Schema ${name} not found`);
-  // Another registry may have given one id to different schemas.
+  // // Keep only the versions with the same schema as the first, because another registry may have given one id to different schemas.
   const versions = all.filter(({ digest, content }) => digest === first.digest || Bun.deepEquals(content, first.content));
   const rank = (version: Version): number => 2 * Number(isPreferred(version)) + Number(isLive(version));
   for (const version of versions.sort((left, right) => rank(right) - rank(left))) {
@@ -135,7 +146,7 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
   return { versions: all, first, lastingBy: undefined };
 }
 
-/** `where` has further fields of the response. */
+/** Builds the response to a look-up by id or GUID. `where` has further fields of the response. */
 async function writeSchema(request: RouteRequest, { first, lastingBy }: Found, where: object): Promise<Written> {
   const shown = { ...where, ...(await showAsAsked(request, first)) };
   if (getFlag(request, "fetchMaxId")) return new Written(JSON.stringify({ ...shown, maxId: findHighestId(request) }));
@@ -212,7 +223,8 @@ export const SCHEMA_ROUTES: Routes = {
   "GET /contexts": listContexts,
   "DELETE /contexts/:context": (request) => {
     const context = toContext(request.parameter);
-    // Only a broker that deletes a tenant sends this request. A leader of an earlier release deletes the settings of the context alone.
+    // // Only a broker that deletes a tenant sends `recursive`, to delete the settings of the tenant's subjects too. A leader of an earlier
+    // release deletes only the settings of the context.
     const isOfTenant = request.permissions.isBroker && getFlag(request, "recursive");
     return isOfTenant ? deleteTenantSettings(request, context.slice(1)) : deleteContext(request, context);
   },

@@ -1,4 +1,7 @@
-/** The registry's routes below /config and /mode. Without a subject they apply to the registry, or the path's or tenant's context. */
+/**
+ * The registry's routes below /config and /mode. Without a subject they apply to the context in the path, to the context of the caller's
+ * tenant, or else to the whole registry.
+ */
 
 import { z } from "zod";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
@@ -23,7 +26,7 @@ const UNSUPPORTED = { validateNewSchemas: z.unknown().optional(), aliasForDeks: 
 const ConfigBody = z.object({
   ...UNSUPPORTED,
   compatibility: Level,
-  /** This is the name that a GET response uses. */
+  /** A GET response calls the setting `compatibilityLevel`, so that name is accepted too. */
   compatibilityLevel: Level,
   compatibilityPolicy: z.preprocess(toUpperCase, z.enum(POLICIES, `it must be one of ${POLICIES.join(", ")}`).nullish()),
   normalize: z.boolean().nullish(),
@@ -45,7 +48,10 @@ const NOT_SET = {
 
 const isContext = (subject: string): boolean => splitSubject(subject).name === "";
 const isWithin = (subject: string, scope: string): boolean => scope === GLOBAL_SCOPE || getContext(subject) === getContext(scope);
-/** Whether the scope is the whole registry for this caller. That always has settings. */
+/**
+ * Whether the request is about the whole registry as this caller sees it. For a tenant's user, that is the tenant's context. This level
+ * always has settings to show.
+ */
 const isRoot = ({ subject, names }: RouteRequest): boolean => subject === qualify("", names.home);
 const nameScope = (subject: string): string => (subject === "" ? "the registry" : quote(subject));
 
@@ -55,7 +61,9 @@ function demandChange({ permissions, subject }: RouteRequest): void {
   checkSubject(subject, true);
 }
 
-/** `inForce` is the effective value, including what the subject inherits. */
+/**
+ * Handles a GET of a subject's or context's configuration or mode. `inForce` is the effective value, including what the subject inherits.
+ */
 function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject): JsonObject {
   const { state, permissions, subject } = request;
   if (isContext(subject)) permissions.demandInside(subject);
@@ -68,7 +76,8 @@ function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject):
 }
 
 /**
- * A table shows the schemas of an alias without a check of permissions. So an alias out of a tenant needs the permission to read them.
+ * Returns the stored form of a new alias, and checks the permission for its target. An alias that leads out of a tenant needs the
+ * permission to read its target, because Iceberg tables follow aliases without checking permissions.
  */
 function readAlias(request: RouteRequest, written: string): string {
   const { names, permissions, state, subject } = request;
@@ -79,7 +88,7 @@ function readAlias(request: RouteRequest, written: string): string {
   return alias;
 }
 
-/** Fields that the request does not name keep their values, and null removes one. */
+/** Handles PUT /config. Fields that the request does not name keep their values, and null removes one. */
 function putConfig(request: RouteRequest): Promise<JsonObject> {
   const { state, subject } = request;
   demandChange(request);
@@ -89,7 +98,8 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
   const changes: Record<string, unknown> = {};
   for (const [name, value] of Object.entries({ compatibilityLevel: level, ...rest })) {
     if (value === undefined) continue;
-    // A script may send back what GET has shown, with the settings of an adopted registry.
+    // // An unsupported setting is accepted if its value is unchanged. A script may send back a GET response, which has the settings that
+    // Weir took over from another registry.
     if (Object.hasOwn(UNSUPPORTED, name) && value !== null && !Bun.deepEquals(value, inForce[name])) {
       throw new RegistryError("INVALID_COMPATIBILITY_LEVEL", `Weir does not support the setting ${name}. Leave it out.`);
     }
@@ -109,7 +119,7 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
     expectWritable(state, subject);
     const value = { ...state.getSetting("CONFIG", subject), ...changes };
     for (const name of Object.keys(changes)) if (changes[name] === null) delete value[name];
-    // The settings of a context are one record, and must stay changeable.
+    // // A tenant's size limit does not apply to the settings of a context. They are only one record, and must stay changeable.
     const isGrowing = JSON.stringify(value).length > JSON.stringify(state.getSetting("CONFIG", subject) ?? {}).length;
     if (isGrowing && !isContext(subject)) expectTenantNotFull(request, subject);
     await write([{ kind: "CONFIG", subject, value: Object.keys(showSetting(value)).length === 0 ? null : value }]);
@@ -122,7 +132,7 @@ function putMode(request: RouteRequest): Promise<JsonObject> {
   const { state, subject } = request;
   demandChange(request);
   const { mode } = parseBody(request, ModeBody, "INVALID_MODE");
-  // An import takes ids, which all subjects share.
+  // // The mode IMPORT needs a cluster permission, because an import chooses schema ids, which all subjects share.
   if (mode === "IMPORT") request.permissions.demandCluster("set the mode IMPORT");
   const isForced = getFlag(request, "force");
   return request.change(async ({ write }) => {

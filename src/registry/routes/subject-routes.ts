@@ -25,7 +25,10 @@ const show = async (request: RouteRequest, version: Version) => ({
   ...(await showAsAsked(request, version)),
 });
 
-/** A subject that is named without a context, and that the default context lacks, may be in another one. */
+/**
+ * Returns the subjects that the request may mean. If it names no context and the default context lacks the subject, those are the subjects
+ * of that name in other contexts.
+ */
 function listMeantSubjects(request: RouteRequest): string[] {
   const subject = getSubject(request);
   const others = request.namesContext || subject !== request.subject ? [] : listNamesakes(request, subject, getFlag(request, "deleted"));
@@ -71,7 +74,10 @@ async function retag(request: RouteRequest): Promise<unknown> {
   return show(request, await register(request, await readRetagging(request, base)));
 }
 
-/** A serializer that registers nothing looks up its references too, and may have the permission only through them. */
+/**
+ * Handles POST /subjects/:subject, which finds the version that has a given schema. The caller may also be allowed to read a version only
+ * because a readable schema refers to it. A serializer that registers nothing looks up its references in this way.
+ */
 async function lookUp(request: RouteRequest): Promise<unknown> {
   const { state, permissions } = request;
   const subjects = listMeantSubjects(request);
@@ -85,7 +91,7 @@ async function lookUp(request: RouteRequest): Promise<unknown> {
       const found = await findVersion(request, await readCandidate(request, subject), versions, "look-up");
       if (found !== undefined) return await show(request, found);
     } catch (error) {
-      // Its references may exist only in the next context.
+      // // Try the subject of the next context, because the schema's references may exist only there.
       if (!(error instanceof RegistryError)) throw error;
       refusal ??= error;
     }
@@ -100,7 +106,7 @@ function findByMetadata(request: RouteRequest): Promise<unknown> {
   const versions = expectVersions(request.state, subject, getFlag(request, "deleted"));
   const find = (read: (text: string) => string): Version | undefined =>
     versions.findLast(({ content }) => keys.every((key, index) => getProperty(content, read(key)) === read(values[index] ?? "")));
-  // Python's client encodes keys and values twice.
+  // // Try again with the query decoded once more, because Python's client encodes keys and values twice.
   const found = find(String) ?? find(unescapeQuery);
   if (found === undefined) throw new RegistryError("SCHEMA_NOT_FOUND", "Schema not found");
   return show(request, found);
@@ -117,13 +123,16 @@ function listReferrers(request: RouteRequest): Promise<Written> {
   );
 }
 
-/** Without a version this is the check of a registration, which a schema passes if the subject has it already. */
+/**
+ * Handles a compatibility test. Without a version in the path, it runs the check that a registration would. A schema passes that check if
+ * the subject has it already.
+ */
 async function testCompatibility(request: RouteRequest): Promise<unknown> {
   const { state, permissions, parameter } = request;
   const subject = getSubject(request);
   permissions.demand("read", subject);
   const live = state.getVersions(subject).filter(isLive);
-  // Pipelines ask this before the first registration too.
+  // // "latest" of a subject without versions is no error, because CI pipelines test a schema before its first registration too.
   const isOfAll = parameter === "" || (getVersionName(request) === "latest" && live.length === 0);
   const only = isOfAll ? undefined : expectVersion(state, subject, getVersionName(request), false);
   const candidate = await readCandidate(request, subject);

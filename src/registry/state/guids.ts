@@ -4,7 +4,10 @@ import { isObject, type JsonObject } from "../../base/text/json.ts";
 import { getContext } from "../../schema/subject-names.ts";
 import { RULE_DEFAULTS, RULE_LISTS, type SchemaContent } from "./stored-records.ts";
 
-/** Computes Weir's own hash. In another context the same references name other schemas, so the context of `subject` counts then. */
+/**
+ * Computes Weir's own hash of a schema. If the schema has references, the context of `subject` is hashed too, because the same references
+ * name other schemas in another context.
+ */
 export function digestContent(subject: string, { type, text, references, metadata, ruleSet }: SchemaContent): string {
   const context = references.length === 0 ? undefined : getContext(subject);
   return toUuid(

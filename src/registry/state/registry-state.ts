@@ -23,7 +23,7 @@ import {
 /** One version of a subject. */
 export interface Version extends SchemaValue {
   readonly subject: string;
-  /** The result of `tryReadSubjectTenant`. `TenantSubjects` says whether that tenant exists and has the subject. */
+  /** The tenant name that the subject's name implies, if any. `TenantSubjects` says whether that tenant exists and has the subject. */
   readonly tenantName: string | undefined;
   readonly version: number;
   readonly guid: string;
@@ -45,7 +45,10 @@ export function toStoredValue({ id, guid, hasStoredGuid, content, isDeleted, unk
 const NONE: readonly Version[] = [];
 const VERSION_OVERHEAD_BYTES = 500;
 
-/** Most keys have one version, and a few have thousands. A set for each key would double the registry's memory. */
+/**
+ * A map from a key to versions. Most keys have one version, which is stored directly, and a few have a set of thousands. A set for each key
+ * would double the registry's memory.
+ */
 class VersionIndex<Key> {
   readonly #map = new Map<Key, Version | Set<Version>>();
 
@@ -97,7 +100,10 @@ export class RegistryState {
   /** The versions that have references, by the version that they refer to. */
   readonly #referrers = new VersionIndex<string>();
   readonly #settings = { CONFIG: new Map<string, JsonObject>(), MODE: new Map<string, JsonObject>() };
-  /** Maps a key as Weir writes it to the other spellings under which the topic has it, in Latin-1. Log compaction compares bytes. */
+  /**
+   * Maps a record key, as Weir writes it, to the other spellings of the same JSON that `_schemas` has, in Latin-1. Log compaction compares
+   * bytes, so a deletion needs a tombstone for each.
+   */
   readonly #otherKeys = new Map<string, readonly string[]>();
 
   /** Returns the versions oldest first, including the soft-deleted ones. */
@@ -109,12 +115,15 @@ export class RegistryState {
     return this.getVersions(subject).findLast((each) => each.version === version);
   }
 
-  /** Searches all contexts. */
+  /** Returns the versions with this schema id, in all contexts. */
   findById(id: number): readonly Version[] {
     return this.#byId.get(id);
   }
 
-  /** An earlier release gave out the digest of a version without a stored GUID, so records may carry either. */
+  /**
+   * Returns the versions with this GUID. For a version without a stored GUID, an earlier release returned Weir's own hash (`digest`) as the
+   * GUID. So produced records may carry either, and both are matched.
+   */
   findByGuid(guid: string): readonly Version[] {
     const all = this.#byGuid.get(guid);
     const own = all.filter((each) => each.guid === guid);
@@ -133,7 +142,7 @@ export class RegistryState {
     return subjects.filter((subject) => this.#subjects.has(subject)).sort();
   }
 
-  /** A reference without a context is in the context of the subject `from`. */
+  /** Returns the version that a schema of the subject `from` refers to. A reference without a context is in the context of `from`. */
   findReferenced(from: string, { subject, version }: Reference): Version | undefined {
     const qualified = qualify(subject, getContext(from));
     return version === -1 ? this.getVersions(qualified).findLast(({ isDeleted }) => !isDeleted) : this.getVersion(qualified, version);
@@ -163,8 +172,8 @@ export class RegistryState {
   }
 
   /**
-   * Returns the records that store `record`. A deletion has one for each form of its key, or log compaction would let an older value
-   * return.
+   * Encodes `record` for `_schemas`. A deletion becomes one tombstone for each spelling of its key, or log compaction would let an older
+   * value return.
    */
   encode(record: StoredRecord): PlainRecord[] {
     const [key, value] = [formatKey(record), formatValue(record)];
@@ -173,7 +182,7 @@ export class RegistryState {
     return [...others, Buffer.from(key)].map((bytes) => ({ key: bytes, value: null }));
   }
 
-  /** Throws a DecodeError, and changes nothing then. */
+  /** Applies one record of `_schemas` to the state. If the record is invalid, it throws a DecodeError and changes nothing. */
   replay({ key, value }: PlainRecord): void {
     if (key === null) throw new DecodeError("the record has no key");
     const keyText = asBuffer(key).toString();
@@ -278,7 +287,7 @@ export class RegistryState {
     else this.#contexts.set(context, count);
   }
 
-  /** `scope` is a subject or a context. */
+  /** Removes the soft-deleted versions of `scope`, which is a subject or a context. */
   #clear(scope: string): void {
     const { context, name } = splitSubject(scope);
     const subjects = name === "" ? [...this.#subjects.keys()].filter((subject) => getContext(subject) === context) : [scope];
@@ -292,7 +301,8 @@ export class RegistryState {
     this.#byId[change](version.id, version);
     this.#byGuid[change](version.digest, version);
     if (version.guid !== version.digest) this.#byGuid[change](version.guid, version);
-    // When an earlier release soft-deleted a version of another registry, it stored the digest in place of that registry's GUID.
+    // // Also index a deleted version by the GUID that Confluent's registry computes. When an earlier release soft-deleted a version of
+    // another registry, it stored Weir's own hash in place of that GUID.
     else if (version.isDeleted) this.#byGuid[change](computeContentGuid(version.content), version);
     for (const reference of version.content.references) {
       this.#referrers[change](nameVersion(qualify(reference.subject, getContext(version.subject)), reference.version), version);

@@ -10,8 +10,11 @@ export interface Change {
 }
 
 export interface RegistryStore {
-  /** Holds every change that was answered before the request arrived. */
+  /** The registry's content. It includes every change that was acknowledged before the request arrived. */
   readonly state: RegistryState;
-  /** Runs `plan` when all earlier changes have ended. Until it ends, only it changes `state`. Rejects with a RegistryError or a Trouble. */
+  /**
+   * Runs `plan` when all earlier changes have ended. While `plan` runs, nothing else changes `state`. Rejects with a RegistryError or a
+   * Trouble.
+   */
   change<Result>(plan: (change: Change) => Promise<Result>): Promise<Result>;
 }

@@ -1,7 +1,7 @@
 /**
  * The compatibility level, mode and other settings in force for a registry subject. Each is the subject's own, else that of its context,
- * else that of `:.__GLOBAL:`, else that of the whole registry. The default context has no settings but those of the whole registry, so
- * there these come before `:.__GLOBAL:`.
+ * else that of `:.__GLOBAL:`, else that of the whole registry. The settings of the whole registry also serve as those of the default
+ * context. So for a subject in the default context they take precedence over `:.__GLOBAL:`.
  */
 import type { JsonObject } from "../../base/text/json.ts";
 import { GLOBAL_SCOPE, LEVELS, type Level, MODES, type Mode } from "../../protocol/registry-request.ts";
@@ -30,7 +30,7 @@ export function getConfig(state: RegistryState, subject: string): JsonObject & {
   return { ...config, compatibilityLevel: LEVELS.find((level) => level === config.compatibilityLevel) ?? DEFAULT_LEVEL };
 }
 
-/** A mode that only another registry knows is taken as READONLY. */
+/** Returns the mode in force for the subject. A mode that only another registry knows is treated as READONLY. */
 export function getMode(state: RegistryState, subject: string): Mode {
   if (listScopes(subject).some((scope) => state.getSetting("MODE", scope)?.mode === "READONLY_OVERRIDE")) return "READONLY_OVERRIDE";
   const { mode = "READWRITE" } = inherit(state, "MODE", subject);

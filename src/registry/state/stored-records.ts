@@ -72,7 +72,7 @@ export function formatValue(record: StoredRecord): string | null {
   return JSON.stringify({ subject, version, id, guid, ...showContent(content), deleted: isDeleted, ...unknownFields });
 }
 
-/** The fields are the same in the topic and in the REST API. */
+/** Returns a schema's JSON fields, which are the same in `_schemas` and in the REST API. */
 export function showContent({ type, text, references, metadata, ruleSet }: SchemaContent) {
   return {
     schemaType: type === "AVRO" ? undefined : type,
@@ -130,10 +130,10 @@ function parseObject(text: string, what: string): JsonObject {
   return value;
 }
 
-/** `JSON.parse` takes any depth, but `JSON.stringify` does not. */
+/** Returns whether the value is nested more than `levels` deep. `JSON.parse` accepts any depth, but `JSON.stringify` does not. */
 export function isTooDeep(value: unknown, levels = MAX_DEPTH): boolean {
   if (typeof value !== "object" || value === null) return false;
-  // Object.values takes a second for an array of a million items.
+  // // Arrays are not passed to Object.values, which takes a second for a million items.
   return levels === 0 || (Array.isArray(value) ? value : Object.values(value)).some((inner) => isTooDeep(inner, levels - 1));
 }
 

@@ -5,7 +5,10 @@ import type { SchemaId } from "../../schema/wire-format.ts";
 const MAX_IDS = 100_000;
 
 export class AcceptedIds {
-  /** When each id was confirmed, by the monotonic clock. The ids are grouped by the scope of a demand, oldest first. */
+  /**
+   * When the registry last confirmed each id, by the monotonic clock. The ids are grouped by `SchemaDemand.scope`, which identifies a
+   * topic's keys or values. The group that was updated longest ago comes first.
+   */
   readonly #scopes = new Map<string, Map<SchemaId, number>>();
   #size = 0;
 
@@ -25,7 +28,7 @@ export class AcceptedIds {
       this.#scopes.delete(scope);
     }
     const ids = this.#scopes.get(demand.scope) ?? new Map<SchemaId, number>();
-    // The scopes of deleted topics stay in front, and are removed first.
+    // // Move the group to the end of the map. The groups of deleted topics thus stay in front, and are evicted first.
     this.#scopes.delete(demand.scope);
     this.#scopes.set(demand.scope, ids.set(id, confirmedMs));
     this.#size += 1;

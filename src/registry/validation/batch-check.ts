@@ -1,10 +1,11 @@
 /**
  * Checks that each record of a batch names a schema that is registered under its topic's subject. It runs at the partition's leader.
  *
- * A permanent deletion voids all accepted ids at once. A soft deletion, a changed alias and the changes of another registry leave no note in
- * the metadata log, so each id is also confirmed again after a time. It stays accepted if the registry does not answer then.
+ * A permanent deletion clears the cache of accepted ids at once. A soft deletion, a changed alias and the changes of another registry are
+ * not recorded in the metadata log, so each id is also confirmed again after a time. It stays accepted if the registry does not respond
+ * then.
  *
- * Neighbours: `api/produce/schema-demands.ts` calls it, and `id-route.ts` answers it at the owner of `_schemas`.
+ * `api/produce/schema-demands.ts` calls this check, and `id-route.ts` answers its look-ups at the leader of `_schemas`.
  */
 import type { Clock } from "../../base/clock.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -40,10 +41,16 @@ export interface TryAgain {
 
 /** The age from which an id in use is confirmed again in the background. */
 export const REFRESH_MS = 30_000;
-/** The maximum age of a confirmation. An id with an older one was not in use, and its batch waits for a new confirmation. */
+/**
+ * The maximum age of the registry's confirmation of a schema id. Ids in use are refreshed sooner. A batch with an id that was confirmed
+ * longer ago waits for a new confirmation.
+ */
 const TRUSTED_MS = 60_000;
 export const RECONFIRM_WITHIN_MS = 500;
-/** The maximum number of ids that are looked up for one batch. Its retry finds these accepted, and continues with the next ones. */
+/**
+ * The maximum number of schema ids that are looked up for one batch. A batch with more gets a retriable error. The producer's retry finds
+ * these ids cached, and continues with the next ones.
+ */
 const MAX_UNVERIFIED = 1_000;
 const MAX_RECORD_ERRORS = 1_000;
 const NO_BODY = new Uint8Array();
@@ -53,7 +60,7 @@ export class BatchCheck {
   readonly #options: BatchCheckOptions;
   readonly #lookUps: IdLookups;
   #accepted = new AcceptedIds();
-  /** The topic id of `_schemas` and the count of purges for which `#accepted` is valid. */
+  /** The topic id of `_schemas`, and the count of permanent deletions, for which the cache `#accepted` is valid. */
   #topicId: string | undefined;
   #purges = 0;
 
@@ -66,7 +73,10 @@ export class BatchCheck {
     return this.#accepted.size;
   }
 
-  /** Returns undefined if all ids are known to be registered. `batch` has passed `validateFramedBatch`. */
+  /**
+   * Checks a batch against the cache. Returns undefined if all its schema ids are known to be registered, a rejection if a record has no
+   * id, and otherwise the ids to look up. `batch` must have passed `validateFramedBatch`.
+   */
   check(batch: Uint8Array, demands: readonly SchemaDemand[]): BatchRefusal | readonly UnverifiedId[] | undefined {
     const records = openRecords(batch, this.#options.decompress);
     const accepted = this.#getAccepted();
@@ -104,7 +114,8 @@ export class BatchCheck {
       if (verdict.kind === "accepted") continue;
       if (verdict.kind === "refused") return refuseRecords(openRecords(batch, decompress), demand, id, () => verdict.message);
       if (!wasAccepted()) return { kind: "unavailable", message: `Schema id ${id} cannot be checked now. ${verdict.message}` };
-      // Later batches do not wait, and the request is repeated in the background.
+      // // The registry is unavailable, so keep accepting an id that it has confirmed before. Later batches then do not wait, and repeat
+      // the look-up in the background.
       this.#accepted.set(demand, id, clock.monotonicMs() - REFRESH_MS);
     }
     if (unverified.length <= MAX_UNVERIFIED) return undefined;
@@ -124,7 +135,8 @@ export class BatchCheck {
 
   async #ask(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const { registry, clock, lookUps } = this.#options;
-    // If a permanent deletion comes in between, the response goes into a cache that is no longer used.
+    // // Take the cache before the look-up. If a schema is permanently deleted meanwhile, the outdated response then goes into a cache that
+    // is no longer used.
     const accepted = this.#getAccepted();
     const askedMs = clock.monotonicMs();
     if (askedMs - (accepted.getConfirmedMs(demand, id) ?? Number.NEGATIVE_INFINITY) < REFRESH_MS) return ACCEPTED;
@@ -144,7 +156,7 @@ function describeMissing({ topicName, part }: SchemaDemand, isInHeader: boolean)
   return `${found}, and topic ${topicName} has confluent.${part}.schema.validation=true. Write it with a serializer for a schema registry.`;
 }
 
-/** Names the records that have `refused` as their id. */
+/** Builds the rejection of a batch, with an error for each record whose schema id is `refused`. */
 function refuseRecords(
   records: Records,
   { part }: SchemaDemand,
@@ -160,8 +172,8 @@ function refuseRecords(
 }
 
 /**
- * `recordErrors` must not be empty. `mismatched` is the schema that the value of the first of them does not match, and null means the
- * latest schema.
+ * Builds the rejection of a batch from the errors of its records, of which there must be at least one. `mismatched` is the id of the schema
+ * that the first such record's value does not match. Null stands for the latest schema.
  */
 export function refuseBatch(recordErrors: readonly RecordError[], mismatched?: SchemaId | null): BatchRefusal {
   const { batchIndex, message } = recordErrors[0]!;

@@ -27,7 +27,10 @@ export class CheckRunner {
   readonly #decompress: Decompress;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #write: (response: Buffer) => void;
-  /** The digest of each schema, by scope and id. Scopes change often, and that must not make a schema compile again. */
+  /**
+   * The hash of each schema, by the request's scope and the schema id. Compiled schemas are cached by this hash, because scopes change
+   * often, and that must not make a schema compile again.
+   */
   readonly #digests = new BoundedMap<string, string>(MAX_KNOWN_IDS);
   readonly #checks = new LruCache<ValueCheck>(MAX_CACHED_CHARACTERS, { maxEntries: MAX_CACHED_SCHEMAS });
 
@@ -42,7 +45,8 @@ export class CheckRunner {
     const { task, schemas, records } = decodeRequest(request);
     const { scope, ids } = task as CheckTask;
     try {
-      // The cache may not hold all schemas of one batch.
+      // // Keep the schemas that came with this request in a map of their own, because the cache may be too small for all schemas of one
+      // batch.
       const sent = new Map<SchemaId, ValueCheck>();
       for (const [index, id] of ids.entries()) {
         sent.set(id, this.#learn(`${scope} ${id}`, schemas[index]!));
@@ -51,7 +55,7 @@ export class CheckRunner {
       const result = this.#check(records[0]!, (id) => sent.get(id) ?? this.#checks.get(this.#digests.get(`${scope} ${id}`) ?? ""));
       this.#write(encodeAnswer("value", JSON.stringify({ ...result, usedMs: this.#clock.monotonicMs() - startMs } satisfies BatchResult)));
     } catch (error) {
-      // The broker has decompressed the batch before, so only memory can be lacking.
+      // // The broker has already decompressed this batch once. So a decoding error here can only mean that this process is out of memory.
       this.#write(error instanceof DecodeError ? encodeAnswer("exhausted") : encodeFailure(error));
     }
   }
@@ -95,7 +99,7 @@ export class CheckRunner {
         if (!isInHeader) check!(bytes, restAt, valueEnd);
         else if (restAt === at + length) check!(bytes, valueAt, valueEnd);
         else {
-          // The header also has the message indexes of Protobuf.
+          // // For Protobuf, the header has the message indexes after the schema id. They belong in front of the value.
           const payload = Buffer.concat([bytes.subarray(restAt, at + length), bytes.subarray(valueAt, valueEnd)]);
           check!(payload, 0, payload.length);
         }

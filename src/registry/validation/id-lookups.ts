@@ -2,9 +2,9 @@
  * Looks up the schema ids of produced records in the schema registry.
  *
  * Invariants
- * - A verdict comes from a request that was sent after it was wanted. So a schema that was just registered is never rejected.
- * - A topic has one request under way. All who want the same id meanwhile share the next request for it.
- * - After a request that accepts no id, the topic's next one waits for a rate limiter. It allows all topics together 200 a second.
+ * - Each caller gets the result of a request that was sent after its call. So a schema that was just registered is never rejected.
+ * - A topic has one request in flight. All callers that want the same id meanwhile share the next request for it.
+ * - After a request whose id is not accepted, the topic's next one waits for a rate limiter. It allows all topics together 200 a second.
  */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -18,8 +18,8 @@ export type Verdict =
 const START_INTERVAL_MS = 5;
 const MAX_WAITING_IDS = 256;
 /**
- * The timeout of a look-up. While a request is older than this, the topic's batches do not wait, because each wait holds up all requests of
- * its connection.
+ * The timeout for looking up a schema id. While a topic's request to the registry is older than this, its other batches do not wait at all,
+ * because each wait holds up all requests of the producer's connection.
  */
 export const LOOKUP_TIMEOUT_MS = 3_000;
 
@@ -45,13 +45,16 @@ export class IdLookups {
   readonly #queues = new Map<string, TopicQueue>();
   #lastStartMs = 0;
 
-  /** `ask` never rejects. */
+  /** `ask` sends one look-up to the registry. It must never reject. */
   constructor(clock: Clock, ask: (demand: SchemaDemand, id: SchemaId) => Promise<Verdict>) {
     this.#clock = clock;
     this.#ask = ask;
   }
 
-  /** The request goes on after `withinMs`, so that the producer's retry finds its result. */
+  /**
+   * Looks up a schema id, and waits at most `withinMs` for the result. The request continues after that, so that the producer's retry finds
+   * its result.
+   */
   async lookUp(demand: SchemaDemand, id: SchemaId, withinMs: number): Promise<Verdict> {
     const verdict = this.enqueue(demand, id);
     const nowMs = this.#clock.monotonicMs();

@@ -31,7 +31,10 @@ import { askDecoder, toSource } from "../work/sources.ts";
 interface Question {
   readonly part: string | undefined;
   readonly strategy: string | undefined;
-  /** What comes before the part or the record's name in the topic's subjects. The first one is preferred, and is named in rejections. */
+  /**
+   * The possible beginnings of the topic's subjects, such as "orders-". They are followed by "key", "value" or a record's name. The first
+   * one is preferred, and is named in rejections.
+   */
   readonly prefixes: readonly string[];
   /** What comes before the record's name with RecordNameStrategy. */
   readonly scope: string;
@@ -49,7 +52,7 @@ function findUnder(request: RouteRequest, versions: readonly Version[], subjects
   return subjects.map((subject) => bySubject.get(resolve(request, subject))?.[0]).find(Boolean);
 }
 
-/** An imported schema may not parse. It has no names then. */
+/** Returns the full names of the schema's records. An imported schema may not parse, and the list is then empty. */
 async function listNames({ state, getDecoder }: RouteRequest, { subject, content }: Version): Promise<readonly string[]> {
   try {
     return await askDecoder(getDecoder().listNames(toSource(state, subject, content)));
@@ -61,7 +64,7 @@ async function listNames({ state, getDecoder }: RouteRequest, { subject, content
 
 /** Finds the version whose subject is one of the prefixes, followed by the name of its record. */
 async function findByName(request: RouteRequest, versions: readonly Version[], prefixes: readonly string[]): Promise<Version | undefined> {
-  // In each context an id stands for another schema.
+  // // Check each distinct schema separately, because one id may stand for a different schema in each context.
   for (const same of Map.groupBy(versions, ({ digest }) => digest).values()) {
     const subjects = (await listNames(request, same[0]!)).flatMap((name) => prefixes.map((prefix) => prefix + name));
     const found = findUnder(request, same, subjects);
@@ -112,7 +115,10 @@ async function showChosen(request: RouteRequest) {
   return { source, chosen: { name, message: picked.name } };
 }
 
-/** Every encoding rule replaces the payload. */
+/**
+ * Returns whether the schema has an enabled rule that makes its values unreadable for the broker. That is a rule that encrypts fields, or
+ * any encoding rule, because each of those replaces the payload.
+ */
 function isEncrypted({ content: { ruleSet } }: Version): boolean {
   const onFields = listRules(ruleSet, "domainRules").filter(({ type }) => String(type).toUpperCase().startsWith("ENCRYPT"));
   return [...onFields, ...listRules(ruleSet, "encodingRules")].some(({ disabled }) => disabled !== true);

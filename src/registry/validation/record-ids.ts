@@ -1,6 +1,6 @@
 /**
- * Finds the schema ids in the records of a batch. `schema/wire-format.ts` has their format. Readers disagree on which of several headers
- * with an id counts, so each one does here.
+ * Finds the schema ids in the records of a batch. `schema/wire-format.ts` has their format. A record may have several headers with an id,
+ * and deserializers disagree on which one counts. So all of them are checked.
  */
 import { assert } from "../../base/assert.ts";
 import { CODEC_NONE } from "../../partition/batch/batch-layout.ts";
@@ -19,7 +19,7 @@ export interface Records {
   readonly count: number;
 }
 
-/** `batch` has passed `validateFramedBatch`. */
+/** Returns the batch's records, decompressed if necessary. `batch` must have passed `validateFramedBatch`. */
 export function openRecords(batch: Uint8Array, decompress: Decompress): Records {
   const codec = batchAttributes(batch, 0) & COMPRESSION_MASK;
   const count = batchRecordCount(batch, 0);
@@ -28,8 +28,9 @@ export function openRecords(batch: Uint8Array, decompress: Decompress): Records 
 }
 
 /**
- * Skips records whose part is null. `visit` gets "undefined" for bytes that are no id, and must not walk records itself. `at` and `length`
- * are those of the header's value, or else of the part.
+ * Calls `visit` with the schema id of each record's key or value (`part`), and skips records in which that is null. The id is undefined if
+ * the bytes are not an id. `visit` must not iterate over records itself. `at` and `length` locate the header's value if the id is in a
+ * header, and otherwise the key or value.
  */
 export function visitIds(
   { bytes, start, count }: Records,

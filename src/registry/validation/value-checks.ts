@@ -1,11 +1,12 @@
 /**
  * Implements `weir.schema.check`: fetches the schemas of a produced batch from the registry, and has a child process validate the values.
  *
- * - A batch is rejected only by a schema that was read after its arrival, or by one whose id it names. So a new version counts at once.
- * - A permanent deletion voids all cached schemas. For other changes, this cache and the child's each keep a schema for REFRESH_MS.
+ * - A batch is rejected only by a schema whose id it names, or by one that was read after the batch arrived. So a new latest version takes
+ *   effect at once.
+ * - A permanent deletion clears all cached schemas. For other changes, this cache and the child's each keep a schema for `REFRESH_MS`.
  * - A cached schema stays in use while the registry is unavailable.
  *
- * Neighbours: `api/produce/schema-demands.ts` calls it, `id-route.ts` responds at the leader of `_schemas`, and `check-runner.ts` is the child.
+ * `api/produce/schema-demands.ts` calls it, `id-route.ts` responds at the leader of `_schemas`, and `check-runner.ts` is the child.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -24,17 +25,17 @@ import { IdLookups, LOOKUP_TIMEOUT_MS, type Verdict } from "./id-lookups.ts";
 export type ValueChecksOptions = Omit<BatchCheckOptions, "decompress"> & DecoderParts;
 
 export interface ValueVerdict {
-  /** This is undefined if all values match. */
+  /** The rejection of the batch, or the reason why it cannot be checked now. It is undefined if all values match their schemas. */
   readonly found: BatchRefusal | TryAgain | undefined;
   /** The time that the child process has used. */
   readonly usedMs: number;
 }
 
-/** The longest wait of one batch. It holds up all requests of its connection. */
+/** The longest time that a batch waits for the validation of its values. The wait holds up all requests of the producer's connection. */
 const MAX_WAIT_MS = 5_000;
 /**
- * The maximum number of requests to the child for one batch: without schemas, with them, with a newer latest one, and once more if the
- * child is replaced in between.
+ * The maximum number of requests to the validating child process for one batch. The first has no schemas, the second has those that the
+ * child lacks, and the third has a refreshed latest schema. One more is allowed in case the child is replaced in between.
  */
 const MAX_ROUNDS = 4;
 const MAX_CACHED_BYTES = 32 * 1024 ** 2;
@@ -60,7 +61,7 @@ export class ValueChecks {
   readonly #options: ValueChecksOptions;
   readonly #checker: BatchChecker;
   readonly #lookUps: IdLookups;
-  /** The registry's responses stay unparsed, because one may have megabytes. */
+  /** The cache of schemas. The registry's responses are kept unparsed, because one may have megabytes. */
   readonly #schemas = new LruCache<{ readonly schema: Buffer; readMs: number }>(MAX_CACHED_BYTES);
 
   constructor(options: ValueChecksOptions) {
@@ -73,7 +74,7 @@ export class ValueChecks {
     return this.#checker.waitingBytes;
   }
 
-  /** `batch` has passed `validateFramedBatch`. Rejects only for a bug. */
+  /** Validates the batch's values against their schemas. `batch` must have passed `validateFramedBatch`. Rejects only for a bug. */
   async check(batch: Uint8Array, demand: SchemaDemand, timeoutMs = MAX_WAIT_MS): Promise<ValueVerdict> {
     const { clock, limits } = this.#options;
     const startMs = clock.monotonicMs();
@@ -119,7 +120,10 @@ export class ValueChecks {
     return end(tryAgain("The checker process was replaced."));
   }
 
-  /** Adds the schemas to `sent`. It stops at the first one that is missing, so a bad batch costs one look-up. */
+  /**
+   * Fetches the schemas that the child process needs, and adds them to `sent`. It stops at the first one that is missing, so a bad batch
+   * costs one look-up.
+   */
   async #gather(
     demand: SchemaDemand,
     needs: BatchResult["needs"],
@@ -160,7 +164,8 @@ export class ValueChecks {
 
   async #read(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const { registry, clock, lookUps } = this.#options;
-    // If a permanent deletion comes in between, the response gets a key that is no longer used.
+    // // Build the cache key before the request. If a schema is permanently deleted meanwhile, the outdated response is then cached under a
+    // key that is no longer used.
     const key = `${this.#getScope(demand)} ${id}`;
     const readMs = clock.monotonicMs();
     lookUps.add(1);

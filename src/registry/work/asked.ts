@@ -16,8 +16,8 @@ export interface Asked extends RegistryStore {
   readonly clock: Clock;
   readonly getDecoder: () => SchemaDecoder;
   /**
-   * Whether the client compiles Protobuf texts. Such a client counts the entry of `map<K, V>`, and rejects one that is written as a
-   * message.
+   * Whether the client compiles Protobuf texts, and so needs maps written as `map<K, V>`. It counts such a map's entry among the nested
+   * messages, and rejects an entry that is written out as a message.
    */
   readonly wantsShortMaps: boolean;
   /** Writes a line of the audit log, which begins with the caller's name. */
@@ -40,14 +40,14 @@ export function expectVersions(state: RegistryState, subject: string, withDelete
   return versions;
 }
 
-/** Throws a RegistryError. */
+/** Returns one version of a subject. Throws a RegistryError if the subject or the version does not exist. */
 export function expectVersion(state: RegistryState, subject: string, name: VersionName, withDeleted: boolean): Version {
   const found = expectVersions(state, subject, withDeleted).findLast(({ version }) => name === "latest" || version === name);
   if (found === undefined) throw new RegistryError("VERSION_NOT_FOUND", `Version ${name} not found.`);
   return found;
 }
 
-/** Throws a RegistryError. */
+/** Throws a RegistryError if the subject is in a read-only mode. */
 export function expectWritable(state: RegistryState, subject: string): void {
   const mode = getMode(state, subject);
   if (mode !== "READONLY" && mode !== "READONLY_OVERRIDE") return;
@@ -69,8 +69,8 @@ export function findReadingRight({ state, permissions }: Asked, versions: readon
 }
 
 /**
- * Returns the subjects of this name in other contexts that have such versions, and that the caller may read. Those of tenants are about
- * other topics.
+ * If `subject` does not exist, returns the subjects of the same name in other contexts that the caller may read. The contexts of tenants
+ * are left out, because their subjects belong to other topics.
  */
 export function listNamesakes({ state, permissions, names }: Asked, subject: string, withDeleted: boolean): string[] {
   const exists = (each: string): boolean => state.getVersions(each).some((version) => withDeleted || isLive(version));
@@ -78,7 +78,10 @@ export function listNamesakes({ state, permissions, names }: Asked, subject: str
   return state.listNamesakes(subject).filter((each) => exists(each) && !names.isInTenantContext(each) && permissions.may("read", each));
 }
 
-/** As `expectVersion`. A caller without the permission does not learn what exists. */
+/**
+ * Returns one version of a subject if the caller may read it, and otherwise throws a RegistryError. A caller without the permission does
+ * not learn whether the version exists.
+ */
 export function expectReadable(asked: Asked, subject: string, name: VersionName, withDeleted: boolean): Version {
   const wanted = name === "latest" ? asked.state.getVersions(subject).findLast(isLive) : asked.state.getVersion(subject, name);
   const isShown = wanted !== undefined && (name !== "latest" || !withDeleted) && findReadingRight(asked, [wanted]) !== undefined;

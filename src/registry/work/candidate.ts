@@ -17,11 +17,17 @@ export class Candidate {
   /** The schema as it was sent, with references that name versions by number. */
   readonly given: SchemaContent;
   readonly isNormalized: boolean;
-  /** Whether its sender counts only the `message` blocks of a Protobuf text that have no option `map_entry`. */
+  /**
+   * True if the client leaves out map entries (`message` blocks with the option `map_entry`) when it numbers the nested messages of a
+   * Protobuf schema.
+   */
   readonly skipsMapEntries: boolean;
   readonly #asked: Asked;
   readonly #printed = new Map<SchemaForm, Promise<string>>();
-  /** The flaw that is tolerated only in a stored schema. It is known once the schema has been printed. */
+  /**
+   * A defect of the schema that a strict parse rejects, and that is tolerated only in schemas that are already stored. It is known once
+   * `print` has run.
+   */
   #flaw: string | undefined;
 
   private constructor(asked: Asked, subject: string, given: SchemaContent, normalize: boolean, skipsMapEntries: boolean) {
@@ -32,11 +38,15 @@ export class Candidate {
     this.skipsMapEntries = skipsMapEntries;
   }
 
-  /** `normalize` says that the client has asked for normalization. Rejects with a RegistryError. */
+  /**
+   * Checks the schema's size and resolves its references. `normalize` says that the client has asked for normalization. Rejects with a
+   * RegistryError.
+   */
   static async open(asked: Asked, subject: string, sent: SchemaContent, normalize: boolean): Promise<Candidate> {
     checkSize(sent.text);
     const given = { ...sent, references: sent.references.map((reference) => resolve(asked, subject, reference)) };
-    // Java's serializer writes maps as messages. If it asks for normalization, it expects them to vanish, and does not count them.
+    // // Java's serializer writes Protobuf maps as nested messages. If it asks for normalization, it expects those to vanish, and leaves
+    // them out when it numbers the nested messages.
     const skipsMapEntries = normalize && given.type === "PROTOBUF" && given.text.includes("map_entry");
     const text = skipsMapEntries ? await printSchema(asked, subject, given, "maps-last") : given.text;
     return new Candidate(asked, subject, { ...given, text }, normalize, skipsMapEntries);
@@ -54,7 +64,7 @@ export class Candidate {
     return { type, text, references: this.isNormalized ? sortReferences(references) : references, ...contract };
   }
 
-  /** Rejects with a RegistryError. */
+  /** Parses the schema and returns its text in the given form. Rejects with a RegistryError. */
   print(form: SchemaForm = this.isNormalized ? "normalized" : "canonical"): Promise<string> {
     return this.#printed.getOrInsertComputed(form, async () => {
       const printed = this.#flaw === undefined ? await this.#printStrictly(this.given, form) : { flaw: this.#flaw };
@@ -65,7 +75,7 @@ export class Candidate {
     });
   }
 
-  /** Returns the data contract, merged with what the subject adds. */
+  /** Returns the schema's metadata and rules (its data contract), merged with the subject's configured defaults and overrides. */
   mergeContract(): Contract {
     return mergeContract(getConfig(this.#asked.state, this.subject), this.given, this.latest?.content);
   }
@@ -74,7 +84,10 @@ export class Candidate {
     return this.#asked.state.getVersions(this.subject).findLast(isLive);
   }
 
-  /** A subject that another registry has accepted with such a flaw can go on with it. */
+  /**
+   * Returns whether the subject's latest version fails a strict parse too. Another registry may have accepted it, and new versions may then
+   * keep such a defect.
+   */
   async #followsFlawedVersion(): Promise<boolean> {
     const { latest } = this;
     return latest?.content.type === this.given.type && typeof (await this.#printStrictly(latest.content, "canonical")) !== "string";
@@ -99,7 +112,8 @@ function resolve(asked: Asked, subject: string, reference: Reference): Reference
     asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   }
   if (target === undefined) throw missingReference(reference);
-  // The reference would outlast the sharing, and would keep the owner from deleting its schema.
+  // // A tenant's schema may not refer to one that another tenant shares with it. The reference would outlast the sharing, and would keep
+  // that tenant from deleting its schema.
   if (asked.names.isOfOwner(target.subject) && !asked.names.isOutside(subject)) asked.permissions.demandInside(target.subject);
   return { name: reference.name, subject: reference.subject, version: target.version };
 }

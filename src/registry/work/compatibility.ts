@@ -24,7 +24,10 @@ export interface Verdict {
 
 const RESERVED = "confluent:reserved";
 
-/** `content` must parse. If `only` is given, it is compared instead of the versions that the compatibility level names. */
+/**
+ * Checks a new schema against the subject's earlier versions. `content` must be a valid schema. If `only` is given, that version is
+ * compared instead of those that the compatibility level names.
+ */
 export async function checkCompatibility(asked: Asked, subject: string, content: SchemaContent, only?: Version): Promise<Verdict> {
   const { compatibilityLevel: level, compatibilityGroup: group, validateFields } = getConfig(asked.state, subject);
   const directions = (["backward", "forward"] as const).filter((each) => level.startsWith("FULL") || level.startsWith(each.toUpperCase()));

@@ -22,7 +22,10 @@ function open<Fields extends z.ZodRawShape>(fields: Fields) {
   });
 }
 
-/** Python's client skips a rule without a mode, so the default is stored. */
+/**
+ * A case-insensitive enum field of a rule. If it is absent, `fallback` is stored explicitly, because Python's client skips a rule without a
+ * mode.
+ */
 function choice(values: readonly [string, ...string[]], fallback: string) {
   const toUpperCase = (value: unknown): unknown => (typeof value === "string" ? value.toUpperCase() : value);
   return z.preprocess((value) => toUpperCase(value || fallback), z.enum(values, `it must be one of ${values.join(", ")}`));
@@ -30,7 +33,7 @@ function choice(values: readonly [string, ...string[]], fallback: string) {
 
 const Texts = optional(z.array(z.string()));
 const Text = optional(z.string());
-/** Java reads a number as its text, and Go rejects it. */
+/** A map of strings. Numbers and booleans are converted to text, because Go's client rejects a number, which Java's reads as its text. */
 const Pairs = optional(z.record(z.string(), z.union([z.string(), z.number(), z.boolean()], "it must be a string").transform(String)));
 
 function listOfRules(modes: readonly [string, ...string[]]) {
@@ -73,7 +76,7 @@ export function completeContract({ metadata, ruleSet }: Contract): Contract {
   return { metadata: complete(Metadata, metadata), ruleSet: complete(RuleSet, ruleSet) };
 }
 
-/** `field` is its name in the request. Throws a RegistryError. */
+/** Throws a RegistryError if the metadata or rule set `value` is invalid. `field` is its name in the request. */
 export function checkContractPart(field: string, value: JsonObject): void {
   const isRules = /ruleSet$/i.test(field);
   const result = (isRules ? RuleSet : Metadata).safeParse(value);

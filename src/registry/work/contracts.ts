@@ -7,7 +7,10 @@ import { RULE_DEFAULTS, RULE_LISTS, type SchemaContent } from "../state/stored-r
 
 export type Contract = Pick<SchemaContent, "metadata" | "ruleSet">;
 
-/** The property with the version's number. It gives a new id to a schema that was registered before. */
+/**
+ * The metadata property that holds a schema's version number. Adding it changes the content, so a schema that was registered before gets a
+ * new id.
+ */
 export const VERSION_PROPERTY = "confluent:version";
 
 export function mergeContract(config: JsonObject, given: Contract, latest: Contract | undefined): Contract {
@@ -74,7 +77,10 @@ export function mergeAll(layers: readonly unknown[]): JsonObject | undefined {
   return fields.size === 0 ? undefined : Object.fromEntries(fields);
 }
 
-/** Clients differ in whether they send such fields. */
+/**
+ * Returns whether a value is null, absent or an empty object or list. These are treated alike, because clients differ in whether they send
+ * such fields.
+ */
 function isEmpty(value: unknown): boolean {
   return value === null || value === undefined || (typeof value === "object" && Object.keys(value).length === 0);
 }

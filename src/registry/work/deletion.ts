@@ -57,7 +57,7 @@ export function deleteVersion(asked: Asked, subject: string, name: VersionName, 
   });
 }
 
-/** A context exists through its subjects, so only its settings are left to delete. */
+/** Deletes an empty context. A context exists only through its subjects, so only its settings are left to delete. */
 export function deleteContext(asked: Asked, context: string): Promise<object> {
   const { state, permissions } = asked;
   permissions.demandContext(qualify("", context), `delete context ${quote(context)}`);
@@ -101,7 +101,10 @@ function planReset({ state }: Asked, subject: string): StoredRecord[] {
   return kinds.map((kind) => ({ kind, subject, value: null }));
 }
 
-/** A soft-deleted schema still decodes records, so what it refers to must stay. */
+/**
+ * Returns the records that delete `versions`, or throws if another schema refers to one. For a permanent deletion, references of
+ * soft-deleted schemas count too, because those schemas still decode records.
+ */
 function planDeletion(
   { state, permissions, names: { member } }: Asked,
   versions: readonly Version[],

@@ -11,7 +11,7 @@ import { type Candidate, sortReferences } from "./candidate.ts";
 import { describeMetadata, describeRules, getProperty, VERSION_PROPERTY } from "./contracts.ts";
 import { askDecoder, printSchema, toSource } from "./sources.ts";
 
-/** A registration can add a version that fits better, and a look-up cannot. */
+/** Why a schema is searched for. A registration can add a new version if no existing one fits exactly, and a look-up cannot. */
 export type Purpose = "look-up" | "registration";
 type Form = "comparable" | "comparable-normalized";
 
@@ -24,7 +24,7 @@ const MAP_POSITIONS = new WeakMap<SchemaContent, MapPositions>();
 
 const hashText = (text: string): string => createHash("sha256").update(text).digest("base64");
 
-/** Returns the newest of the versions that fit best. */
+/** Finds the version among `versions` that has the candidate's schema. If several fit equally well, it returns the newest. */
 export async function findVersion(
   asked: Asked,
   candidate: Candidate,
@@ -40,7 +40,8 @@ export async function findVersion(
   const printed = await candidate.print();
   const stored = alike.find(({ content }) => content.text === printed);
   if (stored !== undefined) return stored;
-  // Generated classes have Avro's references written in, and some Protobuf clients register built-in files as references.
+  // // A schema without references may also match a stored one that has some. Avro's generated classes have their references inlined, and
+  // some Protobuf clients register built-in files as references.
   const comparable = named === "" ? [...new Set([...alike, ...fitting])] : alike;
   const search = async (among: readonly Version[], form: Form): Promise<Version | undefined> => {
     if (among.length === 0) return undefined;
@@ -68,11 +69,11 @@ function filterByContract(candidate: Candidate, versions: readonly Version[], pu
     if (given[part] === undefined) continue;
     const wanted = [describe(given[part]), describe(merged[part])];
     const fits = ({ content }: Version): boolean => wanted.includes(describe(content[part]));
-    // An empty part removes that of the latest version, even if an older one was without it.
+    // // Registering empty metadata or rules removes those of the latest version. That needs a new version, even if an older one had none.
     if (purpose === "registration" && wanted[0] === "" && latest !== undefined && !fits(latest)) return [];
     fitting = fitting.filter(fits);
   }
-  // An earlier release made two versions of contracts that differ only in spelling.
+  // // Prefer an exact match, because an earlier release stored separate versions for metadata or rules that differ only in spelling.
   const rank = ({ content }: Version): number =>
     Number(getProperty(content, VERSION_PROPERTY) === getProperty(given, VERSION_PROPERTY)) +
     Number(Bun.deepEquals(content.metadata, merged.metadata)) +
@@ -80,7 +81,10 @@ function filterByContract(candidate: Candidate, versions: readonly Version[], pu
   return fitting.toReversed().sort((left, right) => rank(right) - rank(left));
 }
 
-/** The twins differ at most in where their maps stand among nested messages. That decides how the records of a client are read. */
+/**
+ * Chooses among stored Protobuf versions (`twins`) that equal the candidate except for where their maps stand among the nested messages.
+ * Records name their message by its index, so that position decides how a client's records are read.
+ */
 async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly Version[], purpose: Purpose): Promise<Version | undefined> {
   const locate = (content: SchemaContent) => askDecoder(asked.getDecoder().locateMaps(toSource(asked.state, candidate.subject, content)));
   const sent = await locate({ ...candidate.given, text: await candidate.print() });
@@ -92,14 +96,17 @@ async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly 
     if (text.counted === sent.counted && text.uncounted === sent.uncounted) return twin;
     if (asked.wantsShortMaps && !twin.isForeign && text.counted === sent.uncounted && text.uncounted === sent.counted) return twin;
     const countsAlike = text.counted === sent.counted;
-    // The sender counts entries that the text does not show. Earlier releases accepted that, and normalization does in other registries.
+    // // Also accept a version if the client counts map entries as nested messages, although the stored text does not show them. Earlier
+    // releases accepted that, and so do other registries with normalization.
     const isAccepted = stored.isEarlier
       ? sent.counted === stored.counted
       : candidate.isNormalized && text.counted === "" && text.uncounted !== "";
     if (!countsAlike && !isAccepted) continue;
-    // Go's serializer prints maps first, wherever they are declared.
+    // // A new version would gain nothing if the messages are numbered alike, and only uncounted maps stand elsewhere. Go's serializer
+    // prints maps first, wherever they are declared.
     const gainsNothing = countsAlike && (sent.uncounted !== "" || candidate.skipsMapEntries);
-    // A producer must still start, and must not make an old schema the latest one.
+    // // Add a new version only in place of the latest one, and only if the subject is writable. Otherwise use the near match, because a
+    // producer must still start, and must not make an old schema the latest one.
     const mayAdd = purpose === "registration" && twin === candidate.latest && getMode(asked.state, candidate.subject) === "READWRITE";
     if (gainsNothing || !mayAdd) nearest ??= twin;
   }
@@ -121,7 +128,7 @@ async function hashStored(asked: Asked, { subject, content }: Version, form: For
     hash = hashText(await printSchema(asked, subject, content, form));
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error;
-    // A reference of an imported schema may still arrive.
+    // // Do not cache the failure if the schema has references, because an imported schema's reference may still arrive.
     if (content.references.length > 0) return hash;
   }
   hashes.set(content, hash);

@@ -27,7 +27,10 @@ export interface Registration {
 
 const notPermitted = (message: string): RegistryError => new RegistryError("OPERATION_NOT_PERMITTED", message);
 
-/** The caller must have the permission. Returns the existing version if the subject has the schema already. */
+/**
+ * Registers a schema under a subject, or returns the existing version if the subject has the schema already. The caller must have checked
+ * the permission.
+ */
 export async function register(asked: Asked, registration: Registration): Promise<Version> {
   const { subject, content, normalize, id, version } = registration;
   checkSubject(subject);
@@ -35,7 +38,8 @@ export async function register(asked: Asked, registration: Registration): Promis
   const candidate = await Candidate.open(asked, subject, content, normalize);
   const isMeant = (each: Version): boolean => isLive(each) && (version ?? each.version) === each.version && (id || each.id) === each.id;
   const findKnown = () => findVersion(asked, candidate, asked.state.getVersions(subject).filter(isMeant), "registration");
-  // Every producer registers its schema when it starts. That waits for no other change, and works in every mode.
+  // // Look for an existing version first, because every producer registers its schema when it starts. That look-up waits for no other
+  // change, and works in every mode.
   const known = await findKnown();
   if (known !== undefined) return known;
   return asked.change(async (change) => {
@@ -56,7 +60,10 @@ export async function register(asked: Asked, registration: Registration): Promis
   });
 }
 
-/** With `isNumbered`, the version's number goes into its metadata, so it gets an id of its own. */
+/**
+ * Checks a new schema's compatibility and stores it. With `isNumbered`, the version's number goes into its metadata, so it gets an id of
+ * its own.
+ */
 async function addVersion(asked: Asked, change: Change, candidate: Candidate, version: number, isNumbered: boolean): Promise<Version> {
   const { state } = asked;
   const { subject } = candidate;
@@ -80,12 +87,15 @@ async function addVersion(asked: Asked, change: Change, candidate: Candidate, ve
   return expectVersion(state, subject, version, true);
 }
 
-/** The text is stored as it is, also if it does not parse, because records carry its id. */
+/**
+ * Stores a schema under the id that it had in another registry. The text is stored as it is, even if it does not parse, because existing
+ * records carry its id.
+ */
 function importVersion(asked: Asked, registration: Registration, id: number): Promise<Version> {
   const { subject, guid: given } = registration;
   const content = { ...registration.content, ...mergeContract({}, registration.content, undefined) };
   const wanted = registration.version === "next" ? undefined : registration.version;
-  // All subjects share the ids, so a member must not choose one.
+  // // All subjects share the schema ids, so a tenant's user must not choose one.
   if (asked.names.member !== undefined) asked.permissions.demandCluster("import a schema");
   checkSize(content.text);
   for (const reference of content.references) asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
@@ -97,7 +107,8 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
     if (twins.length > 0 && !twins.some((each) => each.digest === digest)) {
       throw notPermitted(`Overwrite new schema with id ${id} is not permitted. That id belongs to another schema.`);
     }
-    // Without a GUID the record stays known as foreign, and has the one that Confluent's registry computes.
+    // // If no GUID is stored, the version still counts as coming from another registry, and gets the GUID that Confluent's registry
+    // computes.
     const guid = twins.length === 0 || given === digest ? given : twins.find((each) => each.hasStoredGuid && each.guid !== digest)?.guid;
     if (twins.length === 0 && given !== undefined && state.findByGuid(given).some(({ content: { text } }) => text !== content.text)) {
       throw notPermitted(`The GUID ${given} belongs to another schema.`);

@@ -20,8 +20,9 @@ export function expectNotFull(asked: Asked, subject: string): void {
 }
 
 /**
- * A tenant grows only while more is free than it has. So it takes at most half of what all others leave: 256 MiB of an empty registry of
- * 512 MiB, and a second tenant then 128 MiB. Throws a RegistryError.
+ * Throws a RegistryError if the subject's tenant has used up its share of the registry. A tenant may grow only while the registry's free
+ * space is larger than the tenant's own size. So it takes at most half of what all others leave: 256 MiB of an empty registry of 512 MiB,
+ * and a second tenant then 128 MiB.
  */
 export function expectTenantNotFull({ state, config, names }: Asked, subject: string): void {
   const tenant = names.findTenant(subject);

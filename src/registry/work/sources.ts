@@ -10,7 +10,10 @@ import type { Asked } from "./asked.ts";
 
 export const invalidSchema = (reason: string): RegistryError => new RegistryError("INVALID_SCHEMA", `Invalid schema: ${reason}`);
 
-/** Builds the source of a stored schema, which is parsed leniently. Throws a RegistryError. */
+/**
+ * Returns a stored schema together with all that it refers to, as input for the schema parser, which parses it leniently. Throws a
+ * RegistryError.
+ */
 export function toSource(state: RegistryState, subject: string, { type, text, references }: SchemaContent): SchemaSource {
   const known = SCHEMA_TYPES.find((each) => each === type);
   if (known === undefined) throw invalidSchema(`the type ${quote(type)} is none of ${SCHEMA_TYPES.join(", ")}`);
