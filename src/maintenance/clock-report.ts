@@ -1,4 +1,4 @@
-/** Says when this machine's wall clock cannot be trusted. `objectstore/checked-clock.ts` keeps it from doing harm. */
+/** Warns when this machine's wall clock cannot be trusted. `objectstore/checked-clock.ts` keeps a wrong clock from expiring data early. */
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 

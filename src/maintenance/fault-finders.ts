@@ -9,12 +9,15 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FindFault } from "./store-checks.ts";
 
 const RESTORE = "Stop whatever deletes objects there, such as a lifecycle rule, and restore them.";
-/** One in this number of probes also tests concurrent creates, which costs four times as much. */
+/** Every this many probes of conditional writes, one also tests concurrent creates of the same key, which costs four times as much. */
 const RACE_EVERY = 15;
 /** The number of probes that must pass after a failure, because a faulty store can pass a race by luck. */
 const PASSES_AFTER_FAILURE = 10;
 
-/** This check costs one GET. `store` is the whole prefix. */
+/**
+ * Returns a check that the object `weir.cluster` still exists and names this cluster. It costs one GET. `store` is the whole of
+ * `object.store`, not only the cluster's folder.
+ */
 export function findLostClusterObject(clusterId: string, parts: { store: ObjectStore; random: Random; crc32c: Crc32c }): FindFault {
   return async () => {
     const found = await findClusterId(parts).catch((error: unknown) => {
@@ -31,8 +34,8 @@ export function findLostClusterObject(clusterId: string, parts: { store: ObjectS
 }
 
 /**
- * This check usually costs one GET, of the slot that was the newest at the previous check. A newer slot may have been written after the
- * loss.
+ * Returns a check that the bucket still has the metadata log. It usually costs one GET, of the entry that was the newest at the previous
+ * check. A newer entry would prove nothing, because it may have been written after the loss.
  */
 export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeDescription: string): FindFault {
   let { mark } = log;
@@ -50,7 +53,10 @@ export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeD
   };
 }
 
-/** `probe` rejects as `probeConditionalWrites` does. `races`: it also races creates. */
+/**
+ * Returns a check that the bucket still enforces conditional writes. `probe` rejects like `probeConditionalWrites`. With `races`, it also
+ * tests concurrent creates of one key.
+ */
 export function findIgnoredCondition(probe: (signal: AbortSignal, races: boolean) => Promise<void>): FindFault {
   let [count, hasFailed] = [0, false];
   return async (signal) => {

@@ -1,7 +1,7 @@
 /**
  * The rate limit in bytes a second for the reads and writes of merging and log compaction together. If `merge.bytes.per.second` is set, it
- * is the limit. Otherwise the limit is the setting's default, plus all that the broker's recent uploads can cause. The default is then left
- * for a backlog, for merging again and for reclaiming.
+ * is the limit. Otherwise the limit is the setting's default, plus the traffic needed to merge and compact the broker's recent uploads. The
+ * default then remains available for a backlog, for merging merged objects again, and for freeing the space of deleted records.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
@@ -15,7 +15,10 @@ export interface MergeLimitOptions {
   readonly getUploadedBytes: () => number;
 }
 
-/** Merging reads and writes an uploaded byte once. Log compaction moves about four more. */
+/**
+ * The bytes of background traffic that one uploaded byte causes. Merging reads and writes it once, and log compaction moves about four
+ * more.
+ */
 const MOVED_PER_UPLOADED_BYTE = 2 + 4;
 /** The time constant of the exponential average. It spans several merge checks, so that the limit is still high when a burst is merged. */
 const AVERAGE_MS = 300_000;
@@ -45,7 +48,7 @@ export class MergeLimit {
     return Math.round(bytesPerSecond / config.getNumber("machine.brokers") + MOVED_PER_UPLOADED_BYTE * this.#uploadedBytesPerSecond);
   }
 
-  /** The bytes since the last call count as if they had arrived at an even rate. */
+  /** Updates the moving average of the upload rate. The bytes since the last call count as if they had arrived at an even rate. */
   #updateAverage(): void {
     const { clock, getUploadedBytes } = this.#options;
     const [nowMs, bytes] = [clock.monotonicMs(), getUploadedBytes()];

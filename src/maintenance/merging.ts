@@ -1,14 +1,16 @@
 /**
- * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does five things:
+ * Decides when segment objects are merged, and which ones (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does five
+ * things:
  *
- * 1. It merges the small objects of its uploads. That happens earlier when many have gathered, or the cluster is crowded.
- * 2. It merges ranges again where a partition has many (`storage/merge/tier-plan.ts`).
- * 3. It rewrites objects that are mostly dead or hold deleted records (`reclaiming/`).
+ * 1. It merges the small objects of its uploads. That happens earlier when many have gathered, or the cluster's metadata is very large.
+ * 2. It merges offset ranges again where a partition has many (`storage/merge/tier-plan.ts`).
+ * 3. It rewrites objects that are mostly unused or hold deleted records (`reclaiming/`).
  * 4. While CPU is spare, it compresses the objects that uploads left uncompressed for lack of CPU.
- * 5. It gives large ranges, and the small ones between them, objects of their own where they share one. Only such ranges are paged out.
+ * 5. It copies large ranges, and the small ones between them, out of shared objects into objects of their own. Only the metadata of such
+ * ranges can move to pages in the bucket.
  *
- * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds
- * its ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
+ * Each broker works on its own partitions. So no work is assigned, and a failover needs no special handling, because the next leader finds
+ * the ranges as they are. Retention keeps or deletes a merged range as a whole, so a range spans at most an eighth of what retention keeps.
  */
 import { PeriodicTasks } from "../base/periodic.ts";
 import { TimeSlices } from "../base/time-slices.ts";
@@ -40,7 +42,10 @@ const MANY_INPUTS = 360;
 /** The number of checks for work within one merge interval. */
 const CHECKS_PER_INTERVAL = 60;
 const RETENTION_SHARE = 1 / 8;
-/** Merging again and reclaiming each pause after about this time, so that new uploads are merged in between. */
+/**
+ * The approximate time limit for each long step of a pass, such as merging merged objects again or freeing deleted records. The step then
+ * pauses, so that new uploads are merged in between.
+ */
 const STEP_SECONDS = 120;
 
 /** The number of uncompressed objects that one pass compresses. Spare CPU is checked again between passes. */
@@ -52,14 +57,20 @@ export function findRangeLimits({ isDeleted, retentionMs, retentionBytes }: Topi
   return { maxSpanMs: shareOf(retentionMs), maxBytes: shareOf(retentionBytes) };
 }
 
-/** As `findRangeLimits`, for ranges that are merged again. Like a segment of Kafka, such a range spans `segment.ms` at most. */
+/**
+ * Returns the limits for the time span and the size of a range that is made from already merged ones. They are those of `findRangeLimits`,
+ * but like a Kafka segment, such a range spans `segment.ms` at most.
+ */
 function findTierLimits(rules: TopicRules): RangeLimits {
   const { maxSpanMs, maxBytes } = findRangeLimits(rules);
   const { segmentMs, maxLagMs } = rules.compaction;
   return { maxBytes, maxSpanMs: Math.min(maxSpanMs, segmentMs, rules.isCompacted ? maxLagMs * RETENTION_SHARE : segmentMs) };
 }
 
-/** A replaced object stays for a while. If retention deletes the records about as soon, a compressed copy only adds bytes. */
+/**
+ * Returns whether a topic's uncompressed objects are worth rewriting with compression. The replaced object stays in the bucket for a while.
+ * If retention deletes the records about as soon, a compressed copy only adds bytes.
+ */
 export function isWorthCompressing({ isDeleted, retentionMs }: TopicRules, config: MergingOptions["config"]): boolean {
   return !isDeleted || retentionMs < 0 || retentionMs > 2 * getReplacedObjectRetentionMs(config);
 }
@@ -70,7 +81,7 @@ export class Merging {
   readonly #reclaimer: Reclaimer;
   /** The partitions' range lists that were already checked for merging again. */
   readonly #tiered = new WeakSet<object>();
-  /** The last pass has left work for the next check. */
+  /** True if the last merge pass has left work for the next check. */
   #isBehind = false;
   /** All uploads before this time are merged, or are too few for a merge to be due. */
   #caughtUpMs: number;
@@ -109,7 +120,10 @@ export class Merging {
     return intervalMs < 0 ? undefined : Math.max(intervalMs / CHECKS_PER_INTERVAL, 1);
   }
 
-  /** It also grows while a pass fails or hangs, and while other steps keep the next pass waiting. The pause between checks does not count. */
+  /**
+   * Returns how far merging is behind this broker's uploads. The lag also grows while a pass fails or hangs, and while other steps keep the
+   * next pass waiting. The pause between checks does not count.
+   */
   #getLagMs(): number {
     const pauseMs = this.#getPauseMs();
     return pauseMs === undefined ? 0 : Math.max(0, this.#options.clock.monotonicMs() - this.#caughtUpMs - pauseMs);
@@ -174,7 +188,10 @@ export class Merging {
     }
   }
 
-  /** Copies about `maxBytes` at most. Returns true when it has left work undone. */
+  /**
+   * Merges already merged ranges into larger ones, in partitions that have many. It copies about `maxBytes` at most, and returns true if
+   * work is left.
+   */
   async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
     const spareCount = isCrowded(metadata.image) ? TIER_RANGES : SPARE_RANGES;
@@ -191,7 +208,10 @@ export class Merging {
     return hasMore;
   }
 
-  /** As `#mergeTiers`. Reclaiming has just read the indexes, which show the shared objects. */
+  /**
+   * Copies large offset ranges out of shared objects into objects of their own. It copies about `maxBytes` at most, and returns true if
+   * work is left. The step that frees deleted records has just read the object indexes, which show which objects are shared.
+   */
   async #separate(maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return false;
@@ -202,7 +222,9 @@ export class Merging {
     return hasMore;
   }
 
-  /** Merges the runs that `plan` finds, up to about `maxBytes`. There is no result if nothing was written. */
+  /**
+   * Merges the sequences of adjacent ranges (runs) that `plan` finds, up to about `maxBytes`. `result` is undefined if nothing was written.
+   */
   async #mergeRuns(streams: readonly MergeStream[], plan: (stream: MergeStream) => readonly Run[], maxBytes: number) {
     const { merger, clock } = this.#options;
     const slices = new TimeSlices(clock, "merging");
@@ -226,7 +248,10 @@ export class Merging {
     return { result: { ...result, partitions: chosen.length }, hasMore: bytes >= maxBytes || result.inputCount < inputs.size };
   }
 
-  /** Writes about `maxBytes` at most. Returns true when it has left work undone. */
+  /**
+   * Compresses the objects that were uploaded uncompressed for lack of CPU. It writes about `maxBytes` at most, and returns true if work is
+   * left.
+   */
   async #compressYielded(maxBytes: number): Promise<boolean> {
     const { merger, metadata, topicRules, config, logger } = this.#options;
     if (!merger.hasSpareProcessors()) return false;
@@ -279,11 +304,11 @@ export class Merging {
       if (isWanted(stream)) {
         const { image } = metadata;
         const { maxSpanMs, maxBytes } = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
-        // Deleted batches above the checkpoint hold producer state that is stored nowhere else.
+        // // Keep the deleted batches above the partition's checkpoint, because they hold producer state that is stored nowhere else.
         const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
         streams.push({ stream, maxSpanMs, maxBytes, keepFrom, border: metadata.getCompactedEnd(stream) });
       }
-      // The pause comes last, so that this broker still leads the next partition when it is checked.
+      // // Yield at the end of the loop body, not at its start. Otherwise this broker could lose a listed partition before it is checked.
       if (slices.isOver) await slices.next();
     }
     return streams;

@@ -1,6 +1,7 @@
 /**
- * Makes a shortened retention undoable. Before a pass of retention deletes a record that the topic's recorded retention would keep, the
- * topic gets a hidden fork (`metadata/undelete/topic-retention.ts`). If that fails, the pass deletes nothing.
+ * Makes a shortened retention undoable. The metadata records each topic's previous retention settings. Before retention deletes a record
+ * that those would keep, the topic gets a hidden copy that `weir topic undelete` can restore (`metadata/undelete/topic-retention.ts`). If
+ * that fails, the pass deletes nothing.
  */
 import type { Config } from "../config/config.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -17,7 +18,7 @@ export interface RetentionGuardOptions {
   readonly logger: Logger;
 }
 
-/** Whether the pass deletes a record of the topic that these limits keep. */
+/** A function that returns whether this pass of retention deletes a record of the topic that the given limits would keep. */
 export type DeletesMore = (limits: ReturnType<typeof toLimits>) => boolean;
 
 const NOTES_PER_CHANGE = 100;
@@ -34,7 +35,8 @@ export class RetentionGuard {
   }
 
   /**
-   * This must be called in the same synchronous section in which the pass plans the topic's deletions, so that both see the same settings.
+   * Notes whether the topic's retention was shortened or extended. Call it without an `await` after planning the topic's deletions, so that
+   * both see the same settings.
    */
   check({ topicId, name, configs, isInternal, retention: noted }: TopicView, deletesMore: DeletesMore): void {
     if (!this.#isOn || isInternal) return;
@@ -46,7 +48,7 @@ export class RetentionGuard {
       this.#uses.push({ topicId, name, retention, isShortened });
   }
 
-  /** Rejects with a Trouble. */
+  /** Writes the changed retention settings to the metadata log, which creates the hidden copies. Rejects with a Trouble. */
   async commit(deadlineMs: number): Promise<void> {
     const { metadata, logger } = this.#options;
     while (this.#uses.length > 0) {

@@ -1,18 +1,19 @@
 /**
- * Retention (`cleanup.policy` with `delete`): every `log.retention.check.interval.ms` the leader of a partition advances its log start
- * offset, if committed ranges have outlived `retention.ms` or the log is larger than `retention.bytes` without them. A committed range
- * stands where Kafka has a segment: it is kept or dropped whole, and what is not yet in an object is never dropped. The new start is in the
- * metadata log before anybody sees it; whether an object may then be deleted follows from its references.
+ * Retention (`cleanup.policy` with `delete`). Every `log.retention.check.interval.ms`, the leader of a partition advances its log start
+ * offset past the uploaded offset ranges that `retention.ms` or `retention.bytes` no longer keeps. A range takes the place of a Kafka
+ * segment, and is kept or dropped whole. Records that are not uploaded yet are never dropped. The new start is in the metadata log before
+ * anybody sees it. An object is deleted later, when nothing refers to it.
  *
- * Rules as in UnifiedLog: oldest first, stopping at the first range that stays; a range has expired when its newest record is older than
- * `retention.ms`; for `retention.bytes` a range goes while the rest is still at least that large.
+ * The rules are those of Kafka's UnifiedLog. Ranges are dropped oldest first, up to the first one that stays. A range has expired when its
+ * newest record is older than `retention.ms`. For `retention.bytes`, a range is dropped while the rest is still at least that large.
  *
- * A topic with a table keeps the ranges that the table lacks, as long as the hold says (`partition/record-hold.ts`).
+ * A topic with an Iceberg table keeps the ranges that the table lacks, for a limited time (`partition/record-hold.ts`).
  *
- * A page that is not dropped whole is read, and its members are judged. `paging/` pages it in afterwards.
+ * If a page (an index object of old ranges) is not dropped whole, it is read, and its ranges are checked one by one. `paging/` loads it
+ * back into the metadata afterwards.
  *
- * Ranges above the newest checkpoint keep the producer state that lies nowhere else; they are released once producers of that age have
- * expired anyway.
+ * Ranges above the newest checkpoint hold producer state that is stored nowhere else. They are released only once producers of that age
+ * have expired anyway.
  */
 
 import { assert } from "../base/assert.ts";
@@ -39,36 +40,39 @@ export interface RetentionOptions extends PeriodicOptions, RetentionGuardOptions
 export interface RetentionRules {
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** A range that ends above this offset is kept. */
+  /** A range that ends above this offset is kept, whatever the retention settings say. */
   readonly limit?: number;
 }
 
-/** What a pass finds in one topic, for the log. */
+/** What one pass of retention has found in a topic. It is used only for log messages. */
 interface TopicTrim {
   readonly topic: string;
   readonly hasTimeLimit: boolean;
   /** The number of partitions whose log start offset advances. */
   partitions: number;
-  /** Greatest timestamp of their deleted records; undefined when there are none. */
+  /** The newest timestamp of the deleted records, or undefined if none are deleted. */
   newestMs: number | undefined;
-  /** Greatest timestamp of records that are next to be deleted, when it lies far in the future. */
+  /** The newest timestamp of the first range that stays, if it lies more than a day in the future and so blocks `retention.ms`. */
   blockedUntilMs: number | undefined;
 }
 
-/** The members of pages, by log and by the page's key. */
+/** The ranges that each page (an index object) lists, by partition and by the page's key. */
 type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>;
 
-/** What a pass has learned before it plans. */
+/** What a pass of retention reads before it plans its deletions. */
 interface Findings {
   readonly pages: ReadPages;
-  /** The offset from which each log is held for its table. A held log without an entry keeps everything. */
+  /**
+   * For each partition with an Iceberg table, the offset from which records are kept for that table. Such a partition without an entry
+   * keeps everything.
+   */
   readonly limits: ReadonlyMap<StreamKey, number>;
 }
 
 interface DueLog {
   readonly topic: TopicView;
   readonly stream: StreamId;
-  /** The log start offset that retention would choose without the hold. */
+  /** The log start offset that retention would choose if no records were kept for an Iceberg table. */
   readonly offset: number;
 }
 
@@ -101,7 +105,8 @@ export function findRetainedStart(
     const isSurplus = retentionBytes >= 0 && sizeBytes - range.sizeBytes >= retentionBytes;
     if ((!hasExpired && !isSurplus) || range.endOffset > limit) break;
     sizeBytes -= range.sizeBytes;
-    // An offset gap has no age, and is deleted with the records after it. Until then, consumers whose position lies in it are not reset.
+    // // An offset gap (empty batches left by a lost WAL or a restore) has no age, and is deleted with the records after it. Until then,
+    // consumers whose position lies in it are not reset.
     if (!isGapRange(range)) start = range.endOffset;
   }
   return start;
@@ -138,7 +143,7 @@ function noteTimes(trim: TopicTrim, ranges: readonly CommittedRange[], from: num
   }
 }
 
-/** Clients may send times that a Date cannot hold. */
+/** Formats a record timestamp for the log. Clients may send times that a Date cannot hold, which are shown as numbers. */
 function showTime(timeMs: number): string {
   const date = new Date(timeMs);
   return Number.isNaN(date.getTime()) ? String(timeMs) : date.toISOString();
@@ -174,7 +179,7 @@ export class Retention {
     const slices = new TimeSlices(clock, "retention");
     for (const { topicId } of metadata.image.topics()) {
       if (slices.isOver) await slices.next();
-      // A topic is planned within one time slice, by the settings that it has then.
+      // // Read the topic again after the pause, and plan it without another pause, so that one set of settings applies.
       const topic = metadata.image.getTopicById(topicId);
       if (topic === undefined) continue;
       const first = starts.length;
@@ -196,7 +201,10 @@ export class Retention {
     }
   }
 
-  /** A cluster link's copy of a topic takes its log start from its source (`partition/copies/copy-upkeep.ts`). */
+  /**
+   * Returns the topic's retention limits. A topic that a cluster link copies has none, because it takes its log start offset from its
+   * source (`partition/copies/copy-upkeep.ts`).
+   */
   #getRules(topic: TopicView, limit?: number): RetentionRules {
     const { metadata, topicRules } = this.#options;
     const rules = findCopy(metadata.image, topic.topicId) === undefined ? topicRules.get(topic) : KEEPS_ALL;
@@ -210,7 +218,7 @@ export class Retention {
     return offset > findRetainedStart(opened, logStartOffset, rules, nowMs);
   }
 
-  /** Lists the logs that have a table, and records that are due for deletion. */
+  /** Lists the partitions that feed an Iceberg table, and that have records which are due for deletion. */
   async #listHeld(pages: ReadPages): Promise<readonly DueLog[]> {
     const { metadata, ownership, ranges, topicRules, hold, clock } = this.#options;
     const slices = new TimeSlices(clock, "retention");
@@ -227,7 +235,10 @@ export class Retention {
     return held;
   }
 
-  /** A page in which the hold ends stays whole, until `paging/` has paged it in. */
+  /**
+   * Asks, for each partition, from which offset its Iceberg table still needs the records. If that offset lies inside a page (an index
+   * object), the whole page stays until `paging/` has loaded it.
+   */
   async #askHold(held: readonly DueLog[]): Promise<Findings["limits"]> {
     const ask = async ({ topic, stream, offset }: DueLog) =>
       [streamKey(stream), await this.#options.hold!.findLimit(topic, stream.partition, "retention", offset)] as const;
@@ -249,7 +260,10 @@ export class Retention {
     return pages;
   }
 
-  /** A page that cannot be read stays until all of it has expired. `paging/` reports it. */
+  /**
+   * Reads the pages (index objects) that contain the partition's new log start offset. A page that cannot be read stays until all of it has
+   * expired, and `paging/` reports it.
+   */
   async #readFrontPagesOf(topic: TopicView, stream: StreamId): Promise<ReadonlyMap<string, readonly CommittedRange[]>> {
     const { metadata, ranges: port, clock } = this.#options;
     const pages = new Map<string, readonly CommittedRange[]>();

@@ -1,17 +1,17 @@
 /**
- * Repeats what a start has checked in the object store, because a bucket can be emptied or reconfigured under running brokers.
+ * Repeats the object store checks of a broker's start, because a bucket can be emptied or reconfigured under running brokers.
  *
  * | fault                | what has happened                                   | the broker                      |
  * |----------------------|-----------------------------------------------------|---------------------------------|
  * | `cluster-object`     | `weir.cluster` is gone, or names another cluster    | serves. No broker can start     |
- * | `metadata-log`       | a slot that it has seen is gone, and was not pruned | acknowledges and writes nothing |
+ * | `metadata-log`       | a known log entry is gone, and was not pruned       | acknowledges and writes nothing |
  * | `conditional-writes` | the bucket, or the WAL's, lets a key be made twice  | acknowledges and writes nothing |
  *
- * It does not exit. The fault may be a transient error of the store, its image may be the last copy of the metadata, and its consumers can
- * still read. It continues by itself when the check passes again.
+ * The broker does not exit. The fault may be a transient error of the store, the broker's memory may have the last copy of the metadata,
+ * and its consumers can still read. It continues by itself when the check passes again.
  *
  * A broker that writes checks often. An idle one acknowledges nothing, so it checks seldom or never, and again as soon as it writes.
- * Some stores ignore the condition of a create while they keep versions. So the first answer with a version id makes that check due.
+ * Some stores ignore the condition of a create while versioning is on. So the first response with a version id makes that check due.
  */
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -33,7 +33,7 @@ export type FindFault = (signal: AbortSignal) => Promise<Trouble | undefined>;
 
 export interface StoreChecksOptions extends PeriodicOptions {
   readonly finders: Readonly<Record<StoreFault, FindFault>>;
-  /** A number that changes whenever this broker writes, or sees a new slot. */
+  /** Returns a number that changes whenever this broker writes, or sees a new entry of the metadata log. */
   readonly getProgress: () => number;
   /** Returns how many of the broker's stores return a version id for writes. */
   readonly countVersioned: () => number;
@@ -61,7 +61,7 @@ export class StoreChecks {
     }
   }
 
-  /** Why this broker writes nothing. */
+  /** The fault of the object store because of which this broker has stopped writing, or undefined if there is none. */
   get distrust(): Trouble | undefined {
     return [...this.#faults].find(([fault]) => CHECKS[fault].stopsWrites)?.[1].trouble;
   }

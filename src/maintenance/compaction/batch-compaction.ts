@@ -2,9 +2,9 @@
  * Compacts one batch. It keeps the records whose key has no newer record. They keep their offsets, bytes and order, and the batch keeps the
  * offsets that it covers, its producer and its sequence (Kafka's Cleaner and MemoryRecords.filterTo).
  *
- * A tombstone (a record without a value) must outlive the records that it deletes: for `delete.retention.ms` from the first run that has
- * met it, so that readers who have seen an older value see the tombstone too. That run writes the end of this time, the delete horizon,
- * where the batch's base timestamp was (KIP-534).
+ * A tombstone (a record without a value) stays for `delete.retention.ms` after the first compaction run that sees it. So a consumer that
+ * has read an older value also gets the tombstone. That run stores the end of this time, the delete horizon, in the batch's base timestamp
+ * (KIP-534).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -40,9 +40,9 @@ export interface BatchCompactionOptions {
   readonly map: KeyMap;
   /** Returns whether the batch belongs to an aborted transaction. */
   readonly isAborted: (batch: StoredBatch) => boolean;
-  /** The current time by `Clock.earliestWallMs`. Delete horizons before it have passed. */
+  /** The earliest that the current time can be, allowing for a wrong clock. Delete horizons before it have passed. */
   readonly nowMs: number;
-  /** The current time by `Clock.latestWallMs`. New delete horizons count from it. */
+  /** The latest that the current time can be, allowing for a wrong clock. New delete horizons count from it. */
   readonly latestMs: number;
   readonly deleteRetentionMs: number;
   /**
@@ -50,13 +50,18 @@ export interface BatchCompactionOptions {
    * have older values to delete.
    */
   readonly endOffset: number;
-  /** See `CompactionPlan`. */
+  /**
+   * The log's last offset, whose batch keeps its tombstones or its transaction marker. It is Infinity if that batch gets no such exception.
+   */
   readonly keptOffset: number;
   /** Called for each batch that keeps tombstones until a delete horizon. */
   readonly onHorizon: (horizonMs: number) => void;
 }
 
-/** A longer `delete.retention.ms` means for ever, and no horizon is written. Go clients overflow at timestamp deltas of 292 years. */
+/**
+ * A `delete.retention.ms` above this value means for ever, and no delete horizon is written. Go clients overflow at timestamp deltas of 292
+ * years.
+ */
 const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
 /** The size limit for a batch's decompressed records. A delete horizon adds up to 9 bytes to each record, and the smallest record has 7. */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
@@ -73,7 +78,10 @@ export function openRecords(bytes: Uint8Array, attributes: number, decompress: D
   }
 }
 
-/** The delete horizon of a batch below `keptOffset` that has tombstones. Infinity for all others. */
+/**
+ * Returns the time at which the batch's tombstones may be removed (its delete horizon). Returns Infinity if it has no horizon or no
+ * tombstones, or if it reaches `keptOffset`.
+ */
 export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: Decompress): number {
   const batch = readStoredBatch(viewOf(bytes), 0);
   if ((batch.attributes & DELETE_HORIZON_BIT) === 0 || batch.lastOffset >= keptOffset) return Number.POSITIVE_INFINITY;
@@ -86,8 +94,9 @@ export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: D
 }
 
 /**
- * Returns `bytes` itself if all records are kept, and undefined if none is. Transaction markers are unchanged. Records without a key are
- * removed, as in Kafka. A topic can have such records if it was not compacted before.
+ * Returns the batch without its superseded records. That is `bytes` itself if nothing changes, and undefined if no record is kept.
+ * Transaction markers are unchanged. Records without a key are removed, as in Kafka. A topic can have such records if it was not compacted
+ * before.
  */
 export function compactBatch(bytes: Uint8Array, options: BatchCompactionOptions): Uint8Array | undefined {
   const batch = readStoredBatch(viewOf(bytes), 0);
@@ -149,8 +158,8 @@ function writeBatch(
 }
 
 /**
- * Returns the empty batch that replaces one with no records left, where its offsets or its header are still needed. A marker becomes an
- * ordinary batch.
+ * Returns the empty batch that replaces one with no records left, where its offsets or its header are still needed. A transaction marker
+ * becomes an ordinary empty batch.
  */
 export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
   const { attributes, baseOffset, leaderEpoch } = readStoredBatch(viewOf(bytes), 0);

@@ -1,4 +1,7 @@
-/** The two passes of log compaction (`partition-compaction.ts`) over the batches. They run as a job, which also holds the key map. */
+/**
+ * The two passes of log compaction (`partition-compaction.ts`) over the batches. They run as a background job, which also holds the map
+ * from keys to their newest offsets.
+ */
 import { assert } from "../../base/assert.ts";
 import type { JobKind } from "../../base/jobs.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
@@ -25,26 +28,28 @@ export interface CompactionTools extends RewriteTools {
 export interface BatchPlan {
   /** The offset below which the previous run has compacted the log. */
   readonly compactedEnd: number;
-  /** The end of the last range. Or `compactedEnd`, for a run that only removes expired tombstones. */
+  /** The offset up to which this run compacts the log. It equals `compactedEnd` for a run that only removes expired tombstones. */
   readonly endOffset: number;
-  /** The batch at this offset keeps its tombstones or its marker. It is Infinity if no batch does. */
+  /**
+   * The log's last offset, whose batch keeps its tombstones or its transaction marker. It is Infinity if that batch gets no such exception.
+   */
   readonly keptOffset: number;
-  /** Where the newest checkpoint ends. */
+  /** The offset up to which the partition's newest checkpoint covers its producer state. A new leader replays the batches above it. */
   readonly stateEnd: number;
-  /** All transactions with records in the ranges have ended below it. */
+  /** An offset below which every transaction that has records in the compacted ranges has its commit or abort marker. */
   readonly decidedEnd: number;
   readonly aborted: readonly AbortedTransaction[];
-  /** No leader reports transactions that were aborted below this offset to consumers, now or later. */
+  /** Transactions that were aborted below this offset are no longer listed in Fetch responses, by this leader or any later one. */
   readonly purgedEnd: number;
   readonly deleteRetentionMs: number;
-  /** As in `BatchCompactionOptions`. */
+  /** `nowMs` is the earliest that the current time can be, and `latestMs` the latest, allowing for a wrong clock. */
   readonly nowMs: number;
   readonly latestMs: number;
   readonly mapBytes: number;
 }
 
 export interface CompactionInput extends BatchPlan, RewriteInput {
-  /** As in `KeyMap`. */
+  /** The random secret for hashing record keys, so that no client can construct a collision. */
   readonly secret: Uint8Array;
 }
 
@@ -57,7 +62,10 @@ export interface CompactionCounts {
   readonly horizonMs: number;
 }
 
-/** Its steps come in this order: `prepare`, `scan` for the first pass, `endFirstPass`, those of a rewrite, and `count`. */
+/**
+ * One run of log compaction as a background job. Its steps come in this order: `prepare`, `scan` for the first pass, `endFirstPass`, the
+ * steps of `RewriteJob` for the second pass, and `count`.
+ */
 export class CompactionJob extends RewriteJob {
   readonly #plan: BatchPlan;
   readonly #tools: CompactionTools;
@@ -93,13 +101,17 @@ export class CompactionJob extends RewriteJob {
     return this.#fullAt === undefined;
   }
 
-  /** The run ends where the plan does, or where the map is full. */
+  /**
+   * Ends the first pass, and returns the offset up to which this run compacts. That is the planned end, or the offset at which the key map
+   * became full.
+   */
   endFirstPass(): { readonly endOffset: number; readonly forkLimit: number } {
     const plan = this.#plan;
     // A full map may contain keys from above its end offset. That does no harm, because those keys have newer records, which are kept.
     const hasKeysBehind = this.#fullAt !== undefined;
     const endOffset = this.#fullAt ?? Math.max(plan.endOffset, plan.compactedEnd);
-    // A fork that ends within a transaction aborts it, and needs the records that this one has superseded.
+    // // `forkLimit` is the lowest offset at which the topic can be forked (cloned) after this run. A fork that ends within a transaction
+    // aborts it, and would need the older records that the transaction has superseded.
     const forkLimit = this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;
     const onHorizon = (horizonMs: number): void => {
       this.#horizonMs = Math.min(this.#horizonMs, horizonMs);
@@ -170,7 +182,8 @@ function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionO
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
     if (bytes !== undefined) return { bytes, maxTimestampMs: toEntryTime(getInt64Number(bytes, MAX_TIMESTAMP_AT)) };
-    // A fork may end where the run does, and no range ends with a gap.
+    // // An emptied batch stays if a new leader needs its header, or if it is the last one of this run. A fork of the topic may end there,
+    // and a stored offset range must not end with missing offsets.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };
   return { compact, empty };

@@ -1,17 +1,20 @@
 /**
- * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A
- * partition is due when its dirty (not yet compacted) part is at least `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB,
- * or six hours old. `segment.bytes` and `segment.ms` lower these. `max.compaction.lag.ms` makes it due in any case. The dirtiest first,
- * `log.cleaner.threads` at a time.
+ * Decides which compacted partitions are cleaned, and when. It follows Kafka's rules (LogCleanerManager), with offset ranges in objects
+ * instead of segments.
  *
- * Tombstones that have expired get a run of their own if no other one comes (`compaction-notes.ts`).
+ * A partition is due when its dirty (not yet compacted) part is at least `min.cleanable.dirty.ratio` of the log, and has 16 MiB or is six
+ * hours old. `segment.bytes` and `segment.ms` lower these two limits. `max.compaction.lag.ms` makes it due in any case. The dirtiest
+ * partitions come first, `log.cleaner.threads` at a time. Expired tombstones get a run of their own if no other one comes
+ * (`compaction-notes.ts`).
  *
- * A run reads through pages. In a log that has some, it rewrites only the ranges that change, and pages in only those.
+ * A run also reads the old ranges that are listed in pages (index objects). In a log with pages, it rewrites only the ranges that change,
+ * and loads only those back into the metadata.
  *
- * A topic with a table is compacted only below the table's offset, and not at all while that is below the compacted end. A tombstone could
- * otherwise expire after the table has read the value that it deletes. The hold ends after `table.hold.ms` (`partition/record-hold.ts`).
+ * A topic with an Iceberg table is compacted only below the offset that the table has reached, and not at all while that is below the
+ * compacted end. A tombstone could otherwise expire after the table has read the value that it deletes. That hold ends after
+ * `table.hold.ms` (`partition/record-hold.ts`).
  *
- * The coordinators rewrite their topics by themselves (decision 0008): these are left alone.
+ * The coordinators' internal topics are skipped, because the coordinators rewrite them (decision 0008).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -171,7 +174,9 @@ export class Compaction {
   #notes = new Map<StreamKey, CompactionNotes>();
   readonly #running = new Set<StreamKey>();
   #dirtyBytes = 0;
-  /** Whether the last check found records in the WAL whose `max.compaction.lag.ms` ends before their upload is due. */
+  /**
+   * Whether the last check found records that are only in the WAL, and whose `max.compaction.lag.ms` is shorter than the upload interval.
+   */
   #isUploadWanted = false;
   #uploadedMs = Number.NEGATIVE_INFINITY;
 
@@ -205,15 +210,19 @@ export class Compaction {
   }
 
   /**
-   * Compacts until nothing is due. A partition gets one run, or one in each round as long as its keys fill the offset map. Records that
-   * arrive meanwhile wait for `log.cleaner.backoff.ms`. Otherwise, with a small `max.compaction.lag.ms`, each upload would cause a rewrite.
+   * Compacts until no partition is due. Each partition gets one run, or several if its keys do not fit into the offset map at once. Records
+   * that arrive meanwhile wait for `log.cleaner.backoff.ms`. Otherwise, with a small `max.compaction.lag.ms`, each upload would cause a
+   * rewrite.
    */
   async run(): Promise<void> {
     const finishedMs = new Map<StreamKey, number>();
     for (let hasMore = true; hasMore; ) hasMore = await this.#runRound(finishedMs);
   }
 
-  /** Gives each due partition one run, and returns true if some need another. `finishedMs` holds the time of the last run of the others. */
+  /**
+   * Gives each due partition one run, and returns true if some need another. `finishedMs` has the time at which each partition that needs
+   * no further run was finished.
+   */
   async #runRound(finishedMs: Map<StreamKey, number>): Promise<boolean> {
     const { metadata, clock } = this.#options;
     const sinceMs = clock.monotonicMs() - this.#intervalMs;
@@ -328,7 +337,10 @@ export class Compaction {
     return found;
   }
 
-  /** A fork that was made at its source's log start may have a range below it, whose batches merging has removed from the object. */
+  /**
+   * Returns the partition's offset ranges. For a forked topic, it leaves out shared ranges below the log start offset, because merging may
+   * have removed their batches from the object.
+   */
   #getRanges(stream: StreamId): readonly CommittedRange[] {
     const { metadata, ranges } = this.#options;
     const all = ranges.getRanges(stream);
@@ -350,7 +362,8 @@ export class Compaction {
     const compactedEnd = metadata.getCompactedEnd(stream);
     const dirty = findDirty(compactable, compactedEnd);
     const isOld = findAge(dirty, nowMs, notes.dirtySinceMs) > Math.min(compaction.maxLagMs, compaction.segmentMs);
-    // Only a small segment size asks for an early run. Kafka Streams sets 50 MiB for all its topics.
+    // // Compact without waiting for merging only if `segment.bytes` is small. Kafka Streams sets 50 MiB for all its topics, which must not
+    // count as that.
     const isSegmentFull = compaction.segmentBytes < WORTHWHILE_BYTES && sizeOf(dirty) >= compaction.segmentBytes;
     return isOld || isSegmentFull ? compactable : leaveToMerging(compactable, compactedEnd, isMergedSoon);
   }
@@ -400,8 +413,8 @@ export class Compaction {
   }
 
   /**
-   * Returns undefined if nothing is to be rewritten. For example, another broker leads the partition by now, or the new records lie above
-   * an open transaction.
+   * Plans one compaction run of a partition. Returns undefined if nothing is to be rewritten. For example, another broker leads the
+   * partition by now, or the new records lie above an open transaction.
    */
   async #plan(candidate: Candidate): Promise<CompactionPlan | undefined> {
     const { partitions, metadata, ranges, topicRules, clock, config, noteCompacted, opener, hold } = this.#options;
@@ -424,7 +437,8 @@ export class Compaction {
     const limit = log.uploadedStableOffset;
     const compactedEnd = metadata.getCompactedEnd(stream);
     const allowed = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, Math.min(limit, heldFrom), rules, nowMs);
-    // Each run rewrites the whole compacted part, so it does not follow a table in small steps.
+    // // If an Iceberg table limits how far the log may be compacted, wait until the allowed part is worth a run. Each run rewrites the
+    // whole compacted part, so it must not follow the table in small steps.
     const isTooLittle = isHeld && getDirtyRatio(allowed, compactedEnd, rules.compaction, nowMs, candidate.notes.dirtySinceMs) === undefined;
     const selected = isTooLittle ? [] : allowed;
     const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, compactedEnd);
@@ -459,10 +473,11 @@ export class Compaction {
       limits: findRangeLimits(rules),
       keepsUnchanged: hasPages,
       uncover: (baseOffset, endOffset) => opener.uncover(stream, baseOffset, endOffset),
-      // A consumer that has read an old record must also get the later tombstone, wherever the rest is read from, even if this run fails
-      // halfway.
+      // // Stop serving these offsets from memory or the WAL before their objects are replaced. A consumer that has read an old record must
+      // also get the later tombstone, wherever the rest is read from, even if this run fails halfway.
       onReplacing: (endOffset) => noteCompacted(stream, endOffset),
-      // The topic's own setting is compared by the metadata log; the default of all topics may change as well.
+      // // Tells whether the run may continue. The metadata log checks only the topic's own `cleanup.policy`, but the default for all
+      // topics may change as well.
       isWanted: () => {
         const now = metadata.image.getTopicById(topicId);
         return now !== undefined && topicRules.get(now).isCompacted && (isHeld || hold?.covers(now) !== true);

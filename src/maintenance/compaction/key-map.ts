@@ -1,9 +1,10 @@
 /**
  * The offset map of log compaction: the newest offset of each key, in a fixed amount of memory. An entry has 24 bytes, whatever the key's
- * length. A key is known by 128 bits of a hash with a secret that nobody outside knows, so that no client can make two keys with the same
- * one: the older of two such keys would be lost.
+ * length. A key is identified by a 128-bit hash. The hash uses a random secret, so no client can construct two keys with the same hash, of
+ * which the older would be lost.
  *
- * The addon looks at a whole batch in one call (native/src/key_table.rs): a call, a view and two large integers for each record cost ten times as much.
+ * The native addon processes a whole batch in one call (native/src/key_table.rs). A call, a view and two large integers for each record
+ * would cost ten times as much.
  */
 
 import { freeNow } from "../../base/buffer-pool.ts";
@@ -89,7 +90,10 @@ export class KeyMap {
   }
 }
 
-/** Such a batch can exist, because a cluster link stores its source's batches without reading their records. */
+/**
+ * Returns the error for a batch whose records cannot be parsed. Such a batch can exist, because a cluster link stores its source's batches
+ * without reading their records.
+ */
 export function malformedRecords(): Trouble {
   const message = "a stored batch does not have the records that it counts, or their offsets do not rise";
   return new Trouble({ code: "batch-unreadable", message, retryable: true });

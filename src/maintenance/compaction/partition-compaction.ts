@@ -1,16 +1,17 @@
 /**
- * One run of log compaction over one partition (`cleanup.policy=compact`): of the records with the same key, the newest stays. Two passes.
- * The first notes the newest offset of each key in the part that no run has seen yet, as far as the key map reaches. The second rewrites
- * the log from its start to there, without what is superseded.
+ * One run of log compaction over one partition (`cleanup.policy=compact`). Of the records with the same key, the newest stays. The first
+ * pass notes the newest offset of each key in the part that no run has seen yet, until the key map is full. The second pass rewrites the
+ * log from its start to there, without the superseded records.
  *
- * Only this removes records. It leaves alone what is not in objects, younger than `min.compaction.lag.ms`, or at or above a transaction
- * whose marker is not in objects.
- * Aborted records go. The marker that commits a transaction goes with the last of its records. The marker of an aborted one goes in a later
- * run, when the transaction is no longer reported to consumers. Without the marker they would skip all that its producer has committed
+ * Only this removes records. It skips records that are not uploaded yet, are younger than `min.compaction.lag.ms`, or lie at or above a
+ * transaction whose marker is not uploaded.
+ *
+ * Aborted records are removed. A commit marker is removed with the last record of its transaction. An abort marker is removed in a later
+ * run, when Fetch responses no longer list the transaction. Without the marker, consumers would skip all that its producer has committed
  * since.
  *
- * The next owner rebuilds producers, transactions and leader epochs from the headers above the newest checkpoint. There, markers stay, and
- * so do the headers of batches that have a producer or begin an epoch.
+ * The next leader rebuilds producers, transactions and leader epochs from the batch headers above the newest checkpoint. In that part,
+ * markers stay, and so do the headers of batches that have a producer or begin an epoch.
  */
 import type { Jobs } from "../../base/jobs.ts";
 import type { Random } from "../../base/random.ts";
@@ -28,7 +29,7 @@ export interface PartitionCompactionOptions {
   readonly random: Random;
 }
 
-/** What is to be compacted, as planned. */
+/** The offset ranges and settings for one run of log compaction over a partition. */
 export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnchanged" | "uncover"> {
   readonly stream: StreamId;
   /** The ranges from the log's start, with each metadata page replaced by the ranges that it lists. */
@@ -36,9 +37,9 @@ export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnch
   readonly policy: string | undefined;
   /** The limits for one output range, which retention keeps or deletes as a whole. */
   readonly limits: RangeLimits;
-  /** The topic is still compacted. */
+  /** Returns false if the run must be abandoned, for example because the topic is no longer compacted. */
   readonly isWanted: () => boolean;
-  /** Objects are about to hold fewer records below `endOffset`. */
+  /** Called just before the objects with the records below `endOffset` are replaced by compacted ones. */
   readonly onReplacing: (endOffset: number) => void;
 }
 

@@ -1,4 +1,7 @@
-/** Loads the offset ranges that a metadata page lists back into memory, for rule I4 and for whoever must change them. */
+/**
+ * Loads the offset ranges that a metadata page lists back into memory. That is needed before they can be changed, and when the page may
+ * list deleted records (rule I4 in `metadata/pages/README.md`).
+ */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -27,8 +30,8 @@ export class PageOpener {
   }
 
   /**
-   * Loads a page, so that the log has no range in it afterwards. Returns false if somebody else has already done so. Rejects with a
-   * Trouble.
+   * Replaces a page (an index object) in the metadata with the ranges that it lists. Returns false if somebody else has already done so.
+   * Rejects with a Trouble.
    */
   async pageIn(stream: StreamId, { object, baseOffset }: RangeEntry): Promise<boolean> {
     const isNamed = (): boolean => this.#find(stream, baseOffset)?.object.key === object.key;
@@ -42,7 +45,7 @@ export class PageOpener {
     return refusal === undefined;
   }
 
-  /** Pages in what covers [baseOffset, endOffset), one page at a time. Rejects with a Trouble. */
+  /** Loads all pages that overlap the offsets [baseOffset, endOffset) back into the metadata, one at a time. Rejects with a Trouble. */
   async uncover(stream: StreamId, baseOffset: number, endOffset: number): Promise<void> {
     for (let offset = baseOffset; offset < endOffset; ) {
       const range = this.#find(stream, offset);

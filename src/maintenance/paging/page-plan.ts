@@ -14,31 +14,43 @@ import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 
 /** The number of ranges (members) in a full page. */
 export const PAGE_WIDTH = 32;
-/** The limit for one log's uncompressed objects that wait for merging in the metadata image, counted in pages. */
+/**
+ * How many of a partition's uncompressed objects are kept in the metadata in memory while they wait to be compressed. The unit is full
+ * pages.
+ */
 const YIELDED_PAGES = 8;
 
-/** The inputs of the plan that are not in the metadata image. The functions are never called for pages. */
+/**
+ * The inputs for choosing which ranges move to pages, apart from the cluster metadata. The functions are called only for ranges in segment
+ * objects, never for pages.
+ */
 export interface PageRules {
   readonly width: number;
-  /** The number of ranges at the start of a log that stay in the image. The default is `width`. */
+  /** The number of ranges at the start of a partition whose metadata stays in memory. The default is `width`. */
   readonly keptCount?: number;
   /** Returns whether merging is done with the range. The default is true. */
   readonly isFinal?: (range: RangeEntry) => boolean;
-  /** Returns whether the object is damaged, or is known to break rule P3. The default is false. */
+  /**
+   * Returns whether the range must not move to a page, because its object is damaged or is known to hold other records too. The default is
+   * false.
+   */
   readonly isUnfit?: (range: RangeEntry) => boolean;
-  /** Merging is about to compress what uploads left uncompressed. */
+  /** If true, uncompressed objects do not move to pages yet, because merging is about to compress them. */
   readonly holdsYielded?: boolean;
-  /** Log compaction must see the age of each range that it has not cleaned. */
+  /** If true, ranges that are not compacted yet do not move to pages, because log compaction must see the age of each. */
   readonly holdsDirty?: boolean;
 }
 
 /**
- * Whether a range may be paged out. "waits" means that it is expected to be paged out later, together with its neighbours. "stays" means
- * that it is not. Any other value allows it, and names the logs that share the range. Only ranges with the same logs fit into one page.
+ * Whether a range's metadata may move to a page. "waits" means that it is expected to move later, together with the adjacent ranges.
+ * "stays" means that it is not. Any other value allows it, and lists the ids of the topics that share the range through forks. Only ranges
+ * with the same topics fit into one page.
  */
 type Verdict = "waits" | "stays" | `with ${string}`;
 
-/** A log that may have the same ranges as another one. Only those within [fromOffset, endOffset) may be paged out. */
+/**
+ * A topic that may share offset ranges with another one through a fork. Only its ranges within [fromOffset, endOffset) may move to pages.
+ */
 interface Relative {
   readonly topic: TopicState;
   readonly fromOffset: number;
@@ -46,8 +58,8 @@ interface Relative {
 }
 
 /**
- * Returns the runs of ranges for which this log's leader should write pages now. They do not overlap. Once they are paged out, the next
- * call may find runs of pages.
+ * Returns the sequences of adjacent ranges that the partition's leader should now move to pages, one page for each. They do not overlap.
+ * Once they have moved, the next call may find sequences of pages, which go into a higher page.
  */
 export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageRules): readonly (readonly RangeEntry[])[] {
   const topic = image.getTopicOrHidden(stream.topicId);
@@ -61,12 +73,13 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
     if (verdict === "waits" || verdict === "stays") continue;
     const depth = depthOf(ranges[from]!.object);
     while (verdicts[to] === verdict && depthOf(ranges[to]!.object) === depth) to += 1;
-    // The first and the newest range are never paged out, so both neighbours exist.
+    // // A partition's first and newest range never move to a page, so there is a range before and after this sequence.
     const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
     const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
     if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
-    // Borders may come and go. Pages of two pages would then make the tree deep.
+    // // A short sequence between two ranges that cannot join it gets a page too. If it consists of pages, it must fill half a page. Such
+    // borders come and go, and pages that list only two pages would make the tree deep.
     else if (isBorder(from - 1) && isBorder(to)) shortest = depth === 0 ? 2 : Math.max(2, rules.width / 2);
     for (const run of divide(ranges.slice(from, to), rules.width, shortest)) runs.push(run);
   }
@@ -74,7 +87,10 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
   return runs;
 }
 
-/** Asserts rule P3 as far as the image shows it, and the conditions that a takeover needs. */
+/**
+ * Asserts that a sequence of ranges may move to a page. It must have no deleted records (rule P3 in `metadata/pages/README.md`), and a new
+ * leader must be able to open the partition without reading the page.
+ */
 function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry[]): void {
   const { ranges, logStartOffset } = topic.partitions[partition]!;
   const [{ baseOffset }, last] = [run[0]!, run.at(-1)!];
@@ -105,7 +121,7 @@ function* divide(ranges: readonly RangeEntry[], width: number, shortest: number)
   if (end - from >= shortest) yield ranges.slice(from, end);
 }
 
-/** The returned function must be called for each range of the log, in order. */
+/** Returns a function that tells whether a range may move to a page. It must be called for each range of the partition, in order. */
 function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Verdict {
   const { width, keptCount = width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
   const own = toRelative(topic, partition, keptCount);
@@ -116,11 +132,13 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
     const { object, baseOffset, endOffset } = range;
     if (isYieldedKey(object.key) && holdsYielded === true && ++yieldedCount <= (YIELDED_PAGES + 1) * width) return "waits";
     if (isNeeded(own, partition, range)) return "waits";
-    // Log compaction measures the bytes on each side of its end.
+    // // A range that spans the end of the compacted part stays out of pages, because log compaction measures the bytes on each side of
+    // that offset.
     if (endOffset >= compactedEndOffset && (baseOffset < compactedEndOffset || holdsDirty === true)) return "waits";
     if (object.page === undefined) {
       if (isUnfit?.(range) === true) return "stays";
-      // Nobody merges a hidden fork.
+      // // Wait until merging is done with the range. That does not apply to a hidden topic that retains deleted records, which is never
+      // merged.
       if (topic.hidden === undefined && isFinal?.(range) === false) return "waits";
     }
     if (!isSettled(image, object.key)) return "waits";
@@ -134,7 +152,10 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
   };
 }
 
-/** Retention works on the first `keptCount` ranges. Whoever opens the log reads the newest range, and those above the checkpoint. */
+/**
+ * Returns the span of offsets whose ranges may move to pages. It excludes the first `keptCount` ranges, on which retention works. It also
+ * excludes the newest range and those above the checkpoint, which are read when the partition is opened.
+ */
 function toRelative(topic: TopicState, partition: number, keptCount: number): Relative {
   const { ranges } = topic.partitions[partition]!;
   const first = findFront(topic, partition) + keptCount;
@@ -143,7 +164,7 @@ function toRelative(topic: TopicState, partition: number, keptCount: number): Re
   return { topic, fromOffset: ranges.get(first).baseOffset, endOffset };
 }
 
-/** The log needs the range in the image for now. */
+/** Returns whether the partition needs the range's metadata in memory for now, so that it must not move to a page. */
 function isNeeded({ topic, fromOffset, endOffset }: Relative, partition: number, range: RangeEntry): boolean {
   if (range.baseOffset < fromOffset || range.endOffset > endOffset || mayBeCut(topic, partition, range)) return true;
   const { checkpoint, uncleaned = [] } = topic.partitions[partition]!;
@@ -159,13 +180,19 @@ function findFront(topic: TopicState, partition: number): number {
   return at;
 }
 
-/** Returns whether the page is older than a fork that ends with it. Only the page's content shows whether it extends beyond that end. */
+/**
+ * Returns whether a forked topic may use only the first part of this page. That is so if the page is older than the fork, and the shared
+ * offsets end with it. Only the page's content shows whether it extends beyond that end.
+ */
 function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }: RangeEntry): boolean {
   if (object.page === undefined || fork === undefined) return false;
   return fork.sources.some(({ objectNumber, endOffsets }) => object.number < objectNumber && endOffsets[partition] === endOffset);
 }
 
-/** The topics that began as the same log. Of those that share a range, the first one acts for all. Hidden forks come last. */
+/**
+ * Lists the topics that descend from the same original topic through forks, in a fixed order with hidden ones last. If several share a
+ * range, only the first of them moves it to or from a page.
+ */
 function listFamily(image: ClusterImage, topic: TopicState, partition: number): readonly TopicState[] {
   const rootOf = ({ fork, topicId }: TopicState): string => fork?.sources[0]?.topicId ?? topicId;
   const rankOf = ({ hidden, topicId }: TopicState): string => `${Number(hidden !== undefined)}${topicId}`;
@@ -178,7 +205,10 @@ function hasRange({ partitions }: TopicState, partition: number, { object, baseO
   return found?.object.key === object.key && found.baseOffset === baseOffset && found.endOffset === endOffset;
 }
 
-/** Rule I4: the pages that may hold records which the log no longer has, or loses next. Their members may be such pages again. */
+/**
+ * Returns the pages that must be loaded back into memory, because they may list records that the partition no longer has or deletes next
+ * (rule I4 in `metadata/pages/README.md`). They may list further such pages.
+ */
 export function planPageIns(image: ClusterImage, { topicId, partition }: StreamId): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
   const ranges = topic?.partitions[partition]?.ranges;
@@ -198,7 +228,10 @@ export function planPageIns(image: ClusterImage, { topicId, partition }: StreamI
   return [...pages.values()];
 }
 
-/** Returns the pages with uncompressed objects, oldest first. It returns none while merging has enough such objects in the image. */
+/**
+ * Returns the pages that list uncompressed objects, oldest first, so that they can be loaded and the objects compressed. It returns none
+ * while the metadata in memory has enough such objects for merging to work on.
+ */
 export function findYieldedPages(image: ClusterImage, { topicId, partition }: StreamId, width: number): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
   const pages: RangeEntry[] = [];
@@ -208,7 +241,8 @@ export function findYieldedPages(image: ClusterImage, { topicId, partition }: St
     else if (isYieldedKey(range.object.key)) yieldedCount += 1;
   });
   if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
-  // The leader of another fork may lack CPU, and would page the ranges out again.
+  // // If forked topics share a page, only the one that also writes it loads it. Otherwise that topic's leader, which may lack CPU, would
+  // move the ranges out again.
   const family = listFamily(image, topic, partition);
   return pages.filter((page) => family.find((each) => hasRange(each, partition, page)) === topic);
 }

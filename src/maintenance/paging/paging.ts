@@ -1,7 +1,7 @@
 /**
- * Moves the metadata of old offset ranges of this broker's partitions to pages in the bucket, and loads their first pages back
- * (`README.md`). The controller also pages out for hidden forks. The two directions are separate tasks, so that the long work after an
- * upgrade does not delay rule I4.
+ * Moves the metadata of old offset ranges of this broker's partitions to pages in the bucket, and loads the first pages of a partition back
+ * (`README.md`). The controller also writes the pages of hidden topics, which retain deleted records for an undo. The two directions are
+ * separate tasks, so that writing many pages after an upgrade does not delay loading those with deleted records.
  */
 import { assert } from "../../base/assert.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -38,7 +38,10 @@ export interface PagingOptions extends PeriodicOptions {
   readonly merger: Pick<Merger, "isFinal" | "canCopy" | "readIndex" | "hasSpareProcessors">;
   readonly opener: PageOpener;
   readonly wholeObjects: WholeObjects;
-  /** Log compaction is working on the log, and may just have paged in. */
+  /**
+   * Returns true while log compaction is working on the partition. It may just have loaded pages, which must not be written again
+   * meanwhile.
+   */
   readonly isCompacting: (stream: StreamId) => boolean;
   readonly pageWidth?: number | undefined;
   readonly config: Config;
@@ -139,7 +142,8 @@ export class Paging {
   }
 
   /**
-   * The pause follows the check intervals of retention and reclaiming, so that they find their ranges in the image however often they run.
+   * Returns the pause between paging passes. It is no longer than the check intervals of retention and merging, so that the ranges which
+   * those need are back in memory however often they run.
    */
   #getPauseMs(): number {
     const { config } = this.#options;
@@ -206,7 +210,7 @@ export class Paging {
     }
   }
 
-  /** Returns undefined if this broker writes no page for the log now. */
+  /** Returns the partition's topic if this broker may write pages for the partition now, and otherwise undefined. */
   #findKept(stream: StreamId): TopicState | undefined {
     const { metadata, ownership, isCompacting } = this.#options;
     const { topicId, partition } = stream;
@@ -224,7 +228,7 @@ export class Paging {
     };
     if (topic.hidden !== undefined) return rules;
     const { isCompacted, compaction } = topicRules.get(topic);
-    // Spare CPU comes and goes faster than merging checks for it.
+    // // CPU counts as spare if it was within the last two merge intervals, because it comes and goes faster than merging checks for it.
     const wasSpare = clock.monotonicMs() - this.#lastSpareMs <= 2 * Math.max(config.getNumber("merge.interval.ms"), MAX_PAUSE_MS);
     const holdsDirty = isCompacted && compaction.maxLagMs < Number.MAX_SAFE_INTEGER;
     return { ...rules, holdsYielded: this.#isCompressed(topic) && (wasSpare || merger.hasSpareProcessors()), holdsDirty };
@@ -236,7 +240,10 @@ export class Paging {
     return config.getNumber("merge.interval.ms") >= 0 && isWorthCompressing(topicRules.get(topic), config);
   }
 
-  /** Rejects with a Trouble, or with the reason of the tasks' signal. */
+  /**
+   * Moves one sequence of ranges to a new page. Returns false if it may no longer move. Rejects with a Trouble, or with the reason of the
+   * tasks' signal.
+   */
   async #pageOutRun(stream: StreamId, run: readonly RangeEntry[]): Promise<boolean> {
     const { metadata, logger } = this.#options;
     const topic = this.#findKept(stream);
@@ -259,7 +266,10 @@ export class Paging {
     return refusal === undefined;
   }
 
-  /** Rule P3. All indexes are read, so that the next plan knows every member that breaks it. */
+  /**
+   * Returns whether each object of `run` holds only the records of its own range, which a page requires. All indexes are read even after a
+   * failure, so that the next plan knows every unfit object.
+   */
   async #areWhole(topic: TopicState, partition: number, run: readonly RangeEntry[]): Promise<boolean> {
     const { merger, wholeObjects } = this.#options;
     const segments = run.filter(({ object }) => object.page === undefined);

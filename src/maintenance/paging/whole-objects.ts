@@ -1,7 +1,7 @@
 /**
- * Checks that a segment object holds only the records of one offset range, before its metadata moves to a page (rule P3). Nothing inside a
- * page is surveyed, so other records would stay for ever. An index is read at most once for this, and not at all if this process has
- * written or surveyed the object.
+ * Checks that a segment object holds only the records of one offset range, before its metadata moves to a page (rule P3 in
+ * `metadata/pages/README.md`). Objects in a page are never checked for deleted records, so other records would stay in them for ever. An
+ * object's index is read at most once for this, and not at all if this process has written the object or has read the index before.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -26,14 +26,20 @@ export class WholeObjects {
   readonly #crc32c: Crc32c;
   /** These extents are kept by object key, because the objects are not in the metadata image yet when they are written. */
   readonly #written = new BoundedMap<string, Extent>(WRITTEN_OBJECTS);
-  /** The value is null unless exactly one stream has blocks. An entry is removed when its object leaves the image. */
+  /**
+   * The offsets that each object holds. The value is null unless it has records of exactly one partition. An entry is removed when its
+   * object leaves the metadata in memory.
+   */
   readonly #extents = new WeakMap<SegmentObject, Extent | null>();
 
   constructor(crc32c: Crc32c) {
     this.#crc32c = crc32c;
   }
 
-  /** A large index usually belongs to a shared object, and is not worth parsing during an upload. */
+  /**
+   * Remembers which offsets a newly written object holds. An object with a large index is skipped, because it usually has several
+   * partitions, and is not worth parsing during an upload.
+   */
   noteWritten(key: string, bytes: Uint8Array): void {
     const indexBytes = new DataView(bytes.buffer, bytes.byteOffset).getUint32(bytes.length - FOOTER_BYTES + 8);
     if (indexBytes > SHORT_TAIL_BYTES) return;
@@ -54,7 +60,10 @@ export class WholeObjects {
   }
 }
 
-/** Checkpoints do not count. They hold no record, and one that is in use has a reference of its own. */
+/**
+ * Returns the partition and offsets that an object holds, or null unless it has records of exactly one partition. Checkpoints do not count.
+ * They hold no record, and the metadata refers to one that is in use separately.
+ */
 function findExtent(index: SegmentIndex): Extent | null {
   let extent: Extent | null = null;
   for (let at = 0; at < index.streamCount; at += 1) {

@@ -3,9 +3,10 @@
  * metadata log does not know what an object held when it was written, so the object's index is read. It is read once, and again only when
  * the references have changed. A cluster in which nothing is deleted therefore causes no requests.
  *
- * A page and its members are wholly alive, and are not read (rules P3 and I4 of `metadata/pages/README.md`).
+ * A page (an index object) and the objects that it lists have no dead parts, and are not read (rules P3 and I4 of
+ * `metadata/pages/README.md`).
  *
- * Nothing here is stored. A new process, or the new owner of a partition, surveys again.
+ * Nothing here is stored. A new process, or the new leader of a partition, measures again.
  */
 import type { Clock } from "../../base/clock.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
@@ -29,10 +30,10 @@ export interface ObjectSurveyOptions {
   readonly onIndex?: (object: SegmentObject, index: SegmentIndex) => void;
 }
 
-/** Since when an object holds deleted records, in boot time. */
+/** The time since which an object holds deleted records, by the monotonic clock. */
 export interface DeletionTime {
   readonly sinceMs: number;
-  /** This is false if the records were deleted at an unknown time before this broker surveyed the object. */
+  /** This is false if the records were already deleted when this broker first checked the object, so that the real time is unknown. */
   readonly isKnown: boolean;
 }
 
@@ -46,38 +47,46 @@ export interface SurveyedObject {
   readonly deletion: DeletionTime | undefined;
   /** Wall time at which retention has deleted all records in the object. */
   readonly expiryMs: number;
-  /** The object stays for `weir topic restore-uncleaned` or `undelete`, even if everything else is moved. */
+  /**
+   * True if the object is kept for `weir topic restore-uncleaned` or `weir topic undelete`, even if its live records are copied elsewhere.
+   */
   readonly isPinned: boolean;
-  /** This broker has something in the object that it can move. */
+  /** True if the object has data of this broker's partitions that can be copied to a new object. */
   readonly isMovable: boolean;
-  /** Among the brokers that share the object, this one counts it in its metrics. */
+  /** True if this broker counts the object in its metrics. Of the brokers whose partitions share an object, only one does. */
   readonly isCounted: boolean;
 }
 
 /** What is known about an object from the metadata image alone. */
 interface Tally {
   readonly isCounted: boolean;
-  /** Changes when the used parts change. */
+  /** A hash of the object's used parts. When it changes, the object is measured again. */
   signature: number;
   count: number;
   expiryMs: number;
   isOwn: boolean;
   isPinned: boolean;
   isMovable: boolean;
-  /** Names the ranges in which a log start lies. Log compaction and merging keep such a name when they copy the range. */
+  /**
+   * An id for each of the object's ranges that contains its partition's log start offset. The id stays the same when log compaction or
+   * merging copies the range, so the deletion time follows the copy.
+   */
   cutRanges: string[] | undefined;
-  /** When the oldest hidden fork that uses the object was made, in wall time. */
+  /** The wall-clock creation time of the oldest hidden topic that uses the object. Such a topic retains deleted records for an undo. */
   hiddenAtMs: number | undefined;
 }
 
 interface Hold {
   readonly hiddenAtMs: number;
-  /** The deletion time of what only that fork uses, once it has ended. */
+  /** The deletion time that applies, once the hidden topic is gone, to the records that only it retained. */
   readonly deletion: DeletionTime;
 }
 
 interface Measured extends Liveness {
-  /** This is undefined if the index could not be read. It is then read again. */
+  /**
+   * The hash of the object's used parts when it was measured. It is undefined if the object's index could not be read, which is then tried
+   * again.
+   */
   readonly signature: number | undefined;
   readonly copyBytes: number;
 }
@@ -90,9 +99,9 @@ export class ObjectSurvey {
   readonly #options: ObjectSurveyOptions;
   /** The measurements, by object key. */
   readonly #measured = new Map<string, Measured>();
-  /** The deletion times, by object key and by the names in `Tally.cutRanges`. */
+  /** The time since which each object holds deleted records. The keys are object keys, and the range ids of `Tally.cutRanges`. */
   #deletions = new Map<string, DeletionTime>();
-  /** By object key: the oldest hidden fork that held the object at the last survey. */
+  /** For each object key, the oldest hidden topic that retained deleted records in that object at the last run. */
   #holds = new Map<string, Hold>();
   #last: { readonly atMs: number; readonly nextObjectNumber: number; readonly keys: ReadonlySet<string> } | undefined;
 
@@ -100,7 +109,10 @@ export class ObjectSurvey {
     this.#options = options;
   }
 
-  /** Rejects with a Trouble of the store. The indexes that were read until then are not read again. */
+  /**
+   * Returns the live and dead bytes of each object with data of this broker's partitions. Rejects with a Trouble of the object store. The
+   * indexes that were read until then are not read again.
+   */
   async run(image: ClusterImage, signal: AbortSignal): Promise<readonly SurveyedObject[]> {
     const atMs = this.#options.clock.monotonicMs();
     const tallies = await this.#tally(image);
@@ -135,7 +147,10 @@ export class ObjectSurvey {
     return objects;
   }
 
-  /** The objects were rewritten without their deleted records. Later deletions in the same ranges have their own time. */
+  /**
+   * Records that these objects were rewritten without their deleted records. Later deletions in the same ranges then get a new deletion
+   * time.
+   */
   noteRewritten(objects: readonly SurveyedObject[]): void {
     const ended = new Set(objects.map(({ deletion }) => deletion));
     const keys = new Set(objects.map(({ key }) => key));
@@ -152,7 +167,10 @@ export class ObjectSurvey {
     return { sinceMs: isKnown ? last.atMs : nowMs, isKnown };
   }
 
-  /** A hold that is older than this process does not wait again, because the next restart would forget it. */
+  /**
+   * Counts an object's deleted records as deleted since the hidden topic that retains them was created. If that topic existed when this
+   * process first checked, the time is marked as unknown, which shortens the wait. A full wait would begin again at each restart.
+   */
   #makeHold(hiddenAtMs: number): Hold {
     const { clock } = this.#options;
     const sinceMs = clock.monotonicMs() - Math.max(0, clock.latestWallMs() - hiddenAtMs);
@@ -162,7 +180,8 @@ export class ObjectSurvey {
   async #tally(image: ClusterImage): Promise<ReadonlyMap<SegmentObject, Tally>> {
     const { ownership, topicRules, merger } = this.#options;
     const tallies = new Map<SegmentObject, Tally>();
-    // A tally for each object of a large cluster would take as much memory as the image.
+    // // First find the objects that this broker's partitions use, and track only those. Tracking every object of a large cluster would
+    // take as much memory as its metadata.
     const ownObjects = new Set<SegmentObject>();
     await this.#forEachPartition(image, (topic, partition) => {
       if (ownership.leaderEpochOf(topic.topicId, partition) !== undefined)
@@ -236,7 +255,10 @@ function takeEarlier(time: DeletionTime, other: DeletionTime | undefined): Delet
   return other === undefined ? time : { sinceMs: Math.min(time.sinceMs, other.sinceMs), isKnown: time.isKnown && other.isKnown };
 }
 
-/** An object without a readable index counts as alive. Nothing can be copied from it. */
+/**
+ * Returns an object's live bytes, and the bytes that a rewrite would write. An object without a readable index counts as fully live,
+ * because nothing can be copied from it.
+ */
 function measureUses(
   { sizeBytes }: SegmentObject,
   index: SegmentIndex | undefined,
@@ -244,7 +266,8 @@ function measureUses(
 ): Omit<Measured, "signature"> {
   if (index === undefined) return { liveBytes: sizeBytes, copyBytes: sizeBytes, hasCutBlock: false, unused: [] };
   const needed = uses.map((use) => ({ ...use, fromOffset: use.neededFrom }));
-  // The first use of each stored part goes into the first copy, its second use into the second, and so on.
+  // // Forked topics that share a part of the object each get their own copy of it in a rewrite. So the first topic's parts are counted in
+  // `copies[0]`, the second topic's in `copies[1]`, and so on.
   const copies: ObjectUse[][] = [];
   for (const ofStream of Map.groupBy(needed, ({ storedAs }) => streamKey(storedAs)).values()) {
     for (const [at, ofTopic] of [...Map.groupBy(ofStream, ({ stream }) => stream.topicId).values()].entries()) {
@@ -256,7 +279,10 @@ function measureUses(
   return { ...measureObject(index, uses), copyBytes };
 }
 
-/** Unused records may also be old copies of records that were merged into another object. Those only take room, until the records are deleted. */
+/**
+ * Returns whether an object holds records that were deleted or compacted away. Its unused records may instead be old copies of records that
+ * were merged into another object. Those only take space, and do not count until the records are deleted.
+ */
 function holdsDeleted({ hasCutBlock, unused }: Liveness, image: ClusterImage): boolean {
   if (hasCutBlock) return true;
   return unused.some(({ stream, offset }) => {

@@ -6,12 +6,15 @@ export interface ReclaimRules {
   readonly waitMs: number;
   /** The current time by the monotonic (boot-time) clock. */
   readonly nowMs: number;
-  /** An object that retention empties before this wall time is not worth a copy. */
+  /**
+   * An object whose records all expire before this wall-clock time is not rewritten to free space, because retention deletes it soon
+   * anyway.
+   */
   readonly soonMs: number;
 }
 
 export interface ReclaimPlan {
-  /** The objects whose deleted records have waited long enough. */
+  /** The objects that must be rewritten, because their deleted records have stayed in the bucket for as long as is allowed. */
   readonly overdue: readonly SurveyedObject[];
   /** The objects that are rewritten to free space, those with the largest dead share first. */
   readonly wasteful: readonly SurveyedObject[];
@@ -24,7 +27,10 @@ const MOSTLY_DEAD_SHARE = 1 / 2;
  * frees.
  */
 const MAX_WASTE_SHARE = 1 / 5;
-/** Deletions of unknown age wait this long at most. The wait lets producers finish their retries, and retention its work. */
+/**
+ * If it is unknown when an object's records were deleted, its rewrite waits this long at most. The wait lets producers finish their
+ * retries, and retention its work.
+ */
 const UNKNOWN_WAIT_MS = 3_600_000;
 
 export function planReclaim(objects: readonly SurveyedObject[], { waitMs, nowMs, soonMs }: ReclaimRules): ReclaimPlan {

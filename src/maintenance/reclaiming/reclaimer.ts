@@ -1,11 +1,12 @@
 /**
- * Removes dead data from the bucket. An object is deleted only when nothing refers to it, so the live parts of an object with dead parts are
- * copied into a new one. Each broker moves what its own partitions have in the object.
+ * Removes deleted and replaced (dead) data from the bucket. An object is deleted only when nothing refers to it, so the live parts of an
+ * object with dead parts are copied into a new one. Each broker copies the parts of its own partitions.
  *
- * Live parts of different objects are packed together, but never with new uploads. Data that has outlived its neighbours once is not mixed with
- * short-lived data again.
+ * Live parts of different objects are packed together, but never with new uploads. So data that has outlived the rest of its object once is
+ * not mixed with short-lived data again.
  *
- * Neighbours: `object-survey.ts` measures, `reclaim-plan.ts` chooses, `restating.ts` frees what producer state holds, `../merging.ts` calls.
+ * `object-survey.ts` measures the objects, `reclaim-plan.ts` chooses among them, and `restating.ts` rewrites producer state that keeps them
+ * alive. `../merging.ts` calls this class.
  */
 import { assert } from "../../base/assert.ts";
 import type { Config } from "../../config/config.ts";
@@ -106,8 +107,8 @@ export class Reclaimer {
   }
 
   /**
-   * Rewrites the producer state checkpoints that would keep the `chosen` objects or overdue records alive. Returns what each stream must
-   * keep afterwards.
+   * Rewrites the checkpoints (saved producer state) that would keep the `chosen` objects, or records that are overdue for removal, in the
+   * bucket. Returns the partitions with the offset from which each must be kept afterwards.
    */
   async #freeState(
     streams: readonly MergeStream[],
@@ -138,12 +139,15 @@ export class Reclaimer {
       const keepFrom = starts.get(streamKey(each.stream));
       if (keepFrom !== undefined) return [{ ...each, keepFrom }];
       if (!replaying.has(each)) return [each];
-      // Without any checkpoint, only the sequence numbers of the deleted batches are lost. Otherwise the partition waits for its next checkpoint.
+      // // The partition needs deleted batches for its producer state, and got no new checkpoint. If it has no checkpoint at all, they are
+      // dropped, which loses only their sequence numbers. Otherwise it is skipped until its next checkpoint.
       return ranges.getCheckpoint(each.stream) === undefined ? [{ ...each, keepFrom: this.#getLogStart(each.stream) }] : [];
     });
   }
 
-  /** Ranges that lie wholly below what their partition keeps need no copy. */
+  /**
+   * Removes from the metadata the ranges that lie wholly below the offset from which their partition is kept, so that they are not copied.
+   */
   async #releaseRanges(streams: readonly MergeStream[]): Promise<void> {
     const { metadata, ranges, ownership } = this.#options;
     const starts: LogStart[] = [];

@@ -1,10 +1,10 @@
 /**
- * Saves the producer state (checkpoint) of idle partitions at their committed end. Uploads take checkpoints only together with records.
- * Without this, a silent partition would keep two things for ever: the deleted batches above its last checkpoint, and in a fork the object
- * with its source's checkpoint.
+ * Saves the producer state (checkpoint) of idle partitions at the end of their uploaded records. Uploads take checkpoints only together
+ * with records. Without this, an idle partition would keep two things for ever: the deleted batches above its last checkpoint, and in a
+ * forked topic the object with its source's checkpoint.
  *
- * The new checkpoint takes the old one's place as a merged copy does, so the metadata log keeps the old end offset. Whoever opens the partition
- * goes by the end that the content names, in every release. The partition's next upload takes an ordinary checkpoint.
+ * The new checkpoint replaces the old one as a merged copy would, so the metadata log keeps the old end offset. Every release opens a
+ * partition by the end offset inside the checkpoint. The partition's next upload takes an ordinary checkpoint.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
@@ -27,8 +27,8 @@ interface Restated extends RestatedCheckpoint {
 const CHECKPOINTS_PER_OBJECT = 2_000;
 
 /**
- * Returns the log start of each partition with a new checkpoint. Nothing below it is needed. Partitions that are being written to, or
- * cannot be opened, are left out. Rejects with a Trouble, or with `signal.reason`.
+ * Writes new checkpoints for idle partitions. Returns the log start offset of each partition that got one, below which no batch is needed
+ * any more. Partitions that are being written to, or cannot be opened, are left out. Rejects with a Trouble, or with `signal.reason`.
  */
 export async function restateCheckpoints(
   streams: readonly StreamId[],
@@ -58,7 +58,7 @@ export async function restateCheckpoints(
 }
 
 async function takeState(stream: StreamId, { partitions, ranges }: RestatingOptions): Promise<Restated | undefined> {
-  // One partition must not stop the others. Its clients learn why it cannot be opened.
+  // // Skip a partition that cannot be opened, so that it does not stop the others. Its clients are told the cause.
   const log = await partitions.open(stream.topicId, stream.partition).catch(ignoreTrouble);
   if (!(log instanceof PartitionLog) || !log.isServing) return undefined;
   log.requireCheckpoint();
