@@ -1,4 +1,7 @@
-/** A broker as a child process of this one: `weir start` with settings of its own. It writes its log to our stdout by itself, in whole lines. */
+/**
+ * Starts a broker as a child process of this one: `weir start` with settings of its own. The child writes its log directly to this
+ * process's stdout, in whole lines.
+ */
 import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import { spawnOwnProgram } from "./own-program.ts";
@@ -9,7 +12,10 @@ const LAST_WORDS_WITHIN_MS = 500;
 /** The prefix with which `terminal.ts` begins the line that says why a command ended. */
 const LAST_WORDS = "weir: ";
 
-/** `writeError` gets what the broker writes to stderr while it runs, line by line. Throws Trouble "process-not-started". */
+/**
+ * Starts a broker process. `writeError` gets what the broker writes to stderr while it runs, line by line. Throws the Trouble
+ * "process-not-started".
+ */
 export function startBrokerProcess(
   nodeId: number | undefined,
   inheritance: unknown,

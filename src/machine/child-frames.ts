@@ -34,7 +34,7 @@ export class MessageReader<Kind extends string> {
     this.#maxBodyBytes = maxBodyBytes;
   }
 
-  /** Throws BrokenProtocol. */
+  /** Adds a chunk of the stream, and yields the messages that are now complete. Throws BrokenProtocol for an invalid one. */
   *read(chunk: Uint8Array): Generator<Message<Kind>> {
     this.#chunks.push(chunk);
     this.#heldBytes += chunk.length;

@@ -9,14 +9,14 @@ export const renderIdLine = (nodeId: number): string => `weir-node-id ${nodeId}`
 export class ChosenIds {
   readonly #names: Map<number, number | string>;
 
-  /** `placeholders` are the ids under which the supervisor runs the brokers that choose theirs. */
+  /** `placeholders` are the temporary node ids under which the supervisor tracks the brokers that choose their own. */
   constructor(placeholders: readonly number[]) {
     this.#names = new Map(placeholders.map((placeholder, index) => [placeholder, `#${index + 1}`]));
   }
 
   readonly nameBroker = (placeholder: number): number | string => this.#names.get(placeholder) ?? placeholder;
 
-  /** Returns true if that line of the broker's stderr was a report. */
+  /** Inspects one line of a broker's stderr. If the line reports the broker's node id, this stores the id and returns true. */
   takeLine(placeholder: number, line: string): boolean {
     const [, nodeId] = ID_LINE.exec(line) ?? [];
     if (nodeId !== undefined) this.#names.set(placeholder, Number(nodeId));

@@ -5,7 +5,7 @@
 import { tryReadFile } from "../base/system/try-read-file.ts";
 
 export interface ConfinedProcess {
-  /** Never throws. A process that has ended reads nothing. */
+  /** Writes to the child's stdin. It never throws, and the bytes are dropped if the child has ended. */
   write(chunks: readonly Uint8Array[]): void;
   /** Returns the CPU time of the child's main thread, in steps of 10 ms, or undefined if the system does not report it. */
   readProcessorMs(): number | undefined;
@@ -23,27 +23,27 @@ export interface StreamingProcess extends Omit<ConfinedProcess, "write"> {
 }
 
 export interface ProcessListener {
-  /** Must not throw. */
+  /** Receives each chunk of the child's stdout. It must not throw. */
   onOutput(chunk: Uint8Array): void;
   /** Called after all output. `how` is the name of a signal, or "exit code N". */
   onEnd(how: string): void;
 }
 
 /**
- * The child's whole environment. RLIMIT_DATA counts reserved memory, and by default the runtime's allocator reserves 1 GiB at its start.
- * No lower limit would have an effect.
+ * The child's whole environment. It shrinks the memory that the runtime's allocator reserves at its start, 1 GiB by default. RLIMIT_DATA
+ * counts reserved memory, so a limit below that would otherwise have no effect.
  */
 const ENVIRONMENT = { MIMALLOC_ARENA_RESERVE: "32MiB" };
 /** The signals with which the runtime crashes when the kernel refuses it memory. */
 export const CRASHES = ["SIGABRT", "SIGSEGV", "SIGILL", "SIGTRAP", "SIGBUS"];
-/** USER_HZ is 100 on x64 and arm64. */
+/** The unit of the CPU times in /proc, in milliseconds. USER_HZ is 100 on x64 and arm64. */
 const TICK_MS = 10;
 const MAX_REUSED_BYTES = 2 * 1024 ** 2;
 
 /** Throws if the process cannot be started. */
 export function startConfinedProcess(command: readonly string[], listener: ProcessListener): ConfinedProcess & StreamingProcess {
-  // The runtime closes all other descriptors. With an inherited stderr the child could forge log lines.
-  // It stays in this session, because a kernel with autogroups compares nice values only within one.
+  // // The child gets no stderr, with which it could forge log lines, and the runtime closes all other descriptors. The child stays in this
+  // process's session, because a kernel with autogroups compares nice values only within one.
   const child = Bun.spawn([...command], { argv0: "weir", cwd: "/", env: ENVIRONMENT, stdio: ["pipe", "pipe", "ignore"] });
   const kill = (): void => child.kill("SIGKILL");
   const follow = async (): Promise<void> => {
@@ -65,7 +65,8 @@ export function startConfinedProcess(command: readonly string[], listener: Proce
       kill();
     }
   };
-  // The pipe copies what it cannot take at once. A new buffer for each request would keep the garbage collector busy.
+  // // One buffer is reused for all requests, which is safe because the pipe copies what it cannot take at once. A new buffer for each
+  // would keep the garbage collector busy.
   let reused = Buffer.alloc(0);
   const join = (chunks: readonly Uint8Array[]): Uint8Array => {
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);

@@ -30,14 +30,17 @@ const libc = dlopen("libc.so.6", {
 const errorAddress = libc.__errno_location()!;
 const readErrorName = (): string => getSystemErrorName(-read.i32(errorAddress));
 
-/** This process ends with its parent, and yields memory to all others. Without `keepsPriority` it yields the processor too. `name` is what `top` shows. */
+/**
+ * Makes this process end with its parent, and be the OOM killer's first choice. Without `keepsPriority` it also lowers its CPU priority.
+ * `name` is what `top` shows.
+ */
 export function becomeSubordinate(name: string, keepsPriority = false): void {
   libc.prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
-  // Ctrl-C reaches the whole process group, and the parent may need its child while it stops.
+  // // Ignore SIGINT. Ctrl-C reaches the whole process group, and the parent may need its child while it stops.
   libc.signal(SIGINT, SIG_IGN);
   const nameBytes = Buffer.from(`${name}\0`);
   libc.prctl(PR_SET_NAME, ptr(nameBytes), 0, 0, 0);
-  // With 1, unlike 0, the kernel does not pipe a core dump to a program either.
+  // // Disable core dumps. With a limit of 1, unlike 0, the kernel does not pipe a dump to a program either.
   setLimit(RLIMIT_CORE, 1);
   tryTo(() => writeFileSync("/proc/self/oom_score_adj", "1000"));
   if (keepsPriority) return;
@@ -47,7 +50,10 @@ export function becomeSubordinate(name: string, keepsPriority = false): void {
   });
 }
 
-/** Call it when all code is loaded. Returns a sentence for each restriction that the system has rejected. */
+/**
+ * Limits this process's memory and system calls. Call it when all code is loaded. Returns a sentence for each restriction that the system
+ * has rejected.
+ */
 export function confine(memoryBytes: number): string[] {
   return [tryLimitMemory(memoryBytes), tryFilterSystemCalls()].filter((gap) => gap !== undefined);
 }
@@ -59,7 +65,8 @@ export function endAfterProcessorTime(ms: number): void {
 
 function tryLimitMemory(memoryBytes: number): string | undefined {
   const status = tryReadFile("/proc/self/status") ?? "";
-  // This reserved memory is mostly for compiled code and object shapes. Only the parent sees how much of it is used.
+  // // Add the memory that is reserved but not resident to the limit. It is mostly for compiled code and the JavaScript engine's own
+  // structures. Only the parent sees how much of it is used.
   const reservedBytes = getStatusBytes(status, "VmData") - getStatusBytes(status, "RssAnon");
   if (reservedBytes <= 0) return "The kernel does not limit its memory, because /proc does not show it.";
   return setLimit(RLIMIT_DATA, reservedBytes + memoryBytes) ? undefined : `The kernel does not limit its memory (${readErrorName()}).`;

@@ -2,7 +2,9 @@
 import { open } from "node:fs/promises";
 import type { Clock } from "../base/clock.ts";
 
-/** The flag has the same value on x64 and arm64. A descriptor with it does not affect file locks. */
+/**
+ * The flag of open(2) for a descriptor that only refers to a file, and does not affect its locks. It has the same value on x64 and arm64.
+ */
 const O_PATH = 0x20_0000;
 const CHECK_INTERVAL_MS = 2_000;
 

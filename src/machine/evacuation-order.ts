@@ -3,17 +3,23 @@ import type { RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 
 export interface EvacuationOrder {
   readonly nodeId: number;
-  /** If this is absent, the evacuator must find out for itself that the broker has failed, by a lock or by its own suspicion. */
+  /**
+   * The decision of a running broker that the broker `nodeId` has failed. If it is absent, the recovery process must find that out itself,
+   * from the WAL's lock or by asking for a sign of life.
+   */
   readonly verdict?: RecoveringBrokerVerdict;
-  /** `block:PATH` or `file:PATH`: the broker's device is here, wherever its registration says that it was. */
+  /**
+   * The local location of the failed broker's WAL device, as `block:PATH` or `file:PATH`. It overrides the location in the broker's
+   * registration.
+   */
   readonly devicePlace?: string;
-  /** That device may be a snapshot of a volume that is still in use, so its free lock proves nothing. */
+  /** True if the device at `devicePlace` may be a snapshot of a volume that is still in use, so that its free lock proves nothing. */
   readonly doubtsDevice?: boolean;
   /** Whether the partitions may stay without a leader if no broker serves. That always holds for a WAL with a remote replica. */
   readonly mayLeaveUnassigned?: boolean;
   /**
-   * For the events: the broker that gives the order, and when by this machine's wall clock it last heard the failed one.
-   * `heardSlot` is as in `BrokerRegistration.witness`.
+   * Details for the cluster's event history. They name the broker that orders the failover, and when it last heard from the failed one.
+   * `heardAtMs` is by this machine's wall clock, and `heardSlot` is the newest metadata log entry at that time.
    */
   readonly witness?: { readonly nodeId: number; readonly heardAtMs?: number; readonly heardSlot?: number | null };
 }
@@ -21,21 +27,27 @@ export interface EvacuationOrder {
 /** A running broker's decision to take over a WAL with a remote replica. */
 export interface RecoveringBrokerVerdict {
   readonly recoveringBroker: RecoveringBroker;
-  /** The registration that is ended. Nothing happens if the broker has another one by then. */
+  /** The broker epoch in which the broker was found to have failed. Nothing happens if it has registered again by then. */
   readonly brokerEpoch: number;
-  /** Nothing happens if this suspicion has been closed. The field is absent if the broker is known to have ended. */
+  /**
+   * The number of the metadata log entry that asked the broker for a sign of life. Nothing happens if the broker has responded since. The
+   * field is absent if the broker is known to have ended.
+   */
   readonly suspicionSlot?: number;
   /** The recovering broker only guesses that the broker has ended. Nothing happens unless the lock of its device is free. */
   readonly needsFreeLock?: boolean;
-  /** Set if the recovering broker holds the listed replica, and has sealed it. */
+  /** The location of the failed broker's WAL replica, if the recovering broker stores it and has closed it to writes. */
   readonly copy?: SealedReplica;
-  /** How long the replica's holder has already waited for the failed broker. */
+  /** How long the broker that stores the WAL replica has already waited for the failed broker to return. */
   readonly waitedMs?: number;
 }
 
-/** A region of the holder's device. It has the layout of the owner's WAL, from its two header blocks on. */
+/**
+ * The location of a WAL replica that was closed to writes, on the device of the broker that stores it. That region has the same layout as
+ * the original WAL, beginning with its two header blocks.
+ */
 export interface SealedReplica {
-  /** As `MemberInfo.walPlace`. */
+  /** The device that has the replica, such as `block:PATH` or `file:PATH`. */
   readonly devicePlace: string;
   readonly offsetBytes: number;
   /**

@@ -17,21 +17,24 @@ import { readProcess, tryRaisePriority } from "./process-place.ts";
 export interface Evacuators {
   /** Runs `weir wal evacuate` for a broker, and resolves with its exit code. `signal` kills it. Rejects with Trouble "process-not-started". */
   evacuate(order: EvacuationOrder, parent?: EvacuationParent, signal?: AbortSignal): Promise<number>;
-  /** Keeps a standby that has read the metadata log up to `slot`. Undefined dismisses it. It is called at every check. */
+  /**
+   * Keeps an idle recovery process (the standby) running, and has it read the metadata log up to entry `slot`. If `slot` is undefined, the
+   * standby is stopped. It is called at every health check of the other brokers.
+   */
   standBy(slot: number | undefined): void;
-  /** A standby is wanted, and keeps failing. */
+  /** True if this broker wants an idle recovery process (the standby), and that process keeps failing. */
   readonly isStandbyFailing?: boolean;
 }
 
-/** What a running broker does for its evacuator. */
+/** The callbacks through which a broker serves its child process that recovers a failed broker's WAL. */
 export interface EvacuationParent {
   onNews(news: EvacuationNews): void;
   onStatus(status: EvacuationStatus): void;
-  /** Passes a request to the controller, and resolves with the response. This module only carries both. */
+  /** Forwards a request of the child process to the controller, and resolves with the response. This module does not inspect either. */
   relay(request: never): Promise<unknown>;
 }
 
-/** Exit code of `weir wal evacuate` when the broker lives (EX_TEMPFAIL). */
+/** The exit code of `weir wal evacuate` if the supposedly failed broker is alive (EX_TEMPFAIL). */
 export const WAL_IN_USE_EXIT_CODE = 75;
 
 /** A message from the parent broker to the evacuator process. */
@@ -54,13 +57,13 @@ export interface SideWait {
   readonly leftMs: number;
 }
 
-/** Why an evacuation does not advance. It is only shown to operators. */
+/** Why the recovery of a failed broker's WAL does not advance. It is only shown to operators. */
 export type EvacuationStatus =
   | { readonly kind: "side-wait"; readonly wait: SideWait }
   | { readonly kind: "side-wait-over" }
   | { readonly kind: "trouble"; readonly trouble: TroubleReport };
 
-/** A new slot of the metadata log. */
+/** A new entry (slot) of the metadata log, which the WAL recovery process reports to its parent broker. */
 export interface EvacuationNews {
   readonly slot: number;
   /** The slot's bytes as they are stored in the metadata log. If they are absent, the slot must be read from the log. */
@@ -77,13 +80,13 @@ interface Child {
 }
 
 /**
- * The minimum interval at which the standby catches up with the metadata log. Each time costs three object store requests besides those for
- * the slots.
+ * The minimum interval at which the idle recovery process (the standby) catches up with the metadata log. Each time costs three object
+ * store requests besides those for the log's entries.
  */
 const FOLLOW_EVERY_MS = 1_000;
 /** The backoff for restarting a standby that has exited by itself, or could not be started. */
 const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
-/** The count of failures restarts if the previous failure is at least this old. */
+/** The count of the standby process's failures begins again if the previous failure is at least this old. */
 const STEADY_MS = 300_000;
 /** A standby counts as failing after this number of `failures`, until one has run for `untilRunMs`. */
 const FAILING = { failures: 3, untilRunMs: 10_000 };
@@ -129,7 +132,7 @@ export class EvacuatorProcesses implements Evacuators {
     this.#nextStepMs = nowMs + (isTold ? FOLLOW_EVERY_MS : this.#countFailure(nowMs));
   }
 
-  /** Returns the pause before the next start. */
+  /** Counts a failure of the standby process, and returns the pause before it is started again. */
   #countFailure(nowMs: number): number {
     const { count, lastMs } = this.#failures;
     this.#failures = { count: nowMs - lastMs < STEADY_MS ? count + 1 : 1, lastMs: nowMs };
@@ -171,7 +174,7 @@ export class EvacuatorProcesses implements Evacuators {
     try {
       return this.#start();
     } catch {
-      // The broker serves without one. A takeover tries again, and reports the reason.
+      // // The broker can serve without a standby process. A failover tries to start one again, and reports the reason if that fails.
       return undefined;
     }
   }

@@ -8,7 +8,7 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 export type FenceVerdict =
   /** The broker's process runs, however busy or cut off it is. It is left alone. */
   | "alive"
-  /** The broker has not been watched for long enough. */
+  /** The broker's process is suspended, but has not been so for long enough to be killed. */
   | "undecided"
   /** Nothing shows that the broker's process runs. */
   | "fenceable";
@@ -20,13 +20,17 @@ export interface Fencer {
   getFoundPlace(member: MemberInfo): string | undefined;
   /** Whether the member's process has certainly ended. */
   isGone(member: MemberInfo): boolean;
-  /** Called for every other broker at each check. `member` is undefined while it answers in time, or if it has registered none. */
+  /**
+   * Observes the process of a broker that is late with its pings. It is called for every other broker at each health check. `member` is
+   * undefined while that broker responds in time, or if it has registered no process.
+   */
   watch(nodeId: number, member: MemberInfo | undefined): void;
   /** Returns whether the member can be fenced, without changing anything. */
   assess(nodeId: number, member: MemberInfo): FenceVerdict;
   /**
-   * Called right after the verdict "fenceable". Resolves with undefined when the evacuation may begin, or with the reason why this
-   * registration must never be taken over. It fences nobody after `signal` has aborted.
+   * Makes sure that the broker's process has ended. It is called right after `assess` has returned "fenceable". Resolves with undefined
+   * when the WAL's recovery may begin, or with the reason why this broker must never be failed over. It fences nobody after `signal` has
+   * aborted.
    */
   fence(nodeId: number, member: MemberInfo, signal: AbortSignal): Promise<Trouble | undefined>;
 }

@@ -1,4 +1,7 @@
-/** Linux's scheduling class SCHED_IDLE. Any other thread that wakes up takes the core at once. With a high nice value it may wait for milliseconds. */
+/**
+ * Moves a child process to Linux's scheduling class SCHED_IDLE. Any other thread that wakes up then takes the core at once. If the child
+ * only had a high nice value, that thread might wait for milliseconds.
+ */
 import { dlopen, FFIType } from "bun:ffi";
 import { readdirSync } from "node:fs";
 

@@ -11,13 +11,16 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 import type { Config } from "../config/config.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 
-/** Each field is a name such as "tmpfs" or "a loop device on tmpfs". It is undefined if the storage is not in memory, or has no path. */
+/**
+ * The kind of memory that holds the WAL and the object store's directory, such as "tmpfs" or "a loop device on tmpfs". A field is undefined
+ * if that storage is not in memory, or has no path.
+ */
 export interface MemoryStorage {
   readonly wal?: string | undefined;
   readonly store?: string | undefined;
 }
 
-/** What the search reads of the system. */
+/** The access to the file system that is needed to find out whether a path is kept in memory. */
 export interface StorageFiles {
   tryRead(path: string): string | undefined;
   /** Resolves symbolic links. Returns undefined if the path does not exist. */
@@ -56,7 +59,10 @@ export function findMemoryStorage({ wal, objectStore }: Pick<Config, "wal" | "ob
   return { wal: path && findMemoryAt(path), store: objectStore.keptIn === "directory" ? findMemoryAt(objectStore.logDir) : undefined };
 }
 
-/** A file that does not exist yet will be on the file system of the nearest folder that does. Never throws. */
+/**
+ * Returns the kind of memory that holds the path, such as "tmpfs", or undefined if it is not in memory. A file that does not exist yet is
+ * judged by the nearest folder that does. It never throws.
+ */
 export function findMemoryAt(path: string, files = SYSTEM): string | undefined {
   try {
     const real = resolveNearest(path, files);
@@ -91,7 +97,7 @@ function searchPath(path: string, files: StorageFiles, layersLeft: number): stri
   return searchDevice(`/sys/dev/block/${isAnonymous ? files.findDevice(mount.source) : mount.device}`, files, layersLeft - 1);
 }
 
-/** `link` leads to the device's folder in sysfs. */
+/** Returns the kind of memory that holds a block device, if any. `link` leads to the device's folder in sysfs. */
 function searchDevice(link: string, files: StorageFiles, layersLeft: number): string | undefined {
   const folder = layersLeft === 0 ? undefined : files.tryResolve(link);
   if (folder === undefined) return undefined;
@@ -103,7 +109,7 @@ function searchDevice(link: string, files: StorageFiles, layersLeft: number): st
     const device = backing.startsWith("/dev/") && files.tryResolve(backing) !== undefined ? files.findDevice(backing) : undefined;
     if (device !== undefined) return stack("a loop device", searchDevice(`/sys/dev/block/${device}`, files, layersLeft - 1));
     const below = searchPath(backing, files, layersLeft - 1);
-    // The path may be one of another mount namespace.
+    // // The result counts only if the backing file's folder exists here, because its path may be one of another mount namespace.
     return stack("a loop device", below && files.tryResolve(dirname(backing)) && below);
   }
   const parts = files.list(`${disk}/slaves`).map((name) => searchDevice(`${disk}/slaves/${name}`, files, layersLeft - 1));
@@ -117,7 +123,10 @@ function findUpperFolder({ options }: Mount, files: StorageFiles): string | unde
   return path && files.tryResolve(path);
 }
 
-/** It descends from the root, because a mount hides those that were made earlier below its folder. */
+/**
+ * Returns the mount that holds the path. The search descends from the root, because a mount hides those that were made earlier below its
+ * folder.
+ */
 function findMount(path: string, files: StorageFiles): Mount | undefined {
   const above = readMounts(files)
     .filter(({ point }) => point === "/" || `${path}/`.startsWith(`${point}/`))

@@ -10,7 +10,7 @@ import { PROCESS_SPACE, readMachineId, readProcess, readSwitchCount } from "./pr
 export type ProcessCondition = "running" | "stopped" | "gone" | "unknown";
 
 export interface Neighbours {
-  /** Whether its WAL can be reached from here. */
+  /** Whether that broker's WAL can be opened from this machine. */
   isNear(member: MemberInfo): boolean;
   readCondition(member: MemberInfo): ProcessCondition;
   /** Returns the context switch count of a stopped process. It changes if the process has run since the last call. */

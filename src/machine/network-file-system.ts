@@ -34,7 +34,10 @@ const NETWORK_FILE_SYSTEMS: ReadonlyMap<number, string> = new Map([
   [0x786f4256, "vboxsf"],
 ]);
 
-/** As in `World`. A file that does not exist yet will be on the file system of the nearest folder that does. */
+/**
+ * Returns the name of the network file system that holds the path, or undefined if it is local. A file that does not exist yet is judged by
+ * the nearest folder that does.
+ */
 export async function findNetworkFileSystem(path: string): Promise<string | undefined> {
   try {
     // Some runtimes and architectures report the number with a sign.

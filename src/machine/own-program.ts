@@ -21,19 +21,22 @@ const NOWHERE = "/proc";
 const loadCodec = (): typeof import("bun:jsc") => require("bun:jsc");
 
 interface Envelope {
-  /** The kernel would name the process "exe", and `pidof weir` would miss it. */
+  /** The parent's process name, which the child adopts. The kernel would otherwise name the child "exe", and `pidof weir` would miss it. */
   readonly processName: string | undefined;
   readonly content: unknown;
 }
 
-/** The program that runs now, even if its file was replaced or deleted. So parent and child are of one release. */
+/**
+ * Returns the command that starts the program that runs now, even if its file was replaced or deleted. So parent and child are of the same
+ * release.
+ */
 export function listRunningProgram(): readonly string[] {
   return Bun.isStandaloneExecutable ? ["/proc/self/exe"] : ["/proc/self/exe", join(import.meta.dir, "../main.ts")];
 }
 
 /**
- * Returns a replacement for a deleted working directory, in which the runtime does not start. Returns undefined if the directory exists,
- * perhaps under another name.
+ * Returns another directory for a child process if the working directory was deleted, because the runtime does not start in a deleted one.
+ * Returns undefined if the directory exists, perhaps under another name.
  */
 export function findSpareDirectory(): string | undefined {
   try {
@@ -47,7 +50,7 @@ export function packInheritance(content: unknown): Uint8Array {
   return loadCodec().serialize({ processName: tryReadFile(NAME_PATH)?.trim(), content } satisfies Envelope, { binaryType: "nodebuffer" });
 }
 
-/** What the parent has packed. Throws Trouble "usage" if there is no such parent. */
+/** Reads from stdin the settings that the parent process has passed. Throws the Trouble "usage" if no Weir process has started this one. */
 export function readInheritance(): unknown {
   let envelope: Envelope | null = null;
   try {

@@ -1,6 +1,6 @@
 /**
- * Fences a broker of this machine by the end of its process, which frees the lock of its WAL. A process that runs is left alone.
- * One that stays stopped (SIGSTOP) is killed. If a process cannot be seen, as in another container, the lock alone decides.
+ * Fences a broker on this machine by making sure that its process has ended, which frees the lock of its WAL. A running process is left
+ * alone. One that stays stopped (SIGSTOP) is killed. If a process cannot be seen, as in another container, the lock alone decides.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Trouble } from "../base/trouble.ts";
@@ -13,14 +13,14 @@ import { StoppedProcesses } from "./stopped-processes.ts";
 
 export interface ProcessFencerOptions {
   readonly neighbours: Neighbours;
-  /** As `broker/search/rebooted-wals.ts`. */
+  /** Finds the WALs of brokers that ran on this machine before its last reboot (`broker/search/rebooted-wals.ts`). */
   readonly rebooted: { search(nodeId: number, member: MemberInfo): void; getPlace(member: MemberInfo): string | undefined };
   readonly findNetworkFileSystem: (path: string) => Promise<string | undefined>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** A suspect whose process has been stopped for this long is killed. */
+/** The process of an unresponsive broker is killed once it has been suspended (SIGSTOP) for this long. */
 const STOPPED_MS = 1_500;
 
 export class ProcessFencer implements Fencer {

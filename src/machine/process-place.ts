@@ -8,7 +8,7 @@ import type { WalConfig } from "../config/config.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 
-/** See `MemberInfo`. */
+/** The part of a broker's registration that identifies its machine, its WAL's location and its process. */
 export type ProcessPlace = Pick<MemberInfo, "machineId" | "walPlace" | "processId" | "processStart">;
 
 /** The boot id changes with each boot. The containers of one machine share it. */
@@ -28,13 +28,13 @@ export function describeThisProcess(wal: WalConfig): ProcessPlace {
   };
 }
 
-/** As `MemberInfo.machineId`. */
+/** Returns the kernel's boot id, which identifies this machine until its next reboot. It is empty if the system does not report it. */
 export function readMachineId(): string {
   return tryReadFile(BOOT_ID_PATH)?.trim() ?? "";
 }
 
 export interface ProcessState {
-  /** As `MemberInfo.processStart`. */
+  /** The process's start time and PID namespace, which distinguish it from a later process with the same id. */
   readonly start: string;
   /** One letter, as `ps` shows it: T is stopped. */
   readonly state: string;

@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { readCoreLimit } from "../config/memory-limit.ts";
 
-/** The unit of /proc/stat on every architecture that Weir runs on. */
+/** The unit of the times in /proc/stat, in milliseconds, on every architecture that Weir runs on. */
 const TICK_MS = 10;
 
 export interface Processor {
@@ -29,7 +29,10 @@ export class SystemProcessor implements Processor {
     return readCoreLimit(tryReadFile, availableParallelism()) / this.#brokerCount;
   }
 
-  /** CPU time alone would hide a loop that a quota or a neighbour holds back. */
+  /**
+   * Returns how long the event loop has run or waited for a core. CPU time alone would hide a loop that a CPU quota or another process
+   * holds back.
+   */
   readBusyMs(): number {
     const [runningNs = Number.NaN, waitingNs = Number.NaN] = tryReadFile("/proc/thread-self/schedstat")?.split(" ").map(Number) ?? [];
     // A kernel that keeps no such statistics shows zeros.
@@ -46,7 +49,10 @@ export class SystemProcessor implements Processor {
   }
 }
 
-/** Parses the texts of /proc/stat and /proc/self/status. A core that waits for a device is idle too. */
+/**
+ * Returns the total idle time of the cores that this process may use, from the texts of /proc/stat and /proc/self/status. Time in I/O wait
+ * counts as idle.
+ */
 export function sumIdleMs(stat: string, status: string): number {
   const allowed =
     /^Cpus_allowed_list:\s*(\S+)/m

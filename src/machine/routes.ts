@@ -22,7 +22,7 @@ const LINK_LOCAL = /^(169\.254\.|fe[89ab])/i;
 /** A UDP socket needs a port to connect to. Nothing is sent to it. */
 const DISCARD_PORT = 9;
 
-/** IPv4 comes before IPv6 everywhere, because more clients can reach it. */
+/** The implementation of `Routes` for this machine. It prefers IPv4 to IPv6 everywhere, because more clients can reach it. */
 export class SystemRoutes implements Routes {
   readonly #environment: Environment;
 
@@ -80,7 +80,7 @@ function listDefaultInterfaces(): readonly string[] {
   return [...ipv4.map((row) => row[0] ?? ""), ...ipv6.map((row) => row[9] ?? "")];
 }
 
-/** A kernel without IPv6 has no table for it. */
+/** Reads a routing table of /proc as rows of fields. It is empty if the file is missing, as for IPv6 on a kernel without it. */
 function readTable(path: string): readonly (readonly string[])[] {
   const lines = tryReadFile(path)?.split("\n") ?? [];
   return lines.map((line) => line.trim().split(/\s+/));

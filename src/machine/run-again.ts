@@ -14,7 +14,7 @@ const SIG_DFL = 0;
 const STDIN = 0;
 /** Kernels with vm.memfd_noexec=2 require this flag, and older ones do not know it. */
 const MFD_NOEXEC_SEAL = 8;
-/** The system call has the same number on x64 and arm64. Older C libraries have no function for it. */
+/** The number of the system call close_range, which is the same on x64 and arm64. Older C libraries have no function for it. */
 const SYS_CLOSE_RANGE = 436;
 const CLOSE_RANGE_CLOEXEC = 4;
 const FIRST_OWN_DESCRIPTOR = 3;
@@ -41,7 +41,7 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
   if (!trySetStdin(libc, packInheritance(inheritance))) return () => {};
   const [path, ...script] = listRunningProgram();
   const words = [process.argv0, ...script, ...args, INHERIT_FLAG];
-  // One buffer, which the call keeps alive. It begins with the path.
+  // // The path and all arguments are C strings in one buffer, which the `execv` call keeps alive. The path comes first.
   const text = Buffer.from([path, ...words].map((word) => `${word}\0`).join(""));
   const pointers = new BigUint64Array(words.length + 1);
   for (let index = 0, at = text.indexOf(0) + 1; index < words.length; at = text.indexOf(0, at) + 1)
@@ -51,7 +51,8 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
     if (directory !== undefined) process.chdir(directory);
     for (const signal of STOP_SIGNALS) {
       libc.sighold(signal);
-      // Other threads do not block the signal until they end with the old program, and must not swallow it.
+      // // Remove the signal's handler too. The other threads do not block the signal, and must not swallow it before they end with the old
+      // program.
       libc.signal(signal, SIG_DFL);
     }
     libc.syscall(SYS_CLOSE_RANGE, FIRST_OWN_DESCRIPTOR, LAST_DESCRIPTOR, CLOSE_RANGE_CLOEXEC);

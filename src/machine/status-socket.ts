@@ -23,10 +23,10 @@ export interface LocalListener {
 export interface LocalStatus {
   /** Why the broker does not serve. An empty list means that it serves. */
   readonly problems: readonly string[];
-  /** What fails although it serves. */
+  /** The problems that do not keep the broker from serving. */
   readonly warnings?: readonly string[];
   readonly listeners?: readonly LocalListener[];
-  /** Its cluster may have brokers in other containers. */
+  /** True if the broker's cluster may have brokers in other containers. */
   readonly isShared?: boolean;
   /** The brokers of a supervisor. Each has a socket of its own. */
   readonly brokers?: readonly { readonly nodeId: number; readonly processId: number }[];
@@ -37,11 +37,12 @@ const ANSWER_WITHIN_MS = 10_000;
 /** Returns undefined if no status socket is configured. */
 export function findStatusPath({ WEIR_STATUS_DIRECTORY: directory }: Environment): string | undefined {
   if (directory === undefined || directory === "") return undefined;
-  // The containers of a pod share /dev/shm, and so do those with `--ipc host`. Each has a namespace of process ids.
+  // // The name includes the id of the PID namespace, which differs between containers. The directory may be in /dev/shm, which the
+  // containers of a pod share, and so do those with `--ipc host`.
   return join(directory, `weir-${statSync("/proc/self/ns/pid", { throwIfNoEntry: false })?.ino ?? 0}`);
 }
 
-/** The socket of one of several brokers. */
+/** Returns the path of the status socket for one of a supervisor's brokers. */
 export const toBrokerPath = (path: string, processId: number): string => `${path}-${processId}`;
 
 /** Rejects if the socket cannot be opened, or if another process answers there. */

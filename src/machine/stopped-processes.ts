@@ -15,7 +15,7 @@ interface Stop {
 export class StoppedProcesses {
   readonly #neighbours: Neighbours;
   readonly #clock: Clock;
-  /** By node id. */
+  /** The brokers whose processes are currently stopped, by node id. */
   readonly #stops = new Map<number, Stop>();
 
   constructor(neighbours: Neighbours, clock: Clock) {
@@ -23,7 +23,10 @@ export class StoppedProcesses {
     this.#clock = clock;
   }
 
-  /** `member` is undefined if the broker responds, or if nothing is known about its process. */
+  /**
+   * Records whether a broker's process is stopped, and since when. `member` is undefined if the broker responds, or if nothing is known
+   * about its process.
+   */
   check(nodeId: number, member: MemberInfo | undefined): void {
     if (member === undefined || this.#neighbours.readCondition(member) !== "stopped") {
       this.#stops.delete(nodeId);
@@ -36,7 +39,7 @@ export class StoppedProcesses {
     this.#stops.set(nodeId, { processId, switchCount, sinceMs: this.#clock.monotonicMs() });
   }
 
-  /** 0 when the process was not stopped at the last check. */
+  /** Returns for how long the broker's process has been stopped without a break, or 0 if it was not stopped at the last check. */
   getStoppedMs(nodeId: number): number {
     const stop = this.#stops.get(nodeId);
     return stop === undefined ? 0 : this.#clock.monotonicMs() - stop.sinceMs;

@@ -1,6 +1,7 @@
 /**
- * `brokers=N`: keeps the brokers of one command running, each as a process of its own. One that ends by itself is started again, and its partitions are recovered
- * from its WAL by itself or by the others, whoever is first. The supervisor holds no lock and no state: when it ends, the kernel ends its brokers, and the next one starts over.
+ * The supervisor for `brokers=N`. It keeps the brokers of one command running, each as a process of its own. A broker that exits by itself
+ * is started again. Its partitions are recovered from its WAL by itself or by the other brokers, whichever is first. The supervisor holds
+ * no lock and no state. When it ends, the kernel ends its brokers, and the next supervisor starts over.
  */
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -27,9 +28,9 @@ export interface SupervisorParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** One for each broker. Brokers that choose their ids have these only here. */
+  /** The node id of each broker. For a broker that chooses its own id, this is a placeholder that only the supervisor uses. */
   readonly nodeIds: readonly number[];
-  /** Returns the name for log lines, which is the chosen id of such a broker. The default is `nodeId` itself. */
+  /** Returns a broker's name for log lines, which is its real node id if `nodeId` is a placeholder. The default is `nodeId` itself. */
   readonly nameBroker?: (nodeId: number) => number | string;
   /** Throws a Trouble if the system starts no process. */
   readonly start: (nodeId: number) => BrokerProcess;
@@ -39,7 +40,7 @@ export interface SupervisorParts {
   readonly stopWithinMs: number;
 }
 
-/** The first restart comes at once. */
+/** The backoff for restarting a broker that keeps exiting. The first restart has no pause. */
 const RESTART: Backoff = { firstPauseMs: 1000, maxPauseMs: 30_000, shares: [0.5, 1] };
 /** A broker that has run for this long counts as having started successfully. */
 const STEADY_MS = 60_000;
@@ -60,7 +61,10 @@ export class Supervisor {
     return this.stopping.signal.aborted;
   }
 
-  /** Resolves when all brokers have ended: 0 after a drain of all, 2 when one cannot start because of its configuration, else 1 or what the last one ended with. */
+  /**
+   * Runs the brokers, and resolves with the exit code when all have ended. It is 0 if all have drained, and 2 if one cannot start because
+   * of its configuration. If every broker fails to start, it is the last one's exit code. Otherwise it is 1.
+   */
   async run(): Promise<number> {
     const { nodeIds, logger } = this.parts;
     const fields = { nodeIds: nodeIds.map((nodeId) => this.name(nodeId)).join(",") };
@@ -70,7 +74,10 @@ export class Supervisor {
     return this.exitCode;
   }
 
-  /** Drains all brokers at once. A broker that drains receives nothing, so each partition and each WAL replica moves once, to another machine. */
+  /**
+   * Drains all brokers at once. A draining broker receives no partitions or WAL replicas, so each of them moves only once, to another
+   * machine.
+   */
   async stop(): Promise<void> {
     if (this.stopping.signal.aborted) return;
     this.stopping.abort();
@@ -113,7 +120,10 @@ export class Supervisor {
     return this.parts.nameBroker?.(nodeId) ?? nodeId;
   }
 
-  /** A process that cannot be started counts as one that has failed at once. The other brokers go on. */
+  /**
+   * Starts a broker's process. If the system cannot start it, it counts as a process that has failed at once, and the other brokers keep
+   * running.
+   */
   private start(nodeId: number): BrokerProcess {
     try {
       return this.parts.start(nodeId);
@@ -137,10 +147,10 @@ export class Supervisor {
   }
 
   private note({ exitCode, signal, lastWords }: BrokerEnd): void {
-    // The reason was already reported, so other brokers with the same one need not repeat it.
+    // // The error that stops the supervisor was already printed, so the messages of other brokers with the same error are dropped.
     if (this.exitCode !== 0) return;
     if (lastWords !== "") this.parts.writeError(lastWords);
-    // A process that has only just started is ended by the signal itself.
+    // // An exit by SIGTERM is no failure, because a process that has only just started has no handler for it yet.
     if (this.stopping.signal.aborted && exitCode !== 0 && signal !== "SIGTERM") this.exitCode = 1;
   }
 }

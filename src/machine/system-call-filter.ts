@@ -5,7 +5,7 @@
 
 export type Architecture = "x64" | "arm64";
 
-/** The number on x64, and that on arm64. */
+/** A system call's number on x64, and its number on arm64. */
 type CallNumbers = readonly [x64: number, arm64: number];
 
 export const HARMLESS_CALLS = {
@@ -82,7 +82,7 @@ export function buildSystemCallFilter(architecture: Architecture, processId: num
     ...body,
   ];
   const program: Instruction[] = [
-    // The 32-bit calls of the same kernel have other numbers.
+    // // Reject calls of another architecture first, because the 32-bit calls of the same kernel have other numbers.
     load(AT_ARCHITECTURE),
     [JUMP_IF_EQUAL, 1, 0, AUDIT_ARCHITECTURES[architecture]],
     answer(FAIL_EPERM),

@@ -16,7 +16,10 @@ export class Watchdog {
     this.#process = process;
   }
 
-  /** Without `startMs` the step counts from the next check, so a short step costs no read of /proc. */
+  /**
+   * Begins a new step of work, with a new allowance of CPU time. `startMs` is the process's CPU time at its start. Without it the step
+   * counts from the next check, so a short step costs no read of /proc.
+   */
   beginStep(startMs?: number): void {
     this.#stepStartMs = startMs;
   }

@@ -23,7 +23,7 @@ export interface StepOrder {
   readonly step: number;
   readonly name: string;
   readonly input: unknown;
-  /** An address and a length for each lent array. */
+  /** The memory address and the length of each byte array in the step's input. The job thread uses those arrays in place. */
   readonly lent: readonly number[];
   readonly canAbort: boolean;
 }
@@ -42,9 +42,12 @@ export interface SentError {
   readonly cause: SentError | undefined;
 }
 
-/** Stands for a part of a lent array. */
+/** The placeholder that is sent between the threads for a byte array, or a part of one, that the job thread uses in place. */
 interface LentPart {
-  /** The marker is undefined because JSON has no such value, so another program's document cannot be mistaken for a part. */
+  /**
+   * The property that identifies a placeholder. Its value is undefined, which JSON cannot express, so parsed JSON cannot be mistaken for a
+   * placeholder.
+   */
   readonly $lent: undefined;
   readonly index: number;
   readonly start: number;
@@ -53,7 +56,9 @@ interface LentPart {
 
 const MAX_CAUSES = 4;
 
-/** The input of a step as it is sent. Its arrays are added to `arrays`. */
+/**
+ * Returns a step's input with each byte array replaced by a placeholder, for sending to the job thread. The arrays are added to `arrays`.
+ */
 export function lendArrays(input: unknown, arrays: Uint8Array[]): unknown {
   return mapArrays(input, (bytes): LentPart => {
     const { length } = bytes as Uint8Array;
@@ -61,7 +66,7 @@ export function lendArrays(input: unknown, arrays: Uint8Array[]): unknown {
   });
 }
 
-/** As in `StepOrder.lent`. */
+/** Returns the memory address and the length of each array, as one flat list. */
 export function listAddresses(arrays: readonly Uint8Array[]): number[] {
   // Reading `buffer` moves a small array out of the garbage collector's heap. After that its address is fixed.
   return arrays.flatMap((bytes) => (bytes.length > 0 && bytes.buffer.byteLength > 0 ? [ptr(bytes), bytes.length] : [0, 0]));
@@ -75,7 +80,10 @@ export function borrowArrays(lent: readonly number[]): Uint8Array[] {
   });
 }
 
-/** A view that a job has kept becomes empty, so it cannot touch memory that has another use by then. */
+/**
+ * Detaches the job thread's views of the event loop's arrays. A view that a job has kept becomes empty, so it cannot touch memory that has
+ * another use by then.
+ */
 export function returnArrays(borrowed: readonly Uint8Array[]): void {
   for (const { buffer } of borrowed) (buffer as ArrayBuffer).transfer(0);
 }
@@ -89,20 +97,24 @@ export function resolveArrays(sent: unknown, arrays: readonly Uint8Array[]): unk
   });
 }
 
-/** The result of a step as it is sent. The memory of the job's own arrays is added to `transfers`. */
+/**
+ * Prepares a step's result for sending to the event loop. Borrowed arrays become placeholders, and the memory of the job's own arrays is
+ * added to `transfers`.
+ */
 export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], transfers: ArrayBuffer[]): unknown {
   return mapArrays(result, (found) => {
     const bytes = found as Uint8Array;
     const index = borrowed.findIndex(({ buffer }) => buffer === bytes.buffer);
     if (index >= 0) return { $lent: undefined, index, start: bytes.byteOffset, end: bytes.byteOffset + bytes.length };
-    // Other arrays are copied, because an empty array may be a constant, and a partial view would transfer its whole buffer.
+    // // An array is transferred without a copy only if it fills its whole buffer and is not empty. An empty array may be a shared
+    // constant, and a partial view would transfer its whole buffer.
     const own = bytes.length > 0 && bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
     transfers.push(own.buffer as ArrayBuffer);
     return own;
   });
 }
 
-/** Copies only the objects that hold an array. */
+/** Returns `value` with each byte array or placeholder in it replaced by `replace`. Plain objects without one are not copied. */
 function mapArrays(value: unknown, replace: (found: Uint8Array | LentPart) => unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (value instanceof Uint8Array || ("$lent" in value && value.$lent === undefined)) return replace(value as Uint8Array | LentPart);

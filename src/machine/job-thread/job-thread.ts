@@ -1,9 +1,10 @@
 /**
  * Sends work from the event loop to the job thread, a background thread for uploads and merges. The thread starts with the first step, and
- * lives as long as the process. It is never terminated, because the addon may be working for it. If the system starts no thread, that step
- * rejects with the retryable Trouble "thread-not-started", and the next step tries again.
+ * lives as long as the process. It is never terminated, because the native addon may be working for it. If the system starts no thread,
+ * that step rejects with the retryable Trouble "thread-not-started", and the next step tries again.
  *
- * Invariant: a step settles only by the thread's report. So a thread that hangs keeps its lent arrays, and its requests count as stalled.
+ * Invariant: a step's promise resolves or rejects only when the thread reports the step's end. So if the thread hangs, the memory that it
+ * was given is not reused, and its requests count as stalled.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -18,7 +19,7 @@ export interface JobThreadOptions {
   readonly entry: string;
   /** Returns the settings for `serveJobs`. It is called when the thread starts. */
   readonly getSettings: () => unknown;
-  /** The thread has failed an assertion, has thrown outside of a step, or has ended. */
+  /** Called if the job thread has failed an assertion, has thrown outside of a step, or has ended. */
   readonly onBug: (error: unknown) => void;
 }
 

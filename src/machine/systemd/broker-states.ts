@@ -1,6 +1,7 @@
 /**
- * `brokers=N` under systemd. Only the supervisor talks to systemd. Each broker reports to it with lines on stderr, which is the one pipe
- * that outlives `run-again.ts`. The supervisor combines their states, and is their watchdog.
+ * Combines the states of the brokers of `brokers=N` under systemd. Only the supervisor talks to systemd. Each broker reports to the
+ * supervisor with lines on stderr, the only pipe that stays open when a broker replaces its own program (`run-again.ts`). The supervisor is
+ * also the brokers' watchdog.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
@@ -12,7 +13,7 @@ const STATE_LINE = /^weir-state (starting|serving|stopping) (.*)$/;
 export const renderStateLine = ({ phase, status }: ServiceState): string => `weir-state ${phase} ${status.replace(/\s+/g, " ")}`;
 
 interface Watched {
-  /** This is undefined if the process has ended. */
+  /** The broker's last reported state, or undefined if its process has ended. */
   state: ServiceState | undefined;
   hasEverEnded: boolean;
   silentChecks: number;
@@ -23,7 +24,7 @@ export interface BrokerStatesParts {
   readonly logger: Logger;
   /** A broker that reports nothing for this long is killed. If it is undefined, there is no watchdog. */
   readonly watchdogMs: number | undefined;
-  /** As in `SupervisorParts`. */
+  /** Returns a broker's name for status texts and log lines. The default is `nodeId` itself. */
   readonly nameBroker?: (nodeId: number) => number | string;
 }
 
@@ -37,7 +38,10 @@ export class BrokerStates {
     for (const nodeId of nodeIds) this.#brokers.set(nodeId, { state: undefined, hasEverEnded: false, silentChecks: 0 });
   }
 
-  /** `start` gets a function for each line of the broker's stderr, which returns true if the line was a report. */
+  /**
+   * Starts a broker with `start`, and tracks its state. `start` must pass each line of the broker's stderr to `takeLine`, which returns
+   * true if the line was a state report.
+   */
   watch(nodeId: number, start: (takeLine: (line: string) => boolean) => BrokerProcess): BrokerProcess {
     const { clock, logger, watchdogMs = Number.POSITIVE_INFINITY } = this.#parts;
     const former = this.#brokers.get(nodeId)!;
@@ -75,7 +79,10 @@ export class BrokerStates {
     return broker;
   }
 
-  /** The start is over when a broker serves, and each other one serves or has failed. One missing volume must not hold the unit up. */
+  /**
+   * Returns the combined state for systemd. The start is over when one broker serves, and each other one serves or has failed. So one
+   * missing volume does not hold up the systemd unit.
+   */
   getState(): ServiceState {
     const brokers = [...this.#brokers.values()];
     const isServing = ({ state }: Watched): boolean => state?.phase === "serving";

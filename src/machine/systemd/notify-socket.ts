@@ -1,4 +1,4 @@
-/** The datagrams of sd_notify(3). The runtime has no Unix datagram sockets, so the C library sends them. */
+/** Sends the datagrams of sd_notify(3) to systemd. The runtime has no Unix datagram sockets, so the C library sends them. */
 import { dlopen, FFIType } from "bun:ffi";
 
 const AF_UNIX = 1;
@@ -10,8 +10,8 @@ const MSG_NOSIGNAL = 0x4000;
 const FAMILY_BYTES = 2;
 
 /**
- * `name` is the value of NOTIFY_SOCKET: a path, or an abstract name after "@". The result sends one message, and never waits for its
- * receiver. It returns false if the message was not delivered.
+ * Returns a function that sends one message to systemd, never waits, and returns false if the message was not delivered. `name` is the
+ * value of NOTIFY_SOCKET: a path, or an abstract name after "@".
  */
 export function openNotifySocket(name: string): (message: string) => boolean {
   const { symbols: libc } = dlopen("libc.so.6", {

@@ -8,19 +8,22 @@ import type { Environment } from "../../base/system/process-environment.ts";
 import { escapeControls } from "../../base/trouble.ts";
 
 export interface ServiceState {
-  /** "stopping" promises that the process ends. A drain after a cloud's notice is "serving", because the process goes on. */
+  /**
+   * "stopping" promises that the process ends. A drain after a cloud's termination notice counts as "serving", because the process keeps
+   * running afterwards.
+   */
   readonly phase: "starting" | "serving" | "stopping";
   /** One line for `systemctl status`. */
   readonly status: string;
 }
 
-/** Returns false if the report was not delivered. It is then repeated. */
+/** A function that reports a state to the supervisor. It returns false if the report was not delivered, which is then repeated. */
 export type SendState = (state: ServiceState) => boolean;
 
 export const CHECK_EVERY_MS = 1_000;
 /**
- * An unchanged state is repeated after this time. Counting checks would not do. A busy event loop whose iterations take 15 s makes only
- * four checks in the watchdog's minute, and must report at each of them.
+ * An unchanged state is reported again after this time. It is a time and not a number of checks, because checks can be rare. An event loop
+ * whose iterations take 15 s makes only four checks in the watchdog's minute, and must report at each of them.
  */
 const REPEAT_AFTER_MS = 5_000;
 /** The maximum length of a status. systemd drops a message of more than 4096 bytes, and an escaped character takes up to four. */
