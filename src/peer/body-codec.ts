@@ -1,5 +1,5 @@
 /**
- * Encodes the messages between brokers as JSON text. What JSON lacks is an object with the key "$":
+ * Encodes the messages between brokers as JSON text. A value that JSON cannot express is written as an object with the key "$":
  *
  *   Uint8Array   {"$": "bytes", "value": base64}
  *   Map          {"$": "map", "value": [[key, value], ...]}
@@ -11,7 +11,10 @@ import { AssertionFailure, assert } from "../base/assert.ts";
 
 const TAG = "$";
 
-/** New names for properties at any depth. It must not be used for objects whose keys a user chooses. */
+/**
+ * Pairs of an old and a new property name, which are applied at any depth of a message. They must not be used for objects whose keys a user
+ * chooses.
+ */
 export type Renames = readonly (readonly [from: string, to: string])[];
 
 export function encodeBody(value: unknown, renames: Renames = []): Uint8Array {
@@ -55,7 +58,7 @@ function objectToJson(value: object, renames: Renames): unknown {
   return { [TAG]: "object", value: Object.entries(converted).filter(([, held]) => held !== undefined) };
 }
 
-/** A copy with the new names. Undefined: the object has none of the old ones. */
+/** Returns a copy of the object with its properties renamed, or undefined if it has none of the old names. */
 function tryRename(object: Record<string, unknown>, renames: Renames): Record<string, unknown> | undefined {
   let result: Record<string, unknown> | undefined;
   for (const [from, to] of renames) {

@@ -1,4 +1,7 @@
-/** Queues frames for another broker while the socket is full. They are not copied, and must not change until sent, or until `close`. */
+/**
+ * Queues frames for another broker while the socket is full. The frames are not copied, so their bytes must not change until they are sent
+ * or `close` is called.
+ */
 import type { TransportConnection } from "../base/transport.ts";
 
 export class FrameSender {

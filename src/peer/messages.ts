@@ -1,17 +1,24 @@
 /**
  * The messages of the protocol between brokers. Each frame is a length (4 bytes, big-endian) and a message as `body-codec.ts` writes it.
  *
- * The connecting side sends `hello`, the accepting side answers with its own. Both name the highest protocol version they speak, and the
- * lower one counts. After that the connecting side sends `request` and `tell`, and the accepting side one `answer` or `failure` for each
- * request, in any order. A newer release may add properties, kinds and, above a version, types.
+ * The connecting side sends `hello`, and the accepting side answers with its own. Both name the highest protocol version they speak, and
+ * the lower one counts. After that the connecting side sends `request`, and `tell`, which needs no response. The accepting side sends one
+ * `answer` or `failure` for each request, in any order. A newer release may add properties and kinds of requests. A new message type needs
+ * a new protocol version.
  */
 import { nonRetryable } from "../base/trouble.ts";
 import { decodeBody, encodeBody, type Renames } from "./body-codec.ts";
 
-/** Version 2 has the messages of version 1. It promises that each kind of call has its own limit (`open-calls.ts`). */
+/**
+ * The version of the protocol between brokers. Version 2 has the same messages as version 1. It promises that each kind of request has its
+ * own limit on open requests (`open-calls.ts`).
+ */
 export const PROTOCOL_VERSION = 2;
 export const FRAME_HEADER_BYTES = 4;
-/** The largest message: a commit of a segment object with many thousands of partitions stays below it. */
+/**
+ * The size limit of a message between brokers. A request to add a segment object with many thousands of partitions to the metadata stays
+ * below it.
+ */
 export const MESSAGE_BYTES_MAX = 16 * 1024 ** 2;
 
 export type PeerMessage =
@@ -21,7 +28,10 @@ export type PeerMessage =
   | { readonly type: "answer"; readonly id: number; readonly body?: unknown }
   | { readonly type: "failure"; readonly id: number; readonly code: string; readonly message: string; readonly retryable: boolean };
 
-/** In the requests of these calls, some fields have another name on the wire than in the code. No key there is chosen by a user. */
+/**
+ * The kinds of requests in which some fields have another name on the wire than in the code. Renaming is safe in them, because a user
+ * chooses none of their property names.
+ */
 const RENAMED_CALLS: ReadonlySet<unknown> = new Set(["controller", "relay", "give", "share-state"]);
 const TO_WIRE: Renames = [
   ["leaderEpoch", "term"],
@@ -33,7 +43,7 @@ function isRenamed(message: unknown): boolean {
   return RENAMED_CALLS.has((message as { readonly kind?: unknown } | null)?.kind);
 }
 
-/** Throws Trouble "peer-message-too-large". */
+/** Encodes a message with its length prefix. Throws the Trouble "peer-message-too-large". */
 export function encodeFrame(message: PeerMessage): Uint8Array {
   const body = encodeBody(message, isRenamed(message) ? TO_WIRE : []);
   if (body.length > MESSAGE_BYTES_MAX) {

@@ -5,7 +5,7 @@
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 
-/** Undefined: the connection is not counted. */
+/** A function that returns the traffic counter for a connection to another broker, or undefined if that connection is not counted. */
 export type MeterPeer = (connection: TransportConnection, nodeId: number) => ConnectionMeter | undefined;
 
 export function meterTransport(transport: PeerTransport, meterPeer: MeterPeer): PeerTransport {

@@ -1,9 +1,9 @@
 /**
- * The connections of one broker with all others. Each broker connects to each other one and sends its requests there (`peer-client.ts`);
- * the requests of the others come over the connections that they have made (`inbound-connection.ts`). So a pair has two connections, and
- * neither side waits for the other to begin.
+ * The connections of one broker with all others. Each broker connects to each other one, and sends its requests over that connection
+ * (`peer-client.ts`). It receives the others' requests over the connections that they have made (`inbound-connection.ts`). So a pair has
+ * two connections, and neither side waits for the other to begin.
  *
- * Who may connect is decided here, by the fingerprint that the transport vouches for.
+ * This file decides who may connect, by the certificate fingerprint that the transport has verified.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
@@ -28,15 +28,15 @@ import { isPingDue, orderPeers } from "./ping-plan.ts";
 
 /** The maximum number of connections whose certificate is not known yet. Further ones are rejected. */
 const STRANGERS_MAX = 64;
-/** The maximum time for which such a connection waits for the metadata log to be read. */
+/** The maximum time for which a connection with an unknown certificate waits for the metadata log to be read. */
 const MEET_MS = 8000;
 const FORMER_MAX = 32;
 /** The maximum time to wait for a read of the metadata log before a peer is reported as lost. */
 const LEARN_MS = 250;
-/** The number of ticks for which all peers are pinged after another broker's alert. */
+/** The number of ping intervals for which this broker pings all others, after one of them has reported a missing ping response. */
 const ALERT_TICKS = 2;
 
-/** The dependencies that a `World` supplies. */
+/** The dependencies that come from the process's environment (`World`), which the simulator replaces. */
 export interface NetworkPeersParts {
   readonly transport: PeerTransport;
   readonly clock: Clock;
@@ -77,12 +77,12 @@ export class NetworkPeers implements PeerNetwork {
   isNetworkBusy = (): boolean => false;
   getVolumePulse: PeerNetwork["getVolumePulse"] = () => undefined;
   #isCutOff = (): boolean => false;
-  /** The node ids of `clients`, in the order of the ping plan. */
+  /** The node ids of the other brokers, in the order in which `ping-plan.ts` schedules their pings. */
   #pingOrder: readonly number[] = [];
   #tick = 0;
   #alertEndTick = 0;
 
-  /** Starts to listen. Throws a Trouble of `Transport.listen`. */
+  /** Starts to listen for other brokers. Throws a Trouble if the address cannot be bound. */
   constructor(options: NetworkPeersOptions) {
     this.options = options;
     const { transport, listen, advertisedHost } = options;
@@ -130,7 +130,10 @@ export class NetworkPeers implements PeerNetwork {
     this.loop.run(this.clients.size > 0);
   }
 
-  /** Only a broker that itself misses a ping response sends an alert, so alerts stop when their cause does. */
+  /**
+   * Sends the pings that are due. If this broker is itself missing a response, they carry an alert that makes the receivers ping all
+   * brokers. Received alerts are not forwarded, so alerts stop when their cause does.
+   */
   #ping(delayMs: number): void {
     const clients = this.#pingOrder.map((nodeId) => this.clients.get(nodeId)!).filter((client) => client.isConnected);
     const isAlert = clients.some((client) => client.owesPing);
@@ -198,8 +201,8 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   /**
-   * Reads the metadata log, in which a broker records a graceful shutdown first. Never rejects, because an unresponsive object store must
-   * not hide a broker's failure.
+   * Reads the metadata log for at most `limitMs`, to learn whether an unreachable broker has shut down gracefully. It never rejects,
+   * because an unresponsive object store must not hide a broker's failure.
    */
   private learnWithin(limitMs: number): Promise<void> {
     return withDeadline(this.options.clock, limitMs, this.learn()).catch(() => {});
@@ -235,7 +238,10 @@ export class NetworkPeers implements PeerNetwork {
     return arrival;
   }
 
-  /** The process may have left the cluster between its handshake and its first byte. */
+  /**
+   * Passes an accepted connection to the handler that its first byte selects. The certificate is looked up again, because the other broker
+   * may have left the cluster since the handshake.
+   */
   private route(connection: TransportConnection, fingerprint: string, firstByte: number): ConnectionEvents {
     const nodeId = this.findNode(fingerprint);
     if (nodeId !== undefined && firstByte === 0) return this.acceptInbound(nodeId, connection);

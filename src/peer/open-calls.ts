@@ -8,8 +8,8 @@ import type { PeerCallKind } from "./peer-call.ts";
 
 export const OPEN_CALLS_MAX = 1_000;
 /**
- * The maximum number of open requests for each kind of transaction call. Each transactional producer can have one of these small requests
- * open. The senders of the other calls batch them, or have few.
+ * The maximum number of open requests for each kind of transaction request between brokers. It is high because each transactional producer
+ * can have one of these small requests open. Other kinds of requests are batched, or are few.
  */
 export const OPEN_TRANSACTION_CALLS_MAX = 20_000;
 const TRANSACTION_CALLS: ReadonlySet<string> = new Set<PeerCallKind>(["verify", "markers"]);

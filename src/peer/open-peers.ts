@@ -5,7 +5,10 @@ import type { PeerNetwork } from "./peer-network.ts";
 
 const EVERY_INTERFACE: ReadonlySet<string> = new Set(["", "0.0.0.0", "::"]);
 
-/** Unless `advertised.host` is set, brokers reach this machine where its clients do. That keeps `advertised.listeners` enough for NAT. */
+/**
+ * Returns the host at which other brokers reach this machine. Unless `advertised.host` is set, that is the host of the first advertised
+ * listener. So behind NAT, setting `advertised.listeners` is enough.
+ */
 function getMachineHost({ advertisedHost, advertisedListeners }: Config): string {
   return advertisedHost.isSet ? advertisedHost.host : (advertisedListeners[0]?.host ?? advertisedHost.host);
 }
@@ -15,7 +18,7 @@ export function getPeerHost(config: Config): string {
   return EVERY_INTERFACE.has(config.peerListener.host) ? getMachineHost(config) : config.peerListener.host;
 }
 
-/** Throws a Trouble of `Transport.listen`. */
+/** Starts listening for other brokers, and returns the connections to them. Throws a Trouble if `peer.listener` cannot be bound. */
 export function openPeers(config: Config, parts: NetworkPeersParts): PeerNetwork {
   return new NetworkPeers({ ...parts, nodeId: config.nodeId, listen: config.peerListener, advertisedHost: getPeerHost(config) });
 }

@@ -1,7 +1,7 @@
 /**
- * An accepted connection from another broker, until its peer and its protocol are known. Its first byte decides: messages begin with a
- * zero, because the first one is short, and a stream (`PeerNetwork.openStream`) begins with any other byte. Nothing is passed on before
- * `admit`.
+ * An accepted connection from another broker, until it is known which broker that is and which protocol it speaks. The first byte decides
+ * the protocol. Ordinary messages begin with a zero, the top byte of the first frame's length. A stream (`PeerNetwork.openStream`) begins
+ * with any other byte. No data is delivered before `admit`.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
@@ -25,7 +25,7 @@ export class PeerArrival implements ConnectionEvents {
     this.#onEnded = onEnded;
   }
 
-  /** Nothing more is read until `admit`. */
+  /** Stops reading from the connection until `admit` is called. */
   hold(): void {
     this.#isPaused = true;
     this.#connection.pause();

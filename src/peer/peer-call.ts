@@ -51,10 +51,10 @@ export const PEER_CALL_KINDS = [
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 
-/** At run time a call is only its kind. */
+/** A kind of request between brokers, with the types of its request and its response. At run time it is only the kind's name. */
 export type PeerCall<Request, Reply> = PeerCallKind & { readonly __signature: (request: Request) => Reply };
 
-/** Rejects with a Trouble, which the caller receives. Any other error is a bug. */
+/** Handles one kind of request from another broker. It may reject with a Trouble, which that broker receives. Any other error is a bug. */
 export type PeerHandler<Request = unknown, Reply = unknown> = (fromNodeId: number, request: Request) => Promise<Reply>;
 
 export function peerCall<Request, Reply>(kind: PeerCallKind): PeerCall<Request, Reply> {
@@ -80,9 +80,11 @@ export interface VolumePulse {
 }
 
 export interface PulseAnswer extends Pulse {
-  /** The sender cannot reach the object store, or yields because it alone cannot write there. */
+  /**
+   * Set if the sender cannot reach the object store or most brokers, or asks to be failed over because it alone cannot write to the store.
+   */
   readonly isCutOff?: true;
-  /** The sender is stopping, and wants no partitions or copies. */
+  /** Set if the sender is stopping, and wants no partitions or WAL replicas. */
   readonly isDraining?: true;
   /**
    * Set if the sender's network is saturated, or was recently. A saturated network loses pings too. Earlier releases do not send this

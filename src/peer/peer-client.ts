@@ -33,7 +33,10 @@ const FAILURES_BEFORE_WARNING = 5;
  * connection would be retried without backoff.
  */
 const STABLE_MS = 1000;
-/** Large requests leave a quarter of the send buffer to small ones, because a full buffer ends the connection with all of its requests. */
+/**
+ * A request of `fromBytes` or more is rejected if the send queue would exceed `queuedBytesMax`. That leaves a quarter of the queue to small
+ * requests, because a full queue ends the connection with all of its requests.
+ */
 const LARGE = { fromBytes: 16 * 1024, queuedBytesMax: (3 / 4) * QUEUED_BYTES_MAX } as const;
 
 export interface ClientParts {
@@ -41,7 +44,10 @@ export interface ClientParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Reads the cluster's membership, and resolves soon. The client is closed if its peer has left. */
+  /**
+   * Reads the metadata log to learn which brokers are in the cluster, with a short timeout. This connection is closed if its broker has
+   * left.
+   */
   readonly learn: () => Promise<void>;
   readonly onLost: (nodeId: number) => void;
 }
@@ -97,7 +103,10 @@ export class PeerClient {
     return this.open.size > 0;
   }
 
-  /** `overdueMs` is this process's event-loop delay since the last `ping`. */
+  /**
+   * Returns the state of the connection. `overdueMs` is this process's event-loop delay since the last `ping`, which does not count as the
+   * other broker's silence.
+   */
   getState(overdueMs: number): PeerState {
     const silentMs = this.pingedAtMs === undefined ? 0 : this.parts.clock.monotonicMs() - this.pingedAtMs - overdueMs;
     return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), limitsEachKind: this.version >= 2, ...this.#pulse };
@@ -129,8 +138,8 @@ export class PeerClient {
   }
 
   /**
-   * `ownDelayMs` is this process's event-loop delay. A response may have been unread for that time, so it does not count as the peer's
-   * silence.
+   * Sends a ping, unless one is outstanding. `ownDelayMs` is this process's event-loop delay. A response may have been unread for that
+   * time, so it does not count as the peer's silence.
    */
   ping(ownDelayMs: number, isAlert: boolean): void {
     if (this.state !== "connected") return;

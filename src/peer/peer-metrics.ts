@@ -4,7 +4,10 @@ import { PEER_CALL_KINDS, type PeerCallKind } from "./peer-call.ts";
 import type { PeerState } from "./peer-network.ts";
 
 const SECONDS_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
-/** No broker sends "moved". Its series stay at 0, so that queries which name the label still match. */
+/**
+ * The values of the metric label `kind`. No broker sends "moved" requests. Their series stay at 0, so that queries which name that label
+ * still match.
+ */
 const KIND_LABELS = [...PEER_CALL_KINDS, "moved"] as const;
 
 export class PeerMetrics {

@@ -1,6 +1,7 @@
 /**
- * How a broker talks to the other brokers of its cluster. The metadata log stays the only truth. Messages make things faster, and whatever
- * is lost is found in the log. Implementations: `network-peers.ts`, and `no-peers.ts` for a process without connections.
+ * The interface through which a broker talks to the other brokers of its cluster. The metadata log stays the only source of truth. Messages
+ * only make things faster, and the content of a lost one is found in the log. The implementations are `network-peers.ts`, and `no-peers.ts`
+ * for a process without connections.
  *
  * Requests and replies consist of numbers, strings, booleans, null, arrays, plain objects, Uint8Array and Map (`body-codec.ts`).
  */
@@ -34,37 +35,48 @@ export interface PeerState extends PulseAnswer {
 /** The time without a ping response after which a peer counts as too busy, cut off, or lost with its machine. */
 export const SILENCE_MS = 1_000;
 
-/** An open connection alone proves nothing, because a lost machine sends no TCP reset. */
+/**
+ * Returns whether the other broker is connected and responds to pings. An open connection alone proves nothing, because a lost machine
+ * sends no TCP reset.
+ */
 export function isAnswering(state: PeerState | undefined): boolean {
   return state?.isConnected === true && state.silentMs < SILENCE_MS;
 }
 
-/** Takes a stream that the broker `fromNodeId` has opened. */
+/** A function that accepts a separate connection (a stream) which the broker `fromNodeId` has opened. */
 export type StreamHandler = (fromNodeId: number, connection: TransportConnection) => ConnectionEvents;
 
 export interface PeerNetwork {
   /** This broker's peer address and fingerprint, as its registration has them. */
   readonly local: Omit<PeerPlace, "nodeId">;
   /**
-   * Sets the brokers that may connect and be called. It is called with the members of each new image. This broker's own entry is skipped.
+   * Sets the brokers that may connect and be called. It is called after each change of the cluster metadata. This broker's own entry is
+   * skipped.
    */
   setPeers(peers: readonly PeerPlace[]): void;
   /**
-   * Above a limit of `open-calls.ts`, it rejects at once with the retryable Trouble "peer-busy". Rejects with Trouble "peer-unreachable" or
-   * "peer-timeout" (retryable; the peer may have done what was asked), "peer-unsupported" when its release does not know the kind,
-   * "peer-message-too-large", or the Trouble that its handler ended with.
+   * Sends a request to another broker, and resolves with its response. It rejects with the Trouble of that broker's handler, or with one of
+   * these:
+   * - "peer-busy" (retryable), at once, if too many requests are open (`open-calls.ts`).
+   * - "peer-unreachable" or "peer-timeout" (retryable). The other broker may have carried out the request.
+   * - "peer-unsupported", if its release does not know this kind of request.
+   * - "peer-message-too-large".
    */
   request<Request, Reply>(nodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply>;
   /** Sends a message on a best-effort basis, without a response. */
   tell<Request>(nodeId: number, call: PeerCall<Request, unknown>, request: NoInfer<Request>): void;
-  /** Each call has one handler. */
+  /** Registers the handler for one kind of request. Each kind can have only one. */
   handle<Request, Reply>(call: PeerCall<Request, Reply>, handler: NoInfer<PeerHandler<Request, Reply>>): void;
   /**
-   * Opens a separate connection to that broker's `onStream`, for a WAL replica or the lanes of a relay. The first byte that is sent must
-   * not be zero. The stream ends when either process leaves the cluster, and is not reopened. Rejects with Trouble "peer-unreachable".
+   * Opens a separate connection (a stream) to that broker's `onStream` handler, for WAL replication or for proxying requests between zones.
+   * The first byte that is sent must not be zero. The stream ends when either process leaves the cluster, and is not reopened. Rejects with
+   * the Trouble "peer-unreachable".
    */
   openStream(nodeId: number, events: ConnectionEvents): Promise<TransportConnection>;
-  /** Takes the streams that begin with `firstByte`, or without it all others. A stream that has no handler is closed. */
+  /**
+   * Registers the handler for the streams that begin with `firstByte`. Without `firstByte`, it handles all streams that have no other
+   * handler. A stream without any handler is closed.
+   */
   onStream(handler: StreamHandler, firstByte?: number): void;
   /**
    * Calls `listener` once for each loss of a peer. A peer is lost if it had responded, its connection has ended, and an immediate reconnect
@@ -81,9 +93,9 @@ export interface PeerNetwork {
   reportCutOff(isCutOff: () => boolean): void;
   /** Set when this broker begins to stop. The answers to pings say so from then on. */
   isDraining: boolean;
-  /** Supplies `PeerState.isBusy` for the responses to pings. */
+  /** Returns whether this broker's network is saturated. The responses to pings report it. */
   isNetworkBusy: () => boolean;
-  /** Supplies `PeerState.volume` for the responses to pings. */
+  /** Returns the write latency of this broker's WAL volume. The responses to pings report it. */
   getVolumePulse: () => VolumePulse | undefined;
   /** Returns undefined if there is no such peer. */
   getState(nodeId: number): PeerState | undefined;

@@ -13,7 +13,7 @@ const STREAMS_MAX = 16;
 
 interface Stream {
   readonly nodeId: number;
-  /** Undefined while it is being opened. */
+  /** The stream's connection, or undefined while it is being opened. */
   connection: TransportConnection | undefined;
 }
 

@@ -14,7 +14,7 @@ export interface PeerAcceptEvents {
 export interface PeerTransport {
   /** This process's fingerprint: 64 hexadecimal digits in lower case. */
   readonly fingerprint: string;
-  /** Throws a Trouble of `Transport.listen`. */
+  /** Starts to accept connections from other brokers. Throws a Trouble if the address cannot be bound. */
   listen(place: { readonly host: string; readonly port: number }, events: PeerAcceptEvents): TransportListener;
   /** Rejects when there is no connection by the deadline, or when the other side's certificate is not the one of `place`. */
   connect(

@@ -10,7 +10,7 @@ export class PendingHandshakes<Connection> {
     this.#limit = limit;
   }
 
-  /** Returns the connection that must be closed to make room. */
+  /** Adds a connection whose handshake has begun. If that exceeds the limit, it returns the connection that must be closed to make room. */
   add(connection: Connection, remoteAddress: string): Connection | undefined {
     this.#hosts.set(connection, hostOf(remoteAddress));
     if (this.#hosts.size <= this.#limit) return undefined;

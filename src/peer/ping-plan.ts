@@ -17,7 +17,9 @@ export function orderPeers(ownId: number, peerIds: Iterable<number>): readonly n
   return [...peerIds].sort((left, right) => Number(left < ownId) - Number(right < ownId) || left - right);
 }
 
-/** `place` counts the connected peers in the order of `orderPeers`, from 0. */
+/**
+ * Returns whether the peer at index `place` is pinged in this tick. The index is among the connected peers, in the order of `orderPeers`.
+ */
 export function isPingDue(place: number, peerCount: number, tick: number): boolean {
   if (peerCount <= FEW_PEERS || place < WATCHED_COUNT) return true;
   const roundTicks = Math.min(MAX_ROUND_TICKS, Math.ceil((peerCount - WATCHED_COUNT) / OTHERS_PER_TICK));

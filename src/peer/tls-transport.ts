@@ -2,9 +2,12 @@
  * Connections between brokers on the runtime's TLS sockets. Each process has its own self-signed certificate, and there is no certificate
  * authority. Each side checks only the SHA-256 of the other's whole certificate.
  *
- * These sockets were observed to behave as follows. A handshake has no time limit of its own. The accepting side is told that it went well
- * whatever the certificate, the connecting side that it failed if the certificate is self-signed. After `end()` the data of a refused peer
- * would still arrive, after `terminate()` it does not. `Bun.connect` resolves before the handshake.
+ * These sockets were observed to behave as follows:
+ * - A handshake has no time limit of its own.
+ * - The accepting side sees a successful handshake, whatever the certificate. The connecting side sees a failure if the certificate is
+ *   self-signed.
+ * - After `end()`, the data of a rejected peer still arrives. After `terminate()` it does not.
+ * - `Bun.connect` resolves before the handshake.
  */
 
 import type { Socket } from "bun";
