@@ -239,7 +239,7 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   /**
-   * Passes an accepted connection to the handler that its first byte selects. The certificate is looked up again, because the other broker
+   * Hands an accepted connection to the protocol that its first byte selects. The certificate is looked up again, because the other broker
    * may have left the cluster since the handshake.
    */
   private route(connection: TransportConnection, fingerprint: string, firstByte: number): ConnectionEvents {
