@@ -1,11 +1,12 @@
 /**
  * Checks this machine's wall clock against the Date headers of the object store, so that a wrong clock deletes nothing early.
  *
- * When the two disagree, nobody knows which is right. `earliestWallMs` and `latestWallMs` then lie around both. Whatever is stamped with
- * the latest and expired by the earliest is never expired early, if one of the two clocks is right at each broker (decision 0026).
+ * When the two clocks disagree, nobody knows which is right. `earliestWallMs` then follows the earlier clock, and `latestWallMs` the later
+ * one. Callers take timestamps from `latestWallMs`, and test for expiry with `earliestWallMs`. So nothing expires early, provided that one
+ * of the two clocks is right at each broker (decision 0026).
  *
- * A store without a clock, such as a directory, leaves only jumps to be noticed. The second time is then the time before the jump, for an
- * hour.
+ * Some stores, such as a directory, have no clock. Then only a jump of the machine's clock can be noticed. For an hour after a jump, the
+ * second clock is the machine's clock as it would read without the jump.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
@@ -17,10 +18,13 @@ const JUMP_DOUBTED_MS = 3_600_000;
 
 export class CheckedClock implements Clock {
   readonly #machine: Clock;
-  /** The offset of the second clock (see above) from the monotonic clock. */
+  /**
+   * The time of the reference clock minus the monotonic time. The reference is the object store's clock. If the store has none, it is the
+   * machine's wall clock without a recent jump.
+   */
   #offsetMs: number;
   #hasStoreTime = false;
-  /** When a jump was noticed, by the monotonic clock. */
+  /** The monotonic time at which a jump of the machine's wall clock was noticed. */
   #jumpedMs: number | undefined;
 
   constructor(machine: Clock) {
@@ -28,9 +32,10 @@ export class CheckedClock implements Clock {
     this.#offsetMs = machine.wallMs() - machine.monotonicMs();
   }
 
-  /** A response of the store has arrived. `sentMs`: when its request was sent, by the monotonic clock. */
+  /** Records the Date header of a response from the object store. `sentMs` is the monotonic time at which the request was sent. */
   readonly noteStoreTime = (dateMs: number, sentMs: number): void => {
-    // A slow response allows a wide range of offsets, so it does not change the offset.
+    // The store read its clock at some time between request and response, which gives a range of possible offsets. The offset changes only
+    // if it is outside that range. So a slow response, whose range is wide, does not disturb it.
     const [lowestMs, highestMs] = [dateMs - this.monotonicMs(), dateMs + RESOLUTION_MS - sentMs];
     this.#offsetMs = Math.min(highestMs, Math.max(lowestMs, this.#offsetMs));
     this.#hasStoreTime = true;

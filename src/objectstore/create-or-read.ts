@@ -4,7 +4,7 @@ import type { ObjectStore } from "./object-store.ts";
 
 const ATTEMPTS = 10;
 
-/** Resolves with the stored bytes, which are `bytes` unless somebody else came first. Rejects with a store Trouble. */
+/** Creates the object unless it exists. Resolves with `bytes`, or with the existing object's bytes. Rejects with a store Trouble. */
 export async function createOrRead(store: ObjectStore, key: string, bytes: Uint8Array): Promise<Uint8Array> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -30,7 +30,8 @@ async function walk(root: string, folderKey: string, request: Walk): Promise<voi
     if (name.endsWith("/")) {
       if (!mayHold(key, request)) continue;
       await walk(root, key, request).catch((error: unknown) => {
-        // The root may be shared, or be that of a volume, where only the superuser can read `lost+found`.
+        // A listing of the whole store skips unreadable folders. The root directory may be shared with other programs, or be the root of a
+        // volume, where only the superuser can read `lost+found`.
         if (request.prefix !== "" || codeOf(error) !== "EACCES") throw error;
       });
     } else if (key.startsWith(request.prefix) && (request.after === undefined || key > request.after)) {
@@ -40,7 +41,7 @@ async function walk(root: string, folderKey: string, request: Walk): Promise<voi
   }
 }
 
-/** Can a key below the folder `key` (it ends with "/") match? */
+/** Returns whether the folder `key`, which ends with "/", can contain a key that begins with `prefix` and sorts after `after`. */
 function mayHold(key: string, { prefix, after }: Walk): boolean {
   if (!key.startsWith(prefix) && !prefix.startsWith(key)) return false;
   return after === undefined || after < key || after.startsWith(key);

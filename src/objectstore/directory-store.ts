@@ -1,9 +1,9 @@
 /**
- * Objects as files below one directory: the embedded default. One file per key, the key's parts are folders.
+ * An object store in a local directory, which is the default store. Each key is one file, and the parts of the key are folders.
  *
- * Create-once and crash safety: bytes go to a temporary file, are fsynced, and appear under their name by link(2), which fails when the
- * name exists; then the folder is fsynced. So a name never shows half an object, the result "created" or "exists" is durable, and two
- * processes on one machine can share the directory. Temporary files of dead processes are removed at open.
+ * A create writes a temporary file and fsyncs it. Then link(2) gives the file its name, and fails if the name exists. Then the folder is
+ * fsynced. So a name never shows half an object, the result "created" or "exists" is durable, and two processes on one machine can share
+ * the directory. Opening the store removes the temporary files of dead processes.
  */
 import { constants as fsConstants } from "node:fs";
 import { type FileHandle, link, mkdir, open, readdir, rename, rmdir, stat, unlink } from "node:fs/promises";
@@ -33,8 +33,8 @@ import { describeError, type StoreTroubleCode, storeTrouble } from "./troubles.t
 /** The folder for temporary files. It is never listed, because no part of a key begins with a dot. */
 const TEMPORARY_FOLDER = ".tmp";
 /**
- * The name of a temporary file has a process id, a nonce and a counter. Other programs may use a folder of the same name, and their files
- * are kept.
+ * Matches the names of Weir's temporary files: a process id, a nonce and a counter. Other programs may also use the `.tmp` folder, so files
+ * with other names are never removed.
  */
 const TEMPORARY_NAME = /^(\d+)-[0-9a-f]{12}-\d+$/;
 
@@ -55,8 +55,8 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /**
-   * Creates `directory` when it is not there. Rejects with a Trouble. `removesFolders`: a deletion also removes the folders that it has
-   * emptied. A write to such a folder at the same moment may fail.
+   * Opens the store, and creates `directory` if it is missing. Rejects with a Trouble. With `removesFolders`, a deletion also removes the
+   * folders that it has emptied. A write to such a folder at the same moment may fail.
    */
   static async open(directory: string, random: Random, clock: Clock, { removesFolders = false } = {}): Promise<DirectoryStore> {
     const nonce = Buffer.from(random.fillBytes(new Uint8Array(6))).toString("hex");
@@ -196,7 +196,8 @@ export class DirectoryStore implements ObjectStore {
     const path = `${this.#temporaryPrefix}${this.#temporaryCount++}`;
     try {
       await writeNewFile(path, bytes, this.#clock).catch(async (error: unknown) => {
-        // Cleaners remove empty folders. An empty root may be a volume that is not mounted, which must not be written.
+        // A cleanup program may have removed the empty temporary folder, so it is created again. This is not done if the store's root is
+        // empty, because the root may be the mount point of a volume that is not mounted.
         if (!isAbsent(error) || (await readdir(this.#root)).length === 0) throw error;
         await mkdir(join(this.#root, TEMPORARY_FOLDER), { recursive: true });
         await writeNewFile(path, bytes, this.#clock);
@@ -231,7 +232,7 @@ export class DirectoryStore implements ObjectStore {
   }
 }
 
-/** Marks a failure after the name may have appeared. */
+/** The fsync of a folder has failed. The new file may already be visible under its name, so the outcome of a create is unknown. */
 class FolderSyncFailure extends Error {
   override readonly name = "FolderSyncFailure";
 }
@@ -271,7 +272,7 @@ async function makeFolder(folder: string): Promise<void> {
   for (let level = folder; level.length >= firstMade.length; level = join(level, "..")) await syncFolder(join(level, ".."));
 }
 
-/** Fills `bytes`. */
+/** Fills `bytes` from the file, beginning at the position `start`. Throws if the file is too short. */
 async function readFully(file: FileHandle, start: number, bytes: Uint8Array): Promise<Uint8Array> {
   const { length } = bytes;
   for (let done = 0; done < length; ) {
@@ -297,7 +298,10 @@ function exists(path: string): Promise<boolean> {
   );
 }
 
-/** ENOTDIR: a part of the key is a file, so the key itself cannot exist. EISDIR: the key is a folder. */
+/**
+ * Returns whether the error means that the object does not exist. With ENOTDIR a part of the key is a file, and with EISDIR the key is a
+ * folder.
+ */
 function isAbsent(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR", "EISDIR"].includes(codeOf(error) ?? "");
 }

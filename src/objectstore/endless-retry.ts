@@ -12,7 +12,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 
 const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 2_000, shares: [0.5, 1] };
 
-/** Names of the log events: "upload.waiting" and "upload.resumed", ... */
+/** How failures are logged. `failing` and `working` are the names of log events, such as "upload.waiting" and "upload.resumed". */
 export interface RetryEvents {
   readonly failing: EventName;
   readonly working: EventName;
@@ -29,7 +29,7 @@ export class EndlessRetry {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #events: RetryEvents;
-  /** Calls that fail at present, with their newest trouble. */
+  /** Maps each call that is failing now to its latest error. */
   readonly #failing = new Map<object, Trouble>();
   #failingSinceMs = 0;
   #loggedMs = 0;

@@ -1,7 +1,7 @@
 /**
- * Writes one new file durably. Large contents go past the page cache (O_DIRECT): copying a segment object into fresh cache pages costs
- * several times the write itself, and what was just uploaded is read from ring or WAL, not from here. A file system that rejects O_DIRECT,
- * or memory that is not aligned, gets an ordinary write of the same bytes.
+ * Writes one new file durably. Large files bypass the page cache (O_DIRECT). Copying a segment object into new cache pages costs several
+ * times as much as the write itself. The cache would not help either, because recent records are read from the WAL or its memory. If the
+ * file system rejects O_DIRECT, or the memory is not aligned, an ordinary write is used.
  */
 import { constants as fsConstants } from "node:fs";
 import { type FileHandle, open, unlink } from "node:fs/promises";
@@ -27,8 +27,8 @@ const NEW_FILE = fsConstants.O_WRONLY | fsConstants.O_CREAT | fsConstants.O_EXCL
 const MODE = 0o644;
 
 /**
- * Resolves when `bytes` are durable under `path`, which must not exist. Rejects with the error of the system call; then a part may be
- * there.
+ * Resolves when `bytes` are durable under `path`, which must not exist. Rejects with the error of the system call, and may then leave a
+ * partial file.
  */
 export async function writeNewFile(path: string, bytes: Uint8Array, clock: Clock): Promise<void> {
   if (bytes.length >= DIRECT_FROM_BYTES && (await tryWriteDirect(path, bytes, clock))) return;

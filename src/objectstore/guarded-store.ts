@@ -1,4 +1,7 @@
-/** A store that can block writes and deletions while the bucket cannot be trusted. Callers wait as in an outage, and reads continue. */
+/**
+ * Wraps an object store, and can block writes and deletions while the bucket cannot be trusted. Callers then wait as in an outage of the
+ * store. Reads continue.
+ */
 import type { Trouble } from "../base/trouble.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";

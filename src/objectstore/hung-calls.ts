@@ -17,7 +17,10 @@ export class HungCalls {
   /** For each kind, the size of the largest fast call since the last slow one. */
   readonly #quickBytes = new Map<Kind, number>();
 
-  /** This requires `progress`, because only then does the deadline count the time without progress instead of the whole transfer time. */
+  /**
+   * Returns whether the call may be aborted after `HUNG_MS` without progress. The call must report its `progress`, because otherwise the
+   * deadline would limit the whole transfer time.
+   */
   mayGiveUpEarly(call: StoreCall): boolean {
     const kind = findKind(call);
     const quickBytes = kind && this.#quickBytes.get(kind);
@@ -39,8 +42,8 @@ function findKind({ operation, options }: StoreCall): Kind | undefined {
 }
 
 /**
- * Returns whether a call was aborted early. Such a timeout is a guess. If the store has only become slow, all in-flight requests time out
- * at once, which is not an outage.
+ * Returns whether a call was aborted early because it seemed hung. Such a timeout does not prove an outage. If the store has only become
+ * slow, all in-flight requests time out at once.
  */
 export function wasGivenUpEarly({ code }: { readonly code: string }, deadlineMs: number | undefined): boolean {
   return code === "store-timeout" && deadlineMs === HUNG_MS;

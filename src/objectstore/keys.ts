@@ -1,12 +1,13 @@
 /**
- * What an object key may look like, checked where a store takes one. Keys are made by our own code, so a bad one is a bug, not a trouble;
- * the configured prefix is the operator's and gets a trouble (`checkPrefix`). The rules are what every known S3 server takes and lists in
- * the same order: ASCII, no empty part, no "." or ".." part.
+ * Validates object keys where a store receives them. Weir's own code makes the keys, so an invalid key is a bug and fails an assertion. The
+ * prefix is configured by the operator, so an invalid prefix causes a Trouble (`checkPrefix`).
+ *
+ * The rules allow only keys that every known S3 server accepts and lists in the same order: ASCII, no empty part, no "." or ".." part.
  */
 import { AssertionFailure, assert } from "../base/assert.ts";
 import { mistake } from "../base/trouble.ts";
 
-/** S3 allows 1,024 bytes; the rest is left for the configured prefix. */
+/** The maximum length of a key without the configured prefix. S3 allows 1,024 bytes, and the rest is left for the prefix. */
 export const MAX_KEY_BYTES = 700;
 const MAX_PREFIX_BYTES = 300;
 /** S3's limit for one page of a listing and for one DeleteObjects request. */
@@ -24,12 +25,12 @@ export function assertKey(key: string): void {
   if (!isKey(key)) throw new AssertionFailure(`not an object key: ${JSON.stringify(key)}`);
 }
 
-/** A prefix to list: "" or the beginning of a key. */
+/** Asserts that `prefix` is valid for a listing: either "" or the beginning of a key. */
 export function assertListPrefix(prefix: string): void {
   assert(isListPrefix(prefix), `not a prefix of object keys: ${JSON.stringify(prefix)}`);
 }
 
-/** A prefix that ends with "/". Directory buckets list no other. */
+/** Asserts that `folder` is a key prefix that ends with "/". S3 directory buckets can only list such prefixes. */
 export function assertFolder(folder: string): void {
   assertListPrefix(folder);
   assert(folder.endsWith("/"), `not a folder of object keys: ${JSON.stringify(folder)}`);

@@ -1,6 +1,6 @@
 /**
- * Objects in memory: for `--memory` and for tests. Takes and gives private copies, so that nobody's later change reaches a stored object.
- * As strict as the strictest server: a key may not be another key's folder.
+ * An object store in memory, for `--memory` and for tests. It copies the bytes on each write and read, so that a caller cannot change a
+ * stored object. Like the strictest S3 servers, it does not allow both the keys "a" and "a/b".
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";

@@ -1,4 +1,4 @@
-/** Counts and times every request to the store below it, by operation. Sits under the retries, so that each attempt is seen. */
+/** Counts and times every request to the wrapped object store, by operation. It is below the retry layer, so it sees each attempt. */
 
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -26,7 +26,7 @@ export class MeteredStore extends StoreDecorator {
   readonly #dollars: Counter;
   readonly #sentBytes: Counter;
   readonly #receivedBytes: Counter;
-  /** Troubles by operation and code; codes are a fixed set. */
+  /** The counters of failed requests, by operation and error code. The map stays small, because the codes are a fixed set. */
   readonly #errors = new Map<string, Counter>();
 
   constructor(inner: ObjectStore, clock: Clock, metrics: StoreMetrics, usage = new StoreUsage()) {

@@ -1,10 +1,11 @@
 /**
- * The bucket as the code sees it. Keys are relative to the configured prefix, `/`-separated, ASCII, no empty part, and no key is another
- * key's folder (some S3 servers reject that). Implementations: s3, directory, memory; decorators: retry, meter, faults.
+ * The interface of an object store. It is implemented for the clouds, a directory and memory. Decorators add retries, metrics and faults.
  *
- * Outcomes that callers expect are values; everything else is a Trouble with code "store-unavailable" (retryable), "store-access-denied",
- * "store-no-bucket", "store-wrong-region", "store-clock-skew", "store-checksum-mismatch", ... "Unreadable is not absent": only a definite
- * 404 is `undefined`.
+ * Keys are relative to the configured prefix. They are ASCII, have parts separated by `/`, and have no empty part. No key is another key's
+ * folder, because some S3 servers reject that.
+ *
+ * Outcomes that callers expect are returned as values. Every other outcome is a Trouble, such as "store-unavailable" (retryable) or
+ * "store-access-denied" (see `troubles.ts`). An unreadable object is never reported as absent. Only a definite 404 gives `undefined`.
  */
 
 import type { Trouble } from "../base/trouble.ts";
@@ -28,20 +29,20 @@ export interface ObjectInfo {
 
 export interface ListPage {
   readonly objects: readonly ObjectInfo[];
-  /** Pass as `after` to go on; undefined at the end. */
+  /** The key to pass as `after` to get the next page, or undefined on the last page. */
   readonly next: string | undefined;
   /** True if the store returned the keys out of order and they were sorted here. That is possible only if the page is the whole listing. */
   readonly wasUnordered?: boolean;
 }
 
 export interface FolderPage {
-  /** In any order. A page may be empty although more pages follow. */
+  /** The objects of this page, in any order. A page may be empty although more pages follow. */
   readonly objects: readonly ObjectInfo[];
-  /** Pass it to the next call for the same folder. It is no key. Undefined at the end. */
+  /** The opaque token to pass to the next `listFolder` call for the same folder, or undefined on the last page. */
   readonly token: string | undefined;
 }
 
-/** An object that a store did not delete although it answered. */
+/** An object that a delete request failed to delete, with the reason. */
 export interface KeptObject {
   readonly key: string;
   readonly trouble: Trouble;
@@ -56,20 +57,25 @@ export interface StoreCallOptions {
   readonly deadlineMs?: number;
   /** The request's priority on a saturated network. The default is the store's priority (`open-store.ts`). */
   readonly priority?: Priority;
-  /** From `Bandwidth.watch`, for a caller that wants to know whether the bytes move. */
+  /** Tracks whether the request's bytes are still being transferred. A caller that wants to know gets it from `Bandwidth.watch`. */
   readonly progress?: Progress | undefined;
-  /** True: a failed request is not repeated, because the caller does that by its own rules. */
+  /** If this is true, a failed request is not retried, because the caller retries by its own rules. */
   readonly isSingleAttempt?: boolean;
   /**
-   * This option is for probes. If it is true, the request is sent again one second after a 429. Otherwise a throttled create is answered by
-   * reading its key, which does not show whether the store honours the condition.
+   * If this is true, the request is sent again one second after HTTP 429. By default, a throttled create instead reads its key, and returns
+   * "exists" if it finds the object. The probes of conditional writes set this option, because that read would not show whether the store
+   * honours the condition.
    */
   readonly waitsForKey?: boolean;
   /**
-   * Whether an acknowledgement or the metadata log waits for the request. Like a WAL replica's requests, it then does not wait for a job.
+   * Whether a producer's acknowledgement or the metadata log waits for the request. Such a request is sent from the event loop, like those
+   * of a WAL replica, so that it does not wait for the job thread.
    */
   readonly isAwaited?: boolean;
-  /** For `weir doctor`. True: a write carries the checksum of other bytes. Only a store with a server sends one. */
+  /**
+   * If this is true, a write carries a wrong checksum, so that `weir doctor` can test whether the store rejects it. Stores without a server
+   * ignore it.
+   */
   readonly hasWrongChecksum?: boolean;
 }
 
@@ -82,12 +88,12 @@ export interface GetOptions extends StoreCallOptions {
 }
 
 export interface TailOptions extends StoreCallOptions {
-  /** The size that the caller expects. It saves a request to a store without suffix ranges. The result still has the real size. */
+  /** The expected size of the object. It saves a request if the store does not support `Range: bytes=-N`. The result has the real size. */
   readonly objectBytes?: number | undefined;
 }
 
 export interface ListOptions extends StoreCallOptions {
-  /** Asks for short pages. A store may ignore it. */
+  /** The preferred number of keys in a page. A store may ignore it. */
   readonly pageLength?: number;
 }
 
@@ -112,10 +118,13 @@ export interface ObjectStore {
    */
   createOnce(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<PutResult>;
 
-  /** Unconditional PUT: only for keys whose content is the same whoever writes them, or that only rise (meta/floor). */
+  /**
+   * Writes an object unconditionally. Use it only if every writer writes the same content to the key, or if the stored value only increases
+   * (`meta/floor`).
+   */
   put(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<void>;
 
-  /** Whole object, or bytes [start, end) of it. undefined when there is no such object. Rejects when shorter than asked. */
+  /** Reads the whole object, or its bytes [start, end). Returns undefined if the object does not exist. Rejects if it is too short. */
   get(key: string, range?: { start: number; end: number }, options?: GetOptions): Promise<Uint8Array | undefined>;
 
   /** The last `lengthBytes` bytes (fewer when the object is shorter) and the object's size. */
@@ -133,8 +142,9 @@ export interface ObjectStore {
   listFolder(folder: string, token?: string, options?: StoreCallOptions): Promise<FolderPage>;
 
   /**
-   * Resolves with the objects that are still there, each with its reason; all others are gone for certain. Deleting what is not there is
-   * fine. Rejects when the store did not answer for single keys, and then any of them may be gone. See `deleteAll`.
+   * Deletes objects, and resolves with those that could not be deleted, each with its reason. All others are certainly gone. A missing
+   * object counts as deleted. Rejects if the store gave no result for the individual keys, and then any of them may be gone. See
+   * `deleteAll`.
    */
   delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]>;
 
@@ -144,16 +154,16 @@ export interface ObjectStore {
    */
   readonly clockSkewMs: number | undefined;
 
-  /** True: the store rejected the newest request to delete several keys, and each was deleted by a request of its own. */
+  /** Whether the store rejected the latest bulk deletion, so that each key was deleted by its own request. */
   readonly deletesSingly?: boolean;
 
-  /** True: the response to the newest `put` showed a key of AWS KMS, and no S3 Bucket Key. */
+  /** Whether the response to the latest write showed encryption with an AWS KMS key, but without an S3 Bucket Key. */
   readonly lacksBucketKey?: boolean;
 
-  /** True: the store allows one write a second to a key, so a write must not be hedged. */
+  /** Whether the store allows only one write a second to a key. A write must then not be hedged. */
   readonly limitsKeyWrites?: boolean;
 
-  /** True: the response to the newest write had a version id. Some stores ignore the condition of a create while they keep versions. */
+  /** Whether the response to the latest write had a version id. Some stores ignore the condition of a create while versioning is on. */
   readonly isVersioned?: boolean;
 
   /** Scheme, host and port of the server that answered last. Undefined before its first response, and for a store without a server. */
@@ -185,7 +195,7 @@ export async function* listPages(
   } while (after !== undefined);
 }
 
-/** The pages of `listFolder` that are not empty. `options` hold for each page. */
+/** Yields every non-empty page of a folder's listing. `options` apply to the request for each page. */
 export async function* listWholeFolder(
   store: Pick<ObjectStore, "listFolder">,
   folder: string,

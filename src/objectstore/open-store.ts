@@ -14,13 +14,13 @@ import { WatchedStore } from "./store-watch.ts";
 export interface OpenStoreDependencies extends BodyParts {
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Counts what is asked of the store. */
+  /** Counts the store's requests and bytes, for the cost report. */
   readonly storeUsage?: StoreUsage;
-  /** Shared by the process. Default: the store has the network for itself. */
+  /** The scheduler of network bandwidth that the whole process shares. By default, the store gets a scheduler of its own. */
   readonly bandwidth?: Bandwidth;
 }
 
-/** Rejects with a Trouble that names the setting. It makes no request. */
+/** Opens the main object store without sending a request. Rejects with a Trouble that names the faulty setting. */
 export async function openObjectStore(place: StorePlace, dependencies: OpenStoreDependencies): Promise<ObjectStore> {
   const { clock, random, logger, metrics, storeUsage } = dependencies;
   const metered = new MeteredStore(await place.open(dependencies), clock, metrics, storeUsage);
@@ -40,7 +40,7 @@ export function openSideStore(place: StorePlace, dependencies: OpenStoreDependen
 /** The retry policy for table files. A whole file may have 64 MiB, and a reader does not announce its size. */
 const TABLE_RETRY_POLICY = { ...DEFAULT_RETRY_POLICY, maxAttempts: 4, attemptMs: 45_000 };
 
-/** As `openSideStore`, for the files of tables. */
+/** Opens an additional store for table files. Its requests are counted with those of the main store, and it reports no outages. */
 export function openTableStore(place: StorePlace, dependencies: OpenStoreDependencies): Promise<ObjectStore> {
   return openFurtherStore(place, { ...dependencies, isForTables: true }, TABLE_RETRY_POLICY, "background");
 }

@@ -1,10 +1,11 @@
 /**
- * Checks that an object store has conditional writes and ordered listings, at a start and in `maintenance/store-checks.ts`.
+ * Checks that an object store supports conditional writes. The check runs at startup and in `maintenance/store-checks.ts`.
  *
- * It must honour If-None-Match: *: the metadata log's safety rests on it. A store that ignores it would let two brokers write one slot. The
- * probe uses a random key and removes it: four requests, one after another.
+ * The store must honour `If-None-Match: *`. A store that ignores it would let two brokers write the same entry of the metadata log. The
+ * probe creates a random key twice, reads it and deletes it, in four consecutive requests.
  *
- * It must list keys in byte order and from a key on. A store that is known not to says so in `StorePlace.unfitForCluster`.
+ * The store must also list keys in byte order, starting at a given key. A store that is known not to do so sets
+ * `StorePlace.unfitForCluster`.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
@@ -14,21 +15,22 @@ import { storeTrouble } from "./troubles.ts";
 
 export const PROBE_PREFIX = "probe/";
 /**
- * The age from which a probe's object counts as left over: a share of the sweep interval, but at least `leastMs`. A probe seldom takes that
- * long.
+ * The age at which a probe's object counts as abandoned and may be deleted. It is a share of `sweep.interval.ms`, but at least `leastMs`. A
+ * probe seldom takes that long.
  */
 const LEFT_AFTER = { shareOfSweeps: 0.5, leastMs: 30_000 };
 
 /**
- * `store`: the cluster's folder, to which every key belongs. Rejects with Trouble "store-no-conditional-writes", or with whatever the store
- * itself answers.
+ * Checks that a second create of a key fails and leaves the object unchanged. `store` must be scoped to the cluster's folder. Rejects with
+ * the Trouble "store-no-conditional-writes", or with the store's own error.
  */
 export async function probeConditionalWrites(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   try {
     await probeOnce(store, random, options);
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "store-no-conditional-writes") throw error;
-    // The sweep may have deleted the object of a stalled probe. A store that ignores the condition fails again.
+    // If the probe stalled, the cleanup of abandoned probes may have deleted its object. So it runs again. A store that ignores the
+    // condition fails again.
     await probeOnce(store, random, options);
   }
 }
@@ -59,12 +61,15 @@ async function probeOnce(store: ObjectStore, random: Random, options?: StoreCall
   }
 }
 
-/** The keys of probes whose process ended before it deleted them, by half of `sweep.interval.ms`. Rejects with a store Trouble. */
+/**
+ * Lists the objects that probes have left behind, because their process ended before it deleted them. These are the probe objects older
+ * than half of `sweep.interval.ms`, and at least 30 s old. Rejects with a store Trouble.
+ */
 export async function* listLeftProbes(store: ObjectStore, clock: Clock, sweepIntervalMs: number): AsyncGenerator<string> {
   const leftAfterMs = Math.max(LEFT_AFTER.leastMs, LEFT_AFTER.shareOfSweeps * sweepIntervalMs);
   for await (const objects of listWholeFolder(store, PROBE_PREFIX)) {
     const storeNowMs = clock.wallMs() + (store.clockSkewMs ?? 0);
-    // A store that lists no times does not say which probes have ended.
+    // An object without a modification time is skipped, because its probe may still be running.
     for (const { key, lastModifiedMs } of objects) if (lastModifiedMs > 0 && storeNowMs - lastModifiedMs >= leftAfterMs) yield key;
   }
 }

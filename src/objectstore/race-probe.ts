@@ -1,6 +1,7 @@
 /**
- * Checks that an object store decides `If-None-Match: *` atomically. One that looks for the key first and writes later passes
- * `probe-store.ts`, but lets two brokers write the same metadata log entry. A store may pass this race by luck.
+ * Checks that an object store evaluates `If-None-Match: *` atomically, by racing several creates of one key. A store that first looks for
+ * the key and writes it later passes `probe-store.ts`, but lets two brokers write the same metadata log entry. Such a store may also pass
+ * this race by luck.
  */
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -14,13 +15,17 @@ const BODY_BYTES = 16_384;
 /** The number of further races after a first violation. There are several, because a faulty store can pass one by luck. */
 const CONFIRMING_RACES = 4;
 
-/** `store`: the cluster's folder. Rejects with Trouble "store-no-conditional-writes", or with the store's if no create was answered. */
+/**
+ * Checks that only one of several simultaneous creates of a key succeeds. `store` must be scoped to the cluster's folder. Rejects with the
+ * Trouble "store-no-conditional-writes", or with the store's error if every create has failed.
+ */
 export async function raceCreates(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   try {
     await raceOnce(store, random, options);
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "store-no-conditional-writes") throw error;
-    // The sweep of a broker with a wrong clock may have deleted the first winner's object. A faulty store breaches again.
+    // A broker with a wrong clock may have deleted the first winner's object as an abandoned probe. So the race is repeated. A faulty store
+    // fails again.
     for (let race = 0; race < CONFIRMING_RACES; race++) await raceOnce(store, random, options);
   }
 }
@@ -44,7 +49,7 @@ async function raceOnce(store: ObjectStore, random: Random, options?: StoreCallO
   }
 }
 
-/** Both probes at once, for a start. It settles when both have removed their objects. */
+/** Runs the sequential probe and the race probe at the same time, at startup. It ends when both have deleted their objects. */
 export async function probeAndRace(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   const results = await Promise.allSettled([probeConditionalWrites(store, random, options), raceCreates(store, random, options)]);
   for (const result of results) if (result.status === "rejected") throw result.reason;

@@ -1,10 +1,11 @@
 /**
  * Limits all retries of one store together, so that a struggling store gets less load and not more. It is a token bucket, like the retry
  * quota of the AWS SDKs' standard mode. Each retry takes tokens, and more after a timeout. A call that succeeds at its first attempt adds
- * one token. A call that succeeds after retries returns the tokens of its last retry. An empty bucket means first attempts only, so in the
- * long run at most one request in six is a retry.
+ * one token. A call that succeeds after retries returns the tokens of its last retry. Without tokens, only first attempts are made, so in
+ * the long run at most one request in six is a retry.
  *
- * No clock: a store that answers nothing gets no retries, however long it takes. Callers that wait for it pause by themselves.
+ * Time adds no tokens. So a store that never responds gets no more retries, however long the outage lasts. Callers that wait for the store
+ * have their own backoff.
  */
 const CAPACITY = 500;
 const RETRY_COST = 5;
@@ -29,7 +30,7 @@ export class RetryBudget {
     return cost;
   }
 
-  /** A call has succeeded; `lastCost` is what its last retry took, 0 without one. */
+  /** Adds tokens after a successful call. `lastCost` is the number of tokens that its last retry took, or 0 if it needed no retry. */
   refund(lastCost: number): void {
     this.#tokens = Math.min(CAPACITY, this.#tokens + (lastCost === 0 ? SUCCESS_REFUND : lastCost));
   }

@@ -1,10 +1,12 @@
 /**
- * Repeats what may be repeated, with full jitter, until an attempt succeeds, the trouble is not retryable, or attempts, the deadline or the
- * budget of all retries (`retry-budget.ts`) run out. One attempt does not get the whole deadline: a connection that went silent is given up
- * and the next one tried. While the store is quick, reads and uploads are given up after 4 s (`hung-calls.ts`).
+ * Retries failed object store calls, with exponential backoff and full jitter. It stops at an error that is not retryable, and when the
+ * attempts, the deadline or the shared retry budget (`retry-budget.ts`) run out.
  *
- * `createOnce` is repeated only after outcomes that certainly left nothing behind ("store-unavailable", "store-conflict"). After an
- * unknown outcome a repeat would meet its own object and call it somebody else's, so that trouble goes to the caller, who knows the bytes.
+ * One attempt does not get the whole deadline, so that a silent connection is abandoned in time to try another. While the store is
+ * otherwise fast, stalled reads and uploads are aborted after 4 s (`hung-calls.ts`).
+ *
+ * `createOnce` is retried only if it certainly wrote nothing ("store-unavailable", "store-conflict"). After an unknown outcome, a retry
+ * could find its own object and report it as somebody else's. So that error goes to the caller, who can compare the bytes.
  */
 import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -18,12 +20,12 @@ import { countMovedBytes } from "./scheduled-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
 
 export interface RetryPolicy {
-  /** Attempts in all. */
+  /** The maximum number of attempts, including the first. */
   readonly maxAttempts: number;
   /** The n-th pause is uniform in [0, min(maxPauseMs, firstPauseMs * 2^(n-1))]. */
   readonly firstPauseMs: number;
   readonly maxPauseMs: number;
-  /** For the whole call, when the caller gives none. */
+  /** The deadline of the whole call, including retries, if the caller sets none. */
   readonly defaultDeadlineMs: number;
   /**
    * The timeout of one attempt, to which a second is added for each 256 KiB that it transfers. The default is the deadline of the whole

@@ -42,11 +42,11 @@ export class ScheduledStore extends StoreDecorator {
   }
 }
 
-/** A decorator above may watch the call already. */
+/** Returns the progress tracker of a store call. A new one is created unless an outer decorator has already set one. */
 export const watchCall = (bandwidth: Bandwidth, call: StoreCall, priority: Priority) =>
   call.options?.progress ?? bandwidth.watch(priority, countMovedBytes(call));
 
-/** The length of a tail is only an upper limit. */
+/** Returns the number of bytes that a call is known to transfer. `getTail` counts as 0, because its length is only an upper limit. */
 export function countMovedBytes({ operation, bytes }: StoreCall): number {
   return operation === "getTail" ? 0 : bytes;
 }

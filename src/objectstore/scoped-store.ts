@@ -64,7 +64,7 @@ export class ScopedStore extends StoreDecorator {
     return kept.map(({ key, trouble }) => ({ key: this.#unscope(key), trouble }));
   }
 
-  /** The store below stays open: it is not ours. */
+  /** Does nothing. The wrapped store stays open, because its owner closes it. */
   override async close(): Promise<void> {}
 
   #unscope(key: string): string {
@@ -72,7 +72,7 @@ export class ScopedStore extends StoreDecorator {
   }
 }
 
-/** Gives `use` one folder of a store that was opened for it alone, and closes that store afterwards. */
+/** Calls `use` with a store that is scoped to `folder`, and closes the store `opened` afterwards. */
 export async function withFolder<Result>(
   opened: ObjectStore,
   folder: string,

@@ -1,4 +1,7 @@
-/** What every decorator passes on from the store below it. All members are required here, so that a new one cannot be forgotten. */
+/**
+ * The base class of wrappers around an object store. It forwards every member to the wrapped store. `EveryMember` makes the optional
+ * members required too, so that the compiler reports a new member that is not forwarded.
+ */
 import type { Trouble } from "../base/trouble.ts";
 import type {
   FolderPage,
@@ -19,7 +22,7 @@ type EveryMember = { readonly [Name in keyof Required<ObjectStore>]: ObjectStore
 
 /** One request, as a decorator sees it. */
 export interface StoreCall {
-  /** `listFolder` counts as "list". */
+  /** The name of the store's method. `listFolder` counts as "list". */
   readonly operation: StoreOperation;
   /** The key, the prefix of a listing, or the first key of a deletion. */
   readonly key: string;
@@ -28,7 +31,7 @@ export interface StoreCall {
   readonly options: StoreCallOptions | undefined;
 }
 
-/** Makes the request of the store below. Its argument replaces single options of the caller. */
+/** Forwards the call to the wrapped store. The options in `changed` override those of the caller. */
 export type SendCall<Answer> = (changed?: StoreCallOptions) => Promise<Answer>;
 
 export abstract class StoreDecorator implements EveryMember {

@@ -1,6 +1,6 @@
 /**
- * What this process has asked of the object store, and for which topics, since it started: `weir cluster cost` shows it in dollars. Prices
- * are in the classes of Amazon S3 (https://aws.amazon.com/s3/pricing/). Deletions are free.
+ * Counts this process's object store requests and bytes since it started, and the uploaded bytes of each topic. `weir cluster cost` shows
+ * them in dollars. Requests are grouped into the price classes of Amazon S3 (https://aws.amazon.com/s3/pricing/). Deletions are free.
  */
 export const STORE_OPERATIONS = ["createOnce", "put", "get", "getTail", "head", "list", "delete"] as const;
 export type StoreOperation = (typeof STORE_OPERATIONS)[number];
@@ -26,7 +26,7 @@ export interface ZoneBucketPrices extends Omit<StorePrices, "storage"> {
   readonly crossedGb: number;
 }
 
-/** S3 Express One Zone in us-east-1. AWS lists no fee for another zone, and nobody has verified that there is none. */
+/** The prices of S3 Express One Zone in us-east-1. AWS lists no fee for access from another zone, but that has not been verified. */
 export const EXPRESS_PRICES: ZoneBucketPrices = { writes: 0.00113, reads: 0.00003, writtenGb: 0.0032, readGb: 0.0006, crossedGb: 0 };
 
 export type RequestClass = "writes" | "reads" | "deletions";
@@ -41,14 +41,17 @@ const CLASSES: Readonly<Record<StoreOperation, RequestClass>> = {
   delete: "deletions",
 };
 
-/** The folder of `storage/wal/sides/bucket-keys.ts`, below that of the cluster. */
+/** Matches the keys of WAL objects, which are in `wal/` below the cluster's folder (`storage/wal/sides/bucket-keys.ts`). */
 const WAL_KEY = /^[^/]+\/wal\//;
-/** The folder of `metadata/log/keys.ts`. */
+/** Matches the keys of the metadata log, which are in `meta/` below the cluster's folder (`metadata/log/keys.ts`). */
 const METADATA_KEY = /^[^/]+\/meta\//;
 
 /** Stands for deleted topics that are not listed by name. A tenant's prefix may come before it. No topic can have this name. */
 export const DELETED_TOPICS = "(deleted)";
-/** The number of deleted topics that stay listed by name. Older ones are summed up whenever the number of entries has doubled. */
+/**
+ * The number of deleted topics whose usage stays listed by name. Older ones are merged into "(deleted)" entries whenever the number of
+ * entries has doubled.
+ */
 export const NAMED_DELETED_TOPICS = 500;
 const FIRST_SWEEP_ENTRIES = 2 * NAMED_DELETED_TOPICS;
 
@@ -85,7 +88,7 @@ export class StoreUsage {
   /** The size of uploaded segment objects, and that of the record batches in them. */
   objectBytes = 0;
   payloadBytes = 0;
-  /** Set when the metadata is known. */
+  /** Looks up topic names and tenants. It finds nothing until the cluster metadata is loaded and this field is replaced. */
   names: UsageNames = { findTopicName: () => undefined, findTenantPrefix: () => "", hasTenant: () => false };
   /** Bytes of fetched record batches. */
   fetchedBytes = 0;
@@ -140,7 +143,10 @@ export class StoreUsage {
     if (this.fetchedByTenant.size >= this.#sweepEntries.fetched) this.#forgetAbsentTenants();
   }
 
-  /** It makes a new map, so that a report which reads the former one counts each byte once. */
+  /**
+   * Merges the entries of all but the newest deleted topics into one entry for each tenant. It builds a new map, so that a report that is
+   * still iterating over the old map counts each byte once.
+   */
   #sumUpDeletedTopics(): void {
     const deleted = [...this.#payloads.keys()].filter((key) => this.names.findTopicName(key) === undefined);
     const summed = new Set(deleted.slice(0, -NAMED_DELETED_TOPICS));

@@ -1,9 +1,10 @@
 /**
- * Detects outages of the object store from the results of all requests. It logs `store.unavailable` once a minute during one, and
+ * Detects outages of the object store from the results of all requests. It logs `store.unavailable` once a minute during an outage, and
  * `store.recovered` at the first response. A single rejection or lost response is left to the retries.
  *
- * While the store is unavailable only a few requests a second are let through to ask whether it is back (the others fail at once, certainly
- * not applied): what waits for it grows with connections and partitions, and a store that comes back must not be met by all of it at once.
+ * During an outage, only a few requests a second are sent, to find out whether the store is back. The others fail at once, with an error
+ * that says that they were not applied. The number of waiting requests grows with connections and partitions, and they must not all hit a
+ * recovering store at once.
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -32,7 +33,10 @@ const NO_OUTAGE: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-refused",
 ]);
 
-/** These error codes mean that a request was certainly not applied. So a request that was held back may fail with the same code. */
+/**
+ * The error codes which guarantee that a request was not applied. A request that is not sent during an outage can safely fail with the
+ * outage's code if it is one of these.
+ */
 const SAYS_IT_AGAIN: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-unreachable",
   "store-access-denied",
@@ -88,7 +92,8 @@ export class WatchedStore extends StoreDecorator {
       this.#noteAnswer();
       return value;
     } catch (error) {
-      // No client waits for a deletion, and stores reject deletions alone (no permission, too many at once). So that is never an outage.
+      // A failed deletion never counts as an outage. No client waits for it, and a store may reject only deletions (no permission, too many
+      // at once).
       if (error instanceof Trouble && operation !== "delete" && !wasGivenUpEarly(error, options?.deadlineMs)) this.#noteTrouble(error);
       throw error;
     }

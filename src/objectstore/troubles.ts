@@ -1,18 +1,18 @@
 /**
- * The object stores' troubles, made in one place so that codes and remedies stay the same for every store.
+ * Creates the Troubles of all object stores, so that codes and remedies are the same for every store.
  *
- * For `createOnce` the code tells what is known: "store-unreachable", "store-unavailable", "store-conflict" and what the server rejects to
- * hear at all (credentials, clock) mean that the last request was *not applied*; "store-outcome-unknown" means it may have been. See
- * `ObjectStore.createOnce` for a request before it. For every other call all of them mean "try again".
+ * For `createOnce`, the code says whether the object was written. After "store-unreachable", "store-unavailable", "store-conflict" and
+ * errors about credentials or the clock, the last request was *not applied*. After "store-outcome-unknown", it may have been. The runtime
+ * may also have sent an earlier request (see `ObjectStore.createOnce`). For every other call, all these codes mean "try again".
  */
 import { messageOf, Trouble, type TroubleOptions } from "../base/trouble.ts";
 
 export interface StoreTroubleContext {
-  /** "s3://bucket/prefix (endpoint)" or "file:DIR". */
+  /** The store's description, such as "s3://bucket/prefix (endpoint)" or "file:DIR". */
   readonly store: string;
-  /** "createOnce", "get", ... */
+  /** The operation that failed, such as "createOnce" or "get". */
   readonly operation: string;
-  /** Key or prefix. */
+  /** The object's key, or the prefix of a listing. */
   readonly key: string;
   /** What the store or the operating system said. */
   readonly detail: string;
@@ -119,9 +119,12 @@ const KINDS = {
 
 export type StoreTroubleCode = keyof typeof KINDS;
 
-/** Its message calls every store `object.store`. A process with several stores tells them apart by `store`. */
+/**
+ * An error of an object store. Its message always begins with `object.store`, even for another store. The field `store` says which store
+ * failed.
+ */
 export class StoreTrouble extends Trouble {
-  /** As in `StoreTroubleContext`. */
+  /** The description of the store that failed, such as "s3://bucket/prefix (endpoint)". */
   readonly store: string;
 
   constructor(store: string, options: TroubleOptions) {
@@ -147,7 +150,10 @@ export function getGeneralRemedy(code: StoreTroubleCode): string {
   return KINDS[code].remedy;
 }
 
-/** The runtime's message for a socket that it could not open. It misleads in an outage of a bucket that has worked for months. */
+/**
+ * The runtime's message for a socket that it could not open. It is replaced, because it misleads when a correctly configured store has an
+ * outage.
+ */
 const RUNTIME_GUESS = "Was there a typo in the url or port?";
 
 /** `error` as a line of text, without a stack. */

@@ -1,4 +1,4 @@
-/** The XML of Azure Blob Storage: listings, and what a rejection means. */
+/** Parses the XML responses of Azure Blob Storage: blob listings and error responses. */
 import type { HttpAnswer, Verdict } from "../http/dialect.ts";
 import type { FolderPage, ObjectInfo } from "../object-store.ts";
 
@@ -6,7 +6,7 @@ type Value = Bun.XML.Value | Bun.XML.Value[] | undefined;
 
 /** A page of a blob listing, without the folders of a hierarchical namespace. */
 export interface BlobListing extends FolderPage {
-  /** An entry shows that the account has a hierarchical namespace. */
+  /** Whether an entry of this page shows that the storage account has a hierarchical namespace. */
   readonly isHierarchical: boolean;
 }
 
@@ -53,7 +53,7 @@ function readName(name: Value): string | undefined {
 }
 
 function parseXml(text: string): Bun.XML.Document | undefined {
-  // Azure declares no entities, and those of another server could expand without limit.
+  // A DOCTYPE can declare XML entities that expand without limit. Azure never sends one, so such a document is rejected.
   if (text.includes("<!DOCTYPE")) return undefined;
   try {
     return Bun.XML.parse(text.replace(/^\uFEFF/, ""));
@@ -109,15 +109,15 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
 /** Implements `Dialect.judge`. ServerBusy (503) and OperationTimedOut (500) are classified by their HTTP status alone. */
 export function judgeAnswer({ operation, status, headers, text }: HttpAnswer): Verdict {
   const { Code: inBody, Message: message, AuthenticationErrorDetail: detail } = toElement(parseXml(text)?.Error);
-  // The response to HEAD has only the header.
+  // The response to a HEAD request has no body, so its error code is only in the header.
   const code = headers.get("x-ms-error-code") ?? (typeof inBody === "string" ? inBody : "");
-  // After its first sentence, the detail quotes the signature and the signed text.
+  // Only the first sentence of the error detail is kept, because the rest quotes the signature and the signed text.
   const reason = typeof detail === "string" ? detail.replace(/(?:\. |\n).*/s, "").replace(/'[\w+/=]{40,}'/g, "") : "";
   const said = [code, typeof message === "string" ? message.split("\n")[0] : "", reason].filter(Boolean).join(": ");
-  // A lease also fails the precondition, and only an existing blob can have a lease.
+  // Any 412 from Azure means that the blob exists. A lease on the blob also causes a 412, and only an existing blob can have a lease.
   const isTaken = status === 409 ? code === "BlobAlreadyExists" : status === 412 && code !== "";
   if (operation === "createOnce" && isTaken) return { meaning: "exists", said };
-  // Azure accepts a signature whose date is up to 15 minutes off. The next request takes its date from this response.
+  // Azure rejects a request whose date is more than 15 minutes off. The next request takes its date from this response's Date header.
   if (code === "AuthenticationFailed" && /date header too/i.test(reason)) return { meaning: "store-clock-skew", said };
   if (code === "BlobNotFound" && status !== 404) return { said };
   return { ...(VERDICTS.get(code) ?? (status === 401 ? { meaning: "credentials-refused" } : {})), said };

@@ -1,4 +1,4 @@
-/** The container that an `az://` value names. This file must not load Azure's library. */
+/** Parses `az://` URLs, which name a container of Azure Blob Storage. This file must not load Azure's library. */
 import type { Environment } from "../../base/system/process-environment.ts";
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 
@@ -22,7 +22,9 @@ const NO_SECRETS = `${AZURE_FORM}, without a key or a SAS; put them in AZURE_STO
 const NO_SECONDARY = `${AZURE_FORM}, with the primary endpoint; a -secondary one lags behind it`;
 const SECRET_OPTION = /^(?:sig|sv|sp|se)$|key|sas|token|secret/i;
 
-/** As `StoreKind.parse`. Without `account=`, the environment names the account. */
+/**
+ * Parses the text after `az://`, and throws `fail(expected)` if it is invalid. If the URL names no account, the environment must name it.
+ */
 export function parseAzureContainer(rest: string, fail: Fail, environment: Environment): AzureContainer {
   const place = splitOptions(rest);
   if (/^[^/]*:.*@/.test(rest) || [...place.options.keys()].some((name) => SECRET_OPTION.test(name))) throw fail(NO_SECRETS);
@@ -71,7 +73,7 @@ export function readOwnAccount(environment: Environment): string | undefined {
   return connected ?? (environment.AZURE_STORAGE_ACCOUNT?.trim() || undefined);
 }
 
-/** The fields of `AZURE_STORAGE_CONNECTION_STRING`, by their names in small letters. */
+/** Returns the fields of `AZURE_STORAGE_CONNECTION_STRING`, keyed by their names in lower case. */
 export function readConnectionString(environment: Environment): ReadonlyMap<string, string> {
   const fields = (environment.AZURE_STORAGE_CONNECTION_STRING ?? "").matchAll(/(?:^|;)\s*(\w+)=([^;]+)/g);
   return new Map(fields.map(([, name = "", value = ""]) => [name.toLowerCase(), value.trim()]));

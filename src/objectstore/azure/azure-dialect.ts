@@ -1,9 +1,10 @@
 /**
- * The REST API of Azure Blob Storage, with block blobs that are written by one request.
+ * Builds the requests and interprets the responses of Azure Blob Storage's REST API. Each object is a block blob, written by one request.
  *
- * - Azure verifies the CRC-64 of a write but does not keep it. So it is also stored as metadata, and verifies each read of a whole blob.
- * - An account with a hierarchical namespace may only hold tables. It lists folders as empty blobs, and an empty object is a WAL's fence.
- *   Its responses to reads show it, so the probe at the start needs no further permission.
+ * - Azure verifies the CRC-64 of a write but does not keep it. So the CRC is also stored as blob metadata, and each read of a whole blob is
+ *   verified against it.
+ * - An account with a hierarchical namespace may only hold tables. It lists folders as empty blobs, and in a WAL an empty object is a
+ *   fence. The responses to reads reveal such an account, so the bucket probe at startup needs no further permission to detect it.
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CRC64 } from "../http/checksums.ts";
@@ -78,7 +79,8 @@ export class AzureDialect implements Dialect<AzureCredentials> {
     const login = this.#login;
     const headers = { ...own, "x-ms-version": API_VERSION, "x-ms-date": new Date(wallMs).toUTCString() };
     if (login.kind === "sas") {
-      // Without `api-version`, a request runs in the version of the SAS, whatever its header says. The parameter is not signed.
+      // Without the `api-version` parameter, Azure uses the API version of the SAS and ignores `x-ms-version`. The parameter is not signed,
+      // so it can be replaced.
       const fields = login.query.split("&").filter((field) => !field.startsWith("api-version="));
       return { method, url: `${url}${url.includes("?") ? "&" : "?"}api-version=${API_VERSION}&${fields.join("&")}`, headers };
     }

@@ -1,6 +1,6 @@
 /**
- * What `weir doctor` learns about a storage account from the Blob service. The responses to one write and its deletion show versioning and
- * soft delete, so no permission beyond a broker's own is needed for them.
+ * Checks the settings of an Azure storage account for `weir doctor`. It writes one blob and deletes it, and the two responses show whether
+ * versioning and soft delete are on. So these checks need no more permissions than a broker has.
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
@@ -53,7 +53,7 @@ function makeAsk(dialect: AzureDialect, { clock }: Parts): Ask {
       credentials ??= dialect.askCredentials();
       const signed = dialect.authorize(request, await endingWith(timeout.signal, credentials), clock.wallMs());
       const { status, headers, body } = await sendRequest(signed, content, timeout.signal).catch((error: unknown) => {
-        // The runtime's message may have the URL with its SAS.
+        // The runtime's error message may contain the URL, whose query has the secret SAS. So the query is removed.
         throw new Error(messageOf(error).replace(/\?\S+/g, ""));
       });
       await body?.cancel();
@@ -104,7 +104,7 @@ function judgeProtection(written: Headers, deleted: Headers, { hasShortLivedObje
     return warning(check, detail, `turn it off with \`az storage account blob-service-properties update ${flag} false\``);
   };
   const isVersioned = written.has("x-ms-version-id");
-  // With versioning, no deletion is permanent.
+  // With versioning, no deletion is permanent, so the header cannot show whether soft delete is on.
   const permanent = isVersioned ? null : deleted.get("x-ms-delete-type-permanent");
   return [
     permanent === null

@@ -1,6 +1,6 @@
 /**
- * Which credentials the environment has for a storage account. The variables are those of Azure's command line and libraries. This file
- * must not load Azure's library, and no message repeats a variable's value.
+ * Finds the credentials for an Azure storage account in the environment. The variables are those of Azure's command line and libraries.
+ * This file must not load Azure's library, and no message repeats a variable's value.
  */
 import type { Environment } from "../../base/system/process-environment.ts";
 import { mistake, type Trouble } from "../../base/trouble.ts";
@@ -32,7 +32,10 @@ function refuse(message: string, remedy: string): Trouble {
   return mistake("store-no-credentials", message, remedy);
 }
 
-/** A key or a SAS counts only for its own account. Throws Trouble "store-no-credentials" for variables that cannot be used. */
+/**
+ * Chooses the credentials for `account`. A key or a SAS in the environment is ignored if the environment says that it belongs to another
+ * account. Throws the Trouble "store-no-credentials" if the variables are invalid.
+ */
 export function chooseLogin(account: string, environment: Environment): AzureLogin {
   const secret = (readOwnAccount(environment) ?? account) === account ? findAccountSecret(environment) : undefined;
   return secret ?? chooseIdentity(environment);
@@ -68,12 +71,13 @@ export function toSasLogin(text: string, source: string): AzureLogin {
   if (/[^!-~]|[#?]/.test(query) || !fields.get("sig") || !fields.get("sv")) {
     throw refuse(`${source} has no shared access signature`, "Give the part of the SAS URL after the question mark, with sv= and sig=.");
   }
-  // A user delegation SAS also expires with its key. A SAS with a stored access policy may not state its expiry.
+  // `se` is the expiry of the SAS, and `ske` that of the key of a user delegation SAS. The earlier one applies. A SAS with a stored access
+  // policy may have neither.
   const ends = ["se", "ske"].map((name) => Date.parse(fields.get(name) ?? "")).filter(Number.isFinite);
   return { kind: "sas", source, query, endMs: ends.length === 0 ? undefined : Math.min(...ends) };
 }
 
-/** Chooses an identity in the order of Azure's own credential chain, but without the developer tools. */
+/** Chooses an identity in the order of `DefaultAzureCredential`, but never the login of a developer tool such as the Azure CLI. */
 export function chooseIdentity(environment: Environment): AzureLogin {
   const read = (name: string): string | undefined => environment[name]?.trim() || undefined;
   const [tenantId, clientId] = [read("AZURE_TENANT_ID"), read("AZURE_CLIENT_ID")];

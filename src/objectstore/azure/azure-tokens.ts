@@ -1,6 +1,6 @@
 /**
- * Tokens of Microsoft Entra ID, from Azure's library. Only a store without a key or a SAS loads this file. The classes are named one by
- * one, because `DefaultAzureCredential` also starts the tools of developers.
+ * Gets access tokens of Microsoft Entra ID through Azure's library. Only a store without a key or a SAS loads this file. It uses the
+ * specific credential classes, because `DefaultAzureCredential` may also start developer tools such as the Azure CLI.
  */
 import {
   ClientCertificateCredential,
@@ -20,7 +20,10 @@ export interface AzureToken {
   readonly endMs: number;
 }
 
-/** Makes one attempt. Each has a new credential, which reads its files again. Only a managed identity's token may come from a cache. */
+/**
+ * Makes one attempt to get a token. Each attempt creates a new credential object, so certificate and token files are read again. Only a
+ * managed identity's token may come from a cache.
+ */
 export async function fetchToken(identity: Identity): Promise<AzureToken> {
   const found = await makeCredential(identity).getToken(SCOPE);
   // The runtime's error for an invalid header would reveal the token.
@@ -34,7 +37,7 @@ export async function fetchToken(identity: Identity): Promise<AzureToken> {
 export function isPassing(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { status = 0 } = (error.cause ?? {}) as { status?: number };
-  // For the other identities, the library keeps only the text.
+  // For identities other than managed ones, the library's error has no HTTP status. So its message is searched too.
   return status >= 500 || [404, 408, 410, 429].includes(status) || PASSING_CODES.test(error.message);
 }
 
@@ -43,7 +46,7 @@ function makeCredential(identity: Identity): TokenCredential {
   if (identity.kind === "managed")
     return new ManagedIdentityCredential({ retryOptions, ...(identity.clientId && { clientId: identity.clientId }) });
   const { tenantId, clientId, authorityHost } = identity;
-  // The operator has named the authority. Discovery would ask Azure's public cloud about it.
+  // Instance discovery is disabled, because it would ask Azure's public cloud about an authority host that the operator has named.
   const options = { retryOptions, disableInstanceDiscovery: true, ...(authorityHost && { authorityHost }) };
   switch (identity.kind) {
     case "secret":

@@ -1,8 +1,9 @@
 /**
- * An access token for a credential file, by `google-auth-library`. Only a process with such a file loads it.
+ * Gets a Google access token for a credential file, with `google-auth-library`. Only a process with such a file loads the library.
  *
- * The file's type chooses the class. `GoogleAuth` is never used, because it searches and may start `gcloud`. Each token has a client of its
- * own, so the library remembers nothing. Its requests go through `sendForToken`, once each and with a deadline.
+ * The `type` field of the file selects the library's client class. `GoogleAuth` is never used, because it searches for credentials and may
+ * start `gcloud`. A new client is created for each token, so the library caches nothing. The library's requests go through `sendForToken`,
+ * which has a deadline and does not retry.
  */
 import {
   type AuthClient,
@@ -36,7 +37,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   external_account_authorized_user: LOG_IN,
 };
 
-/** Rejects with a TokenError. `path` is for messages. */
+/** Gets an access token with the parsed credential file. Rejects with a TokenError. `path` is only used in error messages. */
 export async function askWithFile(file: JsonObject, path: string, clock: Clock): Promise<GoogleToken> {
   const exchange = new Exchange(isObject(file.source_credentials) ? file.source_credentials : file);
   try {
@@ -65,7 +66,7 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
     if (typeof value === "string" && value !== "") return value;
     throw new TokenError(`${path} lacks the field ${name}`, NEW_FILE);
   };
-  // The library's own request parameters include a debug log of tokens.
+  // `useAuthRequestParameters` is off, because it would enable the library's debug log, which contains tokens.
   const common = { transporter, useAuthRequestParameters: false };
   switch (need("type")) {
     case "service_account":
@@ -116,7 +117,7 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
   }
 }
 
-/** The requests for one token, and how the last one ended. */
+/** Sends the library's HTTP requests for one access token, and records the outcome of the last request. */
 class Exchange {
   readonly transporter: gaxios.Gaxios;
   failure: string | undefined;

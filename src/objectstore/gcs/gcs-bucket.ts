@@ -1,4 +1,4 @@
-/** The bucket that a `gs://` value names. Every start loads this file. */
+/** Parses `gs://` URLs, which name a bucket of Google Cloud Storage. This file is loaded at every start, whichever store is configured. */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 
 export interface GcsBucket {
@@ -16,7 +16,7 @@ export const GCS_FORM = "gs://BUCKET/PREFIX";
 const NO_SECRETS = "they come from GOOGLE_APPLICATION_CREDENTIALS or from the service account of the machine or pod";
 const SECRET_OPTION = /key|token|secret|signature|credential|passw|^x-goog-|^GoogleAccessId$/i;
 
-/** As `StoreKind.parse`. */
+/** Parses the text after `gs://`, and throws `fail(expected)` if it is invalid. It implements `StoreKind.parse`. */
 export function parseGcsBucket(rest: string, fail: (expected: string) => Error): GcsBucket {
   const refuse = (detail: string): Error => fail(`${GCS_FORM}${detail}`);
   if (/^[^/?]*@|^[^/]*:.*@/.test(rest)) throw refuse(`, without credentials; ${NO_SECRETS}`);
@@ -36,14 +36,17 @@ export function parseGcsBucket(rest: string, fail: (expected: string) => Error):
   return { bucket, prefix: parts.join("/"), endpoint: endpoint === GCS_ENDPOINT ? undefined : endpoint, userProject };
 }
 
-/** Some of Google's libraries take an endpoint with the path of the API, so people write it. */
+/**
+ * Returns the endpoint's URL, or undefined if it is invalid. A trailing `/storage/v1` is removed. People write it because some of Google's
+ * libraries expect it.
+ */
 export function tryParseEndpoint(text: string): string | undefined {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname) return undefined;
   return url.href.replace(/(?:\/storage\/v1)?\/*$/, "");
 }
 
-/** A name with dots may be longer, as a domain name is. */
+/** Returns whether `name` is a valid bucket name. A name with dots may exceed 63 characters, but each part between dots may not. */
 export function isBucketName(name: string): boolean {
   return /^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$/.test(name) && name.split(".").every((part) => part !== "" && part.length <= 63);
 }

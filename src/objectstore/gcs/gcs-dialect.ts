@@ -1,4 +1,7 @@
-/** Cloud Storage's JSON API for `HttpStore`. A create is an upload with `ifGenerationMatch=0`. `gcs-errors.ts` judges rejections. */
+/**
+ * Describes Cloud Storage's JSON API for `HttpStore`. A conditional create is an upload with `ifGenerationMatch=0`. Error responses are
+ * classified in `gcs-errors.ts`.
+ */
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import type { Checksum } from "../http/checksums.ts";
 import type { DeleteLimiter } from "../http/delete-limiter.ts";
@@ -89,7 +92,10 @@ export class GcsDialect implements Dialect<GcsCredentials> {
     return verdict;
   }
 
-  /** Cloud Storage ignores the range for an object that it decompresses, and its size and checksum are those of other bytes. */
+  /**
+   * Rejects an object that is stored with a Content-Encoding. Cloud Storage decompresses such an object and ignores the Range header. The
+   * size and the checksum that it reports are those of the compressed bytes.
+   */
   judgeObject({ headers }: HttpAnswer): Verdict | undefined {
     const encoding = headers.get("x-goog-stored-content-encoding") ?? "identity";
     if (encoding === "identity") return undefined;
@@ -119,7 +125,7 @@ export class GcsDialect implements Dialect<GcsCredentials> {
     if (kind !== "storage#objects" || !Array.isArray(items) || (token !== undefined && typeof token !== "string")) return undefined;
     const objects = items.map(tryParseInfo);
     if (!objects.every((object) => object !== undefined)) return undefined;
-    // Google's console and Cloud Storage FUSE show folders by such empty objects.
+    // Keys that end with "/" are omitted. They are empty objects that Google's console and Cloud Storage FUSE create to represent folders.
     return { objects: objects.filter(({ key }) => !key.endsWith("/")), token: token || undefined };
   }
 
@@ -135,7 +141,7 @@ function parseObject(text: string): JsonObject {
 
 function tryParseInfo(item: unknown): ObjectInfo | undefined {
   if (!isObject(item)) return undefined;
-  // `updated` also changes with the object's metadata, for example when a lifecycle rule sets its storage class.
+  // `timeCreated` is preferred, because `updated` also changes with the metadata, for example when a lifecycle rule sets the storage class.
   const { name, size, updated, timeCreated: written = updated } = item;
   if (typeof name !== "string" || typeof size !== "string" || !/^\d{1,15}$/.test(size)) return undefined;
   return { key: name, sizeBytes: Number(size), lastModifiedMs: typeof written === "string" ? Date.parse(written) || 0 : 0 };

@@ -50,7 +50,7 @@ const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: st
     "Check userProject in the URL, and grant the broker roles/serviceusage.serviceUsageConsumer on that project.",
   ],
   [/^403 .*(?:scope\(s\)|authentication scopes)/, "store-access-denied", WIDEN_SCOPE],
-  // Google documents this reason for a missing role too.
+  // Google uses this reason both for a missing access scope and for a missing role, so the remedy names both.
   [/^403 insufficientPermissions /, "store-access-denied", `${GRANT_ROLE} ${WIDEN_SCOPE}`],
   [
     /^403 (?:retentionPolicyNotMet|objectUnderActiveHold|.*(?:retention policy|under active \S+ hold))/,
@@ -87,7 +87,7 @@ export function isThrottled({ operation, status }: HttpAnswer, { remedy }: Verdi
   return ["createOnce", "put", "delete"].includes(operation) && (status === 503 || remedy === SLOW_DOWN);
 }
 
-/** A download's error is plain text. */
+/** Extracts the reason and the message from an error response. The body is JSON, except that a failed download returns plain text. */
 function parseError(text: string): { reason: string; message: string } {
   const answer = tryParseJson(text);
   if (!isObject(answer) || !isObject(answer.error)) return { reason: "", message: text.trim().slice(0, 1_000) };

@@ -1,4 +1,4 @@
-/** A bucket's settings, for `weir doctor`: lifecycle rules, versioning, soft delete, retention and the storage class. */
+/** Checks a Cloud Storage bucket for `weir doctor`: lifecycle rules, versioning, soft delete, retention and the storage class. */
 import type { Clock } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
@@ -44,7 +44,7 @@ export class GcsRuleReader implements RuleReader {
     return toObject((await this.#read()).versioning).enabled === true;
   }
 
-  /** As `StorePlace.inspect`. */
+  /** Returns the findings of `weir doctor` about soft delete, retention, the storage class and the write rate (`StorePlace.inspect`). */
   async inspect(use: StoreUse): Promise<readonly StoreFinding[]> {
     const update = `gcloud storage buckets update gs://${this.#named.bucket}`;
     const settings = await this.#read().then(
@@ -74,7 +74,10 @@ export class GcsRuleReader implements RuleReader {
   }
 }
 
-/** Returns one rule for each prefix. A change of the storage class does no harm, because every class can be read without delay. */
+/**
+ * Converts a Cloud Storage lifecycle rule to one `LifecycleRule` for each of its prefixes. A rule that changes the storage class counts as
+ * harmless, because every class can be read without delay.
+ */
 function toRules(rule: JsonObject, id: string): LifecycleRule[] {
   const condition = toObject(rule.condition);
   const { isLive, numNewerVersions = 0, age = 0, daysSinceNoncurrentTime = 0 } = condition;

@@ -14,7 +14,7 @@ import { askToken, findTokenSource, type TokenSource } from "./gcs-tokens.ts";
 import { TokenError } from "./token-requests.ts";
 
 export interface GcsStoreOptions extends Omit<HttpStoreOptions, "prefix">, Pick<BodyParts, "crc32c" | "s3Access"> {
-  /** Chooses the source of tokens. */
+  /** The environment variables, which determine where access tokens come from. */
   readonly environment: Environment;
   /** A token from an external catalog. It replaces the environment's credentials, and is never renewed. */
   readonly token?: string | undefined;
@@ -24,7 +24,7 @@ export interface GcsStoreOptions extends Omit<HttpStoreOptions, "prefix">, Pick<
 const limiters = new WeakMap<GcsBucket, DeleteLimiter>();
 
 export class GcsStore extends HttpStore<GcsCredentials> {
-  /** It makes no request. Throws the Trouble "store-bad-prefix". */
+  /** Creates the store without sending a request. Throws the Trouble "store-bad-prefix" if the prefix is invalid. */
   constructor(named: GcsBucket, options: GcsStoreOptions) {
     const { clock, crc32c, environment, token } = options;
     const source = token === undefined ? findTokenSource(named, environment) : undefined;
@@ -44,7 +44,8 @@ export class GcsStore extends HttpStore<GcsCredentials> {
     } catch (error) {
       if (!(error instanceof TokenError)) throw error;
       const context = { store: this.description, operation: "log in", key: "", detail: error.message, remedy: error.remedy };
-      // A running broker waits for new credentials. A start waits only for a service that has failed.
+      // If the store has responded before, the credentials count as expired, so the broker waits for new ones. At startup, the broker waits
+      // only if the token service has failed, and not if credentials are missing or rejected.
       if (this.serverUrl !== undefined) throw storeTrouble("store-credentials-expired", context);
       throw storeTrouble(error.isPassing ? "store-unreachable" : "store-no-credentials", context);
     }

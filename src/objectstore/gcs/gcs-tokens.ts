@@ -1,14 +1,14 @@
 /**
- * Access tokens, from the sources of Google's Application Default Credentials and in their order:
+ * Gets Google access tokens. The sources are those of Application Default Credentials, in this order:
  *
- *   1. the file that GOOGLE_APPLICATION_CREDENTIALS names
- *   2. the file that `gcloud auth application-default login` writes
- *   3. the metadata server, which has the service account of the machine or pod
+ * 1. the file that GOOGLE_APPLICATION_CREDENTIALS names
+ * 2. the file that `gcloud auth application-default login` writes
+ * 3. the metadata server, which has the service account of the machine or pod
  *
- * A source that fails never gives way to the next one, because that would change the broker's identity. A file is read for each token, so a
- * rotated key needs no restart. An `http:` endpoint gets tokens only from a source that a variable names, and otherwise none.
+ * If a source fails, the next one is not tried, because that would change the broker's identity. The file is read again for each token, so
+ * a rotated key needs no restart. An `http:` endpoint is sent tokens only if an environment variable names their source.
  *
- * Errors have no `cause` and repeat no part of a file, because both may hold secrets.
+ * Errors have no `cause` and quote no part of a file, because both may hold secrets.
  */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -29,7 +29,7 @@ const METADATA_HOST = "169.254.169.254";
 const TOKEN_PATH = "/computeMetadata/v1/instance/service-accounts/default/token";
 const NAME_A_FILE = "Set GOOGLE_APPLICATION_CREDENTIALS to the path of a service account key or of a federation's credential file.";
 
-/** Returns undefined if requests are sent without a token. */
+/** Returns the source of access tokens for the bucket, or undefined if requests are sent without a token. */
 export function findTokenSource(bucket: Pick<GcsBucket, "endpoint">, environment: Environment): TokenSource | undefined {
   const { GOOGLE_APPLICATION_CREDENTIALS: named, GCE_METADATA_HOST: host, CLOUDSDK_CONFIG: folder, HOME: home } = environment;
   if (named) return { kind: "file", path: named };

@@ -1,6 +1,7 @@
 /**
- * Tokens that only read one folder of a bucket: the broker's own token, downscoped by STS with a Credential Access Boundary. They have what
- * both the broker and the boundary allow, and end with the broker's token. An emulator is its own STS.
+ * Issues access tokens that can only read one folder of a bucket. Google's STS derives them from the broker's own token with a Credential
+ * Access Boundary. Such a token allows only what both the broker's roles and the boundary allow, and expires with the broker's token. For
+ * an emulator, the STS request goes to the emulator's endpoint.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
@@ -56,7 +57,7 @@ export async function vendGcsCredentials(named: GcsBucket, { role, folder }: Ven
   }
 }
 
-/** The condition is in CEL, whose strings have the escapes of JSON. */
+/** Returns the Credential Access Boundary as JSON. Its condition is a CEL expression, and CEL escapes strings in the same way as JSON. */
 function printBoundary(bucket: string, folder: string, role: string): string {
   const resource = `projects/_/buckets/${bucket}`;
   const reads = `resource.name.startsWith(${JSON.stringify(`${resource}/objects/${folder}/`)})`;

@@ -1,4 +1,4 @@
-/** What all requests for Google's tokens share: their limits, their error, and texts without secrets. */
+/** Helpers for all requests to Google's token services: time and size limits, the error type, and the removal of secrets from messages. */
 import { sendHttp } from "../../base/system/system-web.ts";
 import { escapeControls } from "../../base/trouble.ts";
 
@@ -11,7 +11,7 @@ export interface GoogleToken {
 /** No token was issued. */
 export class TokenError extends Error {
   readonly remedy: string;
-  /** The service failed or did not answer. Otherwise the credentials are missing or were rejected. */
+  /** True if the token service failed or did not respond, so a retry may succeed. False if the credentials are missing or were rejected. */
   readonly isPassing: boolean;
 
   constructor(message: string, remedy: string, isPassing = false) {
@@ -33,7 +33,9 @@ export async function sendForToken(url: string, method: string, headers: Readonl
 
 export const isPassingStatus = (status: number): boolean => status >= 500 || status === 408 || status === 429;
 
-/** The runtime's error for a bad header would repeat the token. */
+/**
+ * Returns whether a token is valid in an HTTP header. It is checked first, because the runtime's error for a bad header would reveal it.
+ */
 export const isToken = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
 /** Returns a token service's message as one line. Long words are hidden, because the service may repeat what it was sent. */

@@ -1,8 +1,8 @@
 /**
- * Moves large (*bulk*) object store transfers off the event loop. Signatures, retries, limits and error handling stay on it.
+ * Moves large (*bulk*) object store transfers to the job thread. Signing, retries, limits and error handling stay on the event loop.
  *
- * Invariant: a call of the store settles only after its steps (`whenReturned`). Then no job reads its bytes, writes to its `into`, or
- * begins to send it.
+ * Invariant: a store call resolves or rejects only after its steps on the job thread have ended (`whenReturned`). After that, the job
+ * thread neither reads the caller's bytes, nor writes to the caller's buffer `into`, nor begins to send the request.
  */
 import type { Jobs, RunningJob } from "../../base/jobs.ts";
 import type { Checksum } from "./checksums.ts";
@@ -10,7 +10,10 @@ import { ArrivedBody } from "./read-body.ts";
 import type { Send } from "./send-request.ts";
 import { TRANSFER_JOB, type TransferJob } from "./transfer-job.ts";
 
-/** The body size above which a write is a bulk transfer. A shorter body costs the event loop less than the request itself. */
+/**
+ * The body size above which a write is sent from the job thread. For a smaller body, the fixed cost of the request on the event loop
+ * exceeds the cost of the bytes.
+ */
 export const BULK_BYTES = 256 * 1024;
 
 export class BulkRequests {
@@ -45,8 +48,8 @@ export class BulkRequests {
   }
 
   /**
-   * Returns a promise for the end of the call's job steps, or undefined if it has made none. Once its signal has aborted, a call can make
-   * no further step.
+   * Returns a promise that resolves when the job steps of the store call with this signal have ended, or undefined if the call has started
+   * none. Once its signal has aborted, a call can start no further step.
    */
   whenReturned(signal: AbortSignal): Promise<unknown> | undefined {
     return this.#steps.get(signal);

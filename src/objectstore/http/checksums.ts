@@ -1,9 +1,9 @@
-/** The checksums that stores verify. */
+/** The checksum algorithms with which object stores verify uploads and downloads. */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { loadAddon } from "../../native/load-addon.ts";
 
-/** The bytes that are hashed in one piece. MD5 takes about two milliseconds for them. */
+/** The number of bytes that are hashed before yielding to the event loop. MD5 takes about two milliseconds for them. */
 export const PIECE_BYTES = 1024 ** 2;
 
 /** A kind of checksum. */
@@ -12,7 +12,7 @@ export interface Checksum {
   readonly name: string;
   /** Whether computing the checksum takes more than a millisecond per MiB. */
   readonly isSlow?: boolean;
-  /** `finish` gives the sum as the store's headers spell it. */
+  /** Starts a checksum computation. `finish` returns the result in the encoding of the store's HTTP headers. */
   begin(): { add(bytes: Uint8Array, start: number, end: number): void; finish(): string };
 }
 

@@ -1,14 +1,14 @@
 /**
- * Slows a process's deletions while a bucket rejects requests for their rate. Deletions count against the bucket's limit of writes, and no
- * producer waits for them.
+ * A rate limiter that slows a process's deletions while a bucket throttles requests. Deletions count against the bucket's write limit, and
+ * no producer waits for them.
  *
- * A rejection stops them for a second, which is also how long a key that was just written to GCS cannot be deleted. They then go on at 100
- * a second. Further rejections halve that, down to 25, and each calm 10 s undo one step.
+ * A throttled request pauses deletions for a second, which is also how long a key that was just written to GCS cannot be deleted. They then
+ * continue at 100 a second. Further throttling lowers the rate to 50 and then to 25. Each 10 s without throttling undo one step.
  */
 import type { Clock } from "../../base/clock.ts";
 
 const STOP_MS = 1_000;
-/** Rejections within this interval count as one, so that deletions never stop altogether. */
+/** Throttled requests within this interval count as one, so that deletions never stop altogether. */
 const STEP_MS = 2_000;
 const CALM_MS = 10_000;
 /** The minimum interval between two deletions, for each throttling step. */

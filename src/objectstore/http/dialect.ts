@@ -1,6 +1,6 @@
 /**
- * What `http-store.ts` needs to know of one vendor's API. A dialect sends nothing to the store and never retries. Every key and prefix
- * here is whole: it begins with the store's prefix.
+ * The interface through which `http-store.ts` uses one cloud vendor's API. A dialect builds requests and interprets responses. It sends
+ * nothing to the store and never retries. Every key and prefix here already begins with the store's configured prefix.
  */
 import type { FolderPage, ObjectInfo } from "../object-store.ts";
 import type { StoreTroubleCode } from "../troubles.ts";
@@ -19,19 +19,25 @@ export interface HttpAnswer {
 }
 
 /**
- * - `exists`: the key of a create is taken.
- * - `missing`: the bucket is there and the object is not. A read returns undefined, and a deletion counts as done.
- * - `perhaps-missing`: the object or the bucket is not there. The store lists that key to find out.
- * - `credentials-refused`: they are unknown or invalid, and are renewed once. Then they are expired if they have worked, or denied.
+ * What an error response means. It is a Trouble code or one of these:
  *
- * "store-credentials-expired" renews them once too.
+ * - `exists`: a create has failed because the key exists.
+ * - `missing`: the bucket exists and the object does not. A read returns undefined, and a deletion counts as done.
+ * - `perhaps-missing`: either the object or the bucket does not exist. The store lists that key to find out which.
+ * - `credentials-refused`: the credentials are unknown or invalid. They are renewed once. If the request fails again, the error is
+ *   "store-credentials-expired" if any request has succeeded before, and otherwise "store-access-denied".
+ *
+ * The code "store-credentials-expired" also causes one renewal.
  */
 export type Meaning = "exists" | "missing" | "perhaps-missing" | "credentials-refused" | StoreTroubleCode;
 
 export interface Verdict {
-  /** If this is undefined, the HTTP status decides. The status also decides whenever it leaves open whether a create was applied. */
+  /**
+   * The meaning of the error. If it is undefined, the error is classified by its HTTP status. The same happens for a create whose status,
+   * such as 500, leaves open whether the object was written.
+   */
   readonly meaning?: Meaning | undefined;
-  /** The vendor's code and message. Queries and credentials are removed from it later. */
+  /** The vendor's error code and message. URL queries and credentials are removed from this text before it is shown. */
   readonly said?: string | undefined;
   readonly remedy?: string | undefined;
 }
@@ -50,20 +56,29 @@ export interface Dialect<Held extends Expiring> {
   readonly remedies: Partial<Record<StoreTroubleCode, string>>;
   /** Whether the store supports `Range: bytes=-N`. */
   readonly hasSuffixRanges: boolean;
-  /** As in `ObjectStore`. */
+  /** Whether the store limits how often one key may be written. See `ObjectStore.limitsKeyWrites`. */
   readonly limitsKeyWrites?: boolean;
   readonly checksum: Checksum;
 
-  /** Gets new credentials, and remembers none. A Trouble that it rejects with reaches the caller unchanged, so it must hold no secret. */
+  /**
+   * Gets new credentials from their source, without caching. If it rejects with a Trouble, the store's caller gets that Trouble unchanged,
+   * so its text must contain no secret.
+   */
   askCredentials(): Promise<Held>;
-  /** `request` has its final `range` and `content-length` headers. `wallMs` is corrected by the server's clock. */
+  /**
+   * Returns the request with its signature or token. `request` already has its final `range` and `content-length` headers. `wallMs` is the
+   * current time by the server's clock.
+   */
   authorize(request: HttpRequest, credentials: Held, wallMs: number): HttpRequest;
 
-  /** `checksum` is that of the body. */
+  /** Builds the request that writes an object. `checksum` is the checksum of the body. With `isCreate`, it must fail if the key exists. */
   toWrite(key: string, checksum: string, isCreate: boolean): HttpRequest;
   toGet(key: string): HttpRequest;
   toHead(key: string): HttpRequest;
-  /** At most `MAX_LIST_PAGE` keys. The listing may begin with `from` or after it. `token` continues the listing with the same `from`. */
+  /**
+   * Builds the request for one listing page of at most `MAX_LIST_PAGE` keys. The page may begin at the key `from` or just after it. `token`
+   * continues an earlier listing that had the same `from`.
+   */
   toList(prefix: string, from: string | undefined, token: string | undefined): HttpRequest;
   toDelete(key: string): HttpRequest;
   /** Builds a request that deletes 2 to `MAX_LIST_PAGE` keys. Without this method, each key is deleted by its own request. */

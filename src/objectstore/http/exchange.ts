@@ -1,9 +1,10 @@
 /**
- * The requests of one call of an `HttpStore`: authorizes and sends them, and turns their failures into troubles.
+ * Authorizes and sends the HTTP requests of one `HttpStore` call, and converts their failures to Troubles.
  *
- * Invariants: a request is sent again only after its credentials were rejected, and only once. A create is "certainly not applied" only if
- * it was not sent or its status says so. No trouble has a query or a credential in its text, and none has a cause, because the runtime's
- * errors carry the URL.
+ * Invariants:
+ * - A request is sent again only after its credentials were rejected, and only once.
+ * - A failed create counts as not applied only if it was not sent, or if its HTTP status proves that.
+ * - No Trouble has a URL query or a credential in its text. None has a `cause`, because the runtime's errors contain the URL.
  */
 import type { Clock } from "../../base/clock.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
@@ -21,7 +22,7 @@ export interface ExchangeParts<Held extends Expiring> {
   readonly calls: StoreCalls;
   readonly credentials: RenewedCredentials<Held>;
   readonly clock: Clock;
-  /** As in `SendOptions`. */
+  /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca: string | undefined;
 }
 
@@ -32,7 +33,7 @@ export interface Reply extends HttpAnswer {
   readonly verdict: Verdict | undefined;
 }
 
-/** What a request sends or receives beside its headers. */
+/** The body that a request sends (`content`), or the description of the object bytes that it reads (`read`). */
 export interface Payload {
   readonly content?: Uint8Array | undefined;
   readonly read?: ObjectRead;
@@ -41,7 +42,7 @@ export interface Payload {
 /** The maximum size of a response that is read as text. A page of 1,000 keys has less than a quarter of this. */
 const MAX_TEXT_BYTES = 16 * 1024 ** 2;
 const MAX_DETAIL_LENGTH = 600;
-/** The minimum length of a credential string that is hidden in messages. A shorter one is a name or a type. */
+/** The minimum length of a string in the credentials that is hidden in messages. A shorter string is a name or a type, and no secret. */
 const MIN_SECRET_LENGTH = 8;
 const UNTRUSTED_REMEDY =
   "If a private certificate authority has signed the server's certificate, set NODE_EXTRA_CA_CERTS to its PEM file. The check cannot be turned off.";
@@ -51,7 +52,7 @@ export class Exchange<Held extends Expiring> {
   readonly #operation: string;
   readonly #key: string;
   readonly #used: Held[] = [];
-  /** True while a request is in flight, or if its response does not rule out that it was applied. */
+  /** True while a create request is in flight, and afterwards if its response does not rule out that the object was written. */
   #mayBeApplied = false;
 
   constructor(parts: ExchangeParts<Held>, operation: string, key: string) {
@@ -88,7 +89,7 @@ export class Exchange<Held extends Expiring> {
       return this.#make(this.#parts.credentials.hasWorked ? "store-credentials-expired" : "store-access-denied", detail, remedy);
     if (meaning === undefined && REDIRECTS.has(status))
       return this.#make("store-redirected", `to ${headers.get("location") ?? "nowhere"} (${detail})`, remedy);
-    // A write or a listing names no object that could be missing.
+    // Only a write or a listing gets here with this meaning. Neither needs an existing object, so the bucket must be missing.
     if (meaning === "perhaps-missing") return this.#make("store-no-bucket", detail, remedy);
     const isCode = meaning !== undefined && meaning !== "exists" && meaning !== "missing";
     return this.#make(isCode ? meaning : classifyStatus(status, isCreate), detail, remedy);

@@ -1,8 +1,9 @@
 /**
  * Classifies timeouts, network errors and HTTP statuses of object store requests, for all clouds.
  *
- * What matters most is whether a failed `createOnce` may have been applied. Certainly not: the request was rejected before it was executed
- * (4xx, 503, connection refused, name not found) or never sent. Everything else (500, a broken connection, a timeout) is unknown.
+ * What matters most is whether a failed `createOnce` may have been applied. It was not applied if the request was never sent, or was
+ * rejected before it was executed (4xx, 503, connection refused, name not found). After any other failure (500, a broken connection, a
+ * timeout), the outcome is unknown.
  */
 import { describeError, type StoreTroubleCode } from "../troubles.ts";
 
@@ -20,12 +21,12 @@ export interface CallFailure {
   readonly aborted: boolean;
 }
 
-/** The source of credentials is busy or down. It has not rejected them. */
+/** The service that issues credentials is busy or down. Unlike a rejection, this failure may be temporary. */
 export class SourceDown extends Error {}
 
 export const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 307, 308]);
 
-/** Failures before any byte of the request was sent: of the name, the connection, and the TLS handshake. */
+/** Matches errors that occur before any byte of the request is sent: in the DNS lookup, the connection setup or the TLS handshake. */
 const NEVER_SENT =
   /ConnectionRefused|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|FailedToOpenSocket|DNS|Unable to connect|certificate|CERT_|_CERT|TLS handshake failed/i;
 
@@ -38,7 +39,7 @@ export function classifyEnded({ operation, sent, timedOut }: CallFailure): Store
 /** Classifies a request that got no complete response. */
 export function classifyNetworkError({ operation, error }: CallFailure): StoreTroubleCode {
   const { code } = (error ?? {}) as { code?: unknown };
-  // The runtime's message may quote the URL, and a bucket or a key may have any name.
+  // URLs are removed from the message first, because a bucket or a key may have a name that matches `NEVER_SENT`.
   const text = describeError(error).replace(/https?:\/\/\S+/g, "");
   if (NEVER_SENT.test(`${typeof code === "string" ? code : ""} ${text}`)) return "store-unreachable";
   return operation === "createOnce" ? "store-outcome-unknown" : "store-unavailable";

@@ -18,9 +18,9 @@ import type { HttpRequest } from "./send-request.ts";
 import { type CallOptions, type ObjectRead, type ReadResult, type ServerCall, ServerStore } from "./server-store.ts";
 import { findObjectSize, type StoreCallsOptions } from "./store-calls.ts";
 
-/** The `BodyParts` of `StorePlace.open` fit, with the prefix added. */
+/** `StorePlace.open` can pass its `BodyParts` as these options, and only has to add the key prefix. */
 export interface HttpStoreOptions extends StoreCallsOptions {
-  /** As in `SendOptions`. */
+  /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca?: string | undefined;
 }
 
@@ -32,7 +32,7 @@ interface Call extends ServerCall {
   toTrouble(reply: Reply): Error;
 }
 
-/** Its cause is the Trouble for the response. */
+/** Thrown for an HTTP 429 response. Its `cause` is the Trouble that describes the response. */
 class Throttled extends Error {}
 
 export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
@@ -61,7 +61,7 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
         if (!this.#isSuccess(reply) && !(await this.#isMissing(call, reply))) throw call.toTrouble(reply);
       }),
     );
-    // As after a failed request for many keys, the caller may then try all of them again.
+    // If no key was deleted, the call fails as a whole, like a failed bulk deletion. The caller can then retry all keys.
     if (kept.length > 0 && kept.length === keys.length && (keys.length === 1 || kept.every(({ trouble }) => trouble.retryable)))
       throw kept[0]!.trouble;
     return kept;
@@ -83,7 +83,8 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     if (!this.#isSuccess(reply)) throw call.toTrouble(reply);
     const stored = this.#dialect.findChecksum(reply) ?? sum;
     if (stored === sum) return { outcome: "created" };
-    // The key is taken now, so the caller of a create must read it and may not just try again.
+    // The object now exists with other bytes. So a create reports an unknown outcome, which makes its caller read the key instead of
+    // retrying.
     const detail = `${this.checksum.name} is ${sum}, the store has stored ${stored}`;
     throw this.calls.makeTrouble(isCreate ? "store-outcome-unknown" : "store-checksum-mismatch", operation, call.key, detail);
   }
@@ -105,7 +106,10 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     throw this.calls.makeTrouble("store-unavailable", "getTail", call.key, `the response is not the end of its ${info.sizeBytes} bytes`);
   }
 
-  /** Returns the keys that the store has not named as deleted. A request for each of them then finds the reason. */
+  /**
+   * Deletes keys with bulk requests, and returns those that the store has not reported as deleted. The caller then deletes each of those
+   * with its own request, which reveals the reason.
+   */
   async #deleteInBulk(keys: readonly string[], options: CallOptions): Promise<readonly string[]> {
     const { keyPrefix } = this.calls;
     const deleted = new Set<string>();
@@ -150,7 +154,7 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     return { bytes, checksum, contentRange: reply.headers.get("content-range") ?? undefined };
   }
 
-  /** Returns "other-bytes" if `range` is not the object's tail, or if the object is empty. */
+  /** Reads `range`, which is expected to be the end of the object. Returns "other-bytes" if it is not, or if the object is empty. */
   async #tryTail(call: Call, range: string, lengthBytes: number): Promise<ObjectTail | undefined | "other-bytes"> {
     const reply = await this.#sendGet(call, { range, lengthBytes });
     if (reply.status === 416) return "other-bytes";
@@ -184,7 +188,10 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     return reply.verdict === undefined && this.#dialect.isFromStore(reply);
   }
 
-  /** Rejects if the bucket is missing, or if the object is there after all. */
+  /**
+   * Returns whether the reply means that the object does not exist. An ambiguous reply is checked with a listing. The call then rejects if
+   * the bucket is missing, or if the listing shows the object.
+   */
   async #isMissing(call: Call, reply: Reply): Promise<boolean> {
     if (reply.verdict?.meaning !== "perhaps-missing") return reply.verdict?.meaning === "missing";
     if (!(await this.listAfter(call, undefined)).objects.some(({ key }) => key === call.key)) return true;

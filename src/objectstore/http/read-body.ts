@@ -1,4 +1,4 @@
-/** Reads the body of a response, into the caller's memory if there is some. */
+/** Reads the body of an HTTP response, into the caller's buffer if the caller provides one. */
 
 export interface ReadBody {
   readonly bytes: Uint8Array;
@@ -6,7 +6,10 @@ export interface ReadBody {
   readonly receivedBytes: number;
 }
 
-/** A body that a job has read already. The SDK and the dialects only pass it on. */
+/**
+ * A response body that the job thread has already read. It is a stream so that the AWS SDK and the dialects can carry it like any other
+ * body.
+ */
 export class ArrivedBody extends ReadableStream<Uint8Array> {
   readonly read: ReadBody;
 
@@ -21,7 +24,9 @@ export class ArrivedBody extends ReadableStream<Uint8Array> {
   }
 }
 
-/** After the abort nothing is written to `into`. */
+/**
+ * Reads a response body into `into`, or into new memory if `into` is undefined. Nothing is written to `into` after `signal` has aborted.
+ */
 export async function readBodyInto(
   body: ReadableStream<Uint8Array> | null | undefined,
   into: Uint8Array | undefined,

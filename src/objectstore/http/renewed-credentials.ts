@@ -1,16 +1,18 @@
 /**
- * The credentials of any vendor, asked for again without a restart when they are about to expire and when the server rejects them.
+ * Caches the credentials of any cloud vendor. It renews them without a restart when they are about to expire, and when the server rejects
+ * them.
  *
- * The vendors' libraries keep what has no expiry for ever, read their files once, and let requests wait or fail during a renewal, even
- * though the old credentials hold for some minutes more. So they are told to keep nothing, and this file does.
+ * The caches of the vendors' libraries are turned off, because they have three faults. They keep credentials without an expiry for ever.
+ * They read their files only once. They let requests wait or fail during a renewal, although the old credentials are valid for some more
+ * minutes.
  *
- * No request waits for a renewal while the held credentials are valid.
+ * Here, no request waits for a renewal while the cached credentials are valid.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 
-/** Two credentials are equal if all their string members are equal. */
+/** Credentials that may expire. Two sets of credentials count as equal if all their string members are equal. */
 export interface Expiring {
   /** Without an expiration, the credentials are valid until the server rejects them. */
   readonly expiration?: Date | undefined;
@@ -22,7 +24,10 @@ const RENEW_BEFORE_MS = 300_000;
 const ASK_EVERY_MS = 2_000;
 /** The backoff for repeating a request that the credential source has not answered. */
 const ASK_AGAIN = { firstPauseMs: 10_000, maxPauseMs: 60_000 };
-/** After this, credentials that the server has rejected are tried again. The rejection may have been its mistake. */
+/**
+ * How long requests wait for a renewal after the server has rejected the credentials. Then the rejected credentials are used again, because
+ * the server may have been wrong.
+ */
 const REFUSED_WAIT_MS = 2_000;
 
 interface Renewal<Held> extends PromiseWithResolvers<Held> {
@@ -52,12 +57,12 @@ export class RenewedCredentials<Held extends Expiring> {
     this.#clock = clock;
   }
 
-  /** A request with the present credentials has succeeded. */
+  /** Whether the server has ever accepted a request with credentials from this source. */
   get hasWorked(): boolean {
     return this.#hasWorked;
   }
 
-  /** Returns undefined if there are no credentials, or if a renewal is due. */
+  /** Returns the cached credentials, or undefined if there are none or if a renewal is due. */
   tryGetFresh(): Held | undefined {
     return this.#current === undefined || this.#shouldRenew(this.#current) ? undefined : this.#current;
   }
@@ -67,7 +72,7 @@ export class RenewedCredentials<Held extends Expiring> {
     const current = this.#current;
     if (current !== undefined && !this.#shouldRenew(current)) return current;
     if (current === undefined || this.#isOver(current)) return this.#renew(context);
-    // An error of the source matters only when there is nothing to sign with.
+    // A failed renewal is ignored here, because the current credentials have not expired and can still sign the request.
     const renewed = this.#renew(context).catch(() => {});
     if (this.#isRefused) await this.#awaitBriefly(renewed);
     return this.#current ?? current;
@@ -91,7 +96,8 @@ export class RenewedCredentials<Held extends Expiring> {
   }
 
   /**
-   * Returns whether newer credentials exist, after those of `generation` were rejected. It asks the source at once, and waits only briefly.
+   * Tries to replace the credentials of `generation`, which the server has rejected. It asks the source at once, and waits only briefly.
+   * Returns whether newer credentials exist.
    */
   async replace(generation: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs();
@@ -115,7 +121,10 @@ export class RenewedCredentials<Held extends Expiring> {
     return expiration.getTime() - (this.#clock.wallMs() + this.#getSkewMs());
   }
 
-  /** Settles with the first response of the source. A request that hangs is not cancelled, because the source may only be slow. */
+  /**
+   * Asks the source for new credentials. If the source does not respond, a later call asks again, and the first response to any of these
+   * requests counts. A request that hangs is not cancelled, because the source may only be slow.
+   */
   #renew(context: unknown): Promise<Held> {
     const nowMs = this.#clock.monotonicMs();
     if (this.#renewal !== undefined && nowMs - this.#askedMs < longestPauseMs(ASK_AGAIN, this.#renewal.questions))
@@ -139,7 +148,7 @@ export class RenewedCredentials<Held extends Expiring> {
     return renewal.promise;
   }
 
-  /** Waits only during the first moments of a renewal. */
+  /** Waits for the renewal, but at most until `REFUSED_WAIT_MS` after it began. */
   async #awaitBriefly(renewed: Promise<unknown>): Promise<void> {
     const leftMs = (this.#renewal?.beganMs ?? Number.NEGATIVE_INFINITY) + REFUSED_WAIT_MS - this.#clock.monotonicMs();
     if (leftMs > 0) await withDeadline(this.#clock, leftMs, renewed);

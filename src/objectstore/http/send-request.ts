@@ -1,15 +1,16 @@
 /**
- * The one `fetch` of all object stores. The runtime takes the proxy from HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
+ * The only call of `fetch` for all object stores. The runtime takes the proxy from HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
  *
- * Invariants: a request that was aborted while it was queued never reads its body. `fetch` has copied the body when it returns (the runtime
- * does so, and the test of `s3/s3-http.ts` holds it to that). So once a call of the store has ended nobody reads the caller's bytes, even
- * where the copy is still being sent.
+ * Invariants: a request that was aborted while it was queued never reads its body. `fetch` has copied the body when it returns, and the
+ * test of `s3/s3-http.ts` checks that the runtime still does so. So once a store call has ended, nobody reads the caller's bytes, even if
+ * the copy is still being sent.
  *
- * The runtime sends a PUT again by itself if a reused connection closes before the response. The first one may have been applied, and the
- * caller only learns the result of the second. A streamed body would prevent that, but costs a quarter more CPU for a large object and
+ * The runtime resends a PUT by itself if a reused connection closes before the response. The first PUT may have been applied, and the
+ * caller only learns the result of the second. A streamed body would prevent that. But it costs a quarter more CPU for a large object, and
  * turns each idle connection that a server has closed into a failed write. See `ObjectStore.createOnce`.
  *
- * The copy holds the event loop for about a millisecond a MiB. So a broker's large requests are sent by a job (`bulk-requests.ts`).
+ * Copying the body blocks the event loop for about a millisecond per MiB. So a broker sends large requests from the job thread
+ * (`bulk-requests.ts`).
  */
 import { toFetchOptions } from "../../base/tls-options.ts";
 
@@ -30,7 +31,7 @@ export interface SendOptions {
 /** Runs `sendRequest`, either on this thread or in a job. */
 export type Send = (...request: Parameters<typeof sendRequest>) => Promise<Pick<Response, "status" | "statusText" | "headers" | "body">>;
 
-/** Rejects with the signal's reason when that comes first. */
+/** Sends one HTTP request. Rejects with the signal's reason if the signal aborts before the response arrives. */
 export async function sendRequest(
   { method, url, headers }: HttpRequest,
   body: string | Uint8Array | undefined,
@@ -51,7 +52,7 @@ export async function sendRequest(
   });
 }
 
-/** A part of a URL, as the canonical forms of signatures have it (RFC 3986). */
+/** Percent-encodes a part of a URL strictly by RFC 3986, as request signatures require. */
 export function encodeUrlPart(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 }

@@ -1,6 +1,6 @@
 /**
- * The rules that S3 and the other clouds' object stores share: HTTP 429, verified reads, listings and single deletions. A subclass sends
- * the requests. Nothing here retries after a failure, because only `retrying-store.ts` knows what may be repeated.
+ * The base class of the stores for S3 and the other clouds. It handles HTTP 429, verifies reads, checks listings, and deletes keys one by
+ * one. A subclass sends the requests. Failed calls are not retried here, because only `retrying-store.ts` knows which may be repeated.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -14,7 +14,7 @@ import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
 
 /** One call of the store, which may take several requests. */
 export interface ServerCall {
-  /** Without the store's prefix. */
+  /** The key of the object, without the store's configured prefix. */
   readonly key: string;
   readonly signal: AbortSignal;
 }
@@ -23,7 +23,7 @@ export interface ObjectRead {
   /** The value of the Range header, and the maximum number of bytes that it requests. Both are undefined for the whole object. */
   readonly range: string | undefined;
   readonly lengthBytes: number | undefined;
-  /** As in `GetOptions`. */
+  /** The caller's buffer that receives the bytes. See `GetOptions.into`. */
   readonly into?: Uint8Array | undefined;
 }
 
@@ -51,7 +51,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
   protected readonly warmth: KeepWarm;
   protected abstract readonly checksum: Checksum;
 
-  /** It makes no request. Throws the Trouble "store-bad-prefix". */
+  /** Creates the store without sending a request. Throws the Trouble "store-bad-prefix" if the prefix is invalid. */
   constructor(options: StoreCallsOptions, describe: (prefix: string) => string) {
     this.calls = new StoreCalls(options, describe);
     this.description = this.calls.description;
@@ -66,10 +66,10 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     options: CallOptions,
     act: (call: Call) => Promise<Result>,
   ): Promise<Result>;
-  /** Whether `act` has failed with HTTP 429. */
+  /** Returns whether the error of a request stands for an HTTP 429 response. */
   protected abstract isThrottled(error: unknown): boolean;
   protected abstract write(call: Call, bytes: Uint8Array, sum: string, isCreate: boolean): Promise<Store.PutResult>;
-  /** These three return undefined only if the object is certainly missing. */
+  /** `read`, `readTail` and `readInfo` return undefined only if the object is certainly missing. */
   protected abstract read(call: Call, read: ObjectRead): Promise<ReadResult | undefined>;
   protected abstract readTail(call: Call, lengthBytes: number, objectBytes: number): Promise<Store.ObjectTail | undefined>;
   protected abstract readInfo(call: Call): Promise<Store.ObjectInfo | undefined>;
@@ -95,7 +95,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
         return await this.write(call, bytes, sum, true);
       } catch (error) {
         if (!this.isThrottled(error) || options?.waitsForKey === true) throw error;
-        // Some stores allow one write a second to a key, and say so before they look at the condition.
+        // Some stores allow one write a second to a key, and return 429 before they check whether the key exists. So that is checked here.
         if ((await this.readInfo(call).catch(() => undefined)) === undefined) throw error;
         return { outcome: "exists" };
       }
@@ -154,7 +154,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     this.calls.bulk?.close();
   }
 
-  /** As `run`. With `waitsForKey`, a call that is throttled is made once more after a pause. */
+  /** Runs one store call, like `run`. With the option `waitsForKey`, a call that gets HTTP 429 is repeated once after a pause. */
   protected call<Result>(operation: string, key: string, options: CallOptions, act: (call: Call) => Promise<Result>): Promise<Result> {
     if (options?.waitsForKey !== true) return this.run(operation, key, options, act);
     return this.run(operation, key, options, (call) =>
@@ -166,12 +166,15 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     );
   }
 
-  /** A page may be empty although more follow, so only a missing token ends a listing. */
+  /**
+   * Lists one page of the keys after `after`. The server may send an empty page although more keys follow, so only a missing continuation
+   * token ends a listing.
+   */
   protected async listAfter(call: Call, after: string | undefined, pageLength?: number): Promise<Store.ListPage> {
     for (let token: string | undefined; ; ) {
       const page = await this.readPage(call, after, token, pageLength);
       const objects = page.objects.slice(after !== undefined && page.objects[0]?.key === after ? 1 : 0);
-      // A page of a versioned bucket may cover only delete markers. It has no key to continue from.
+      // A page of a versioned bucket may cover only delete markers. It then has no key to continue from, so its token is followed at once.
       if (objects.length === 0 && page.token !== undefined) {
         ({ token } = this.#checkToken(call, token, page));
         continue;

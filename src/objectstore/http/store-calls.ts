@@ -16,19 +16,19 @@ import { type Send, sendRequest } from "./send-request.ts";
 
 export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "isForSides" | "isForTables" | "transferJobs"> {
   readonly prefix: string;
-  /** As `CheckedClock.noteStoreTime`. */
+  /** Receives the Date header of each response, and the monotonic time at which the request was sent (`CheckedClock.noteStoreTime`). */
   readonly onStoreTime?: ((dateMs: number, sentMs: number) => void) | undefined;
   /** The limit of concurrent requests. Further calls wait in a FIFO queue. */
   readonly maxConcurrentRequests?: number;
   /** The timeout of a call that has no deadline of its own. */
   readonly defaultDeadlineMs?: number;
-  /** As in `Dialect`. */
+  /** Maps Trouble codes to remedies in the cloud vendor's terms, which replace the general remedies. */
   readonly remedies?: Partial<Record<StoreTroubleCode, string>>;
 }
 
 export interface AnswerFacts {
   readonly serverUrl: string;
-  /** From the Date header. */
+  /** The server's time, from the Date header of the response. */
   readonly dateMs: number | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface AnswerFacts {
  * runtime allows a process. Tables use `table/files/request-limiter.ts`.
  */
 const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
-/** The maximum size of a read with `isAwaited` that stays on the event loop. */
+/** The maximum size of a latency-critical read (`isAwaited`) that is sent from the event loop. A larger one goes to the job thread. */
 const AWAITED_READ_BYTES = 1024 * 1024;
 const DEFAULT_DEADLINE_MS = 30_000;
 
@@ -45,9 +45,9 @@ export class StoreCalls {
   /** What the store puts before each key. It is "" or ends with "/". */
   readonly keyPrefix: string;
   readonly description: string;
-  /** This is undefined if every request is sent from this thread. */
+  /** Sends large requests from the job thread. It is undefined if every request is sent from this thread. */
   readonly bulk: BulkRequests | undefined;
-  /** These two are as in `ObjectStore`. */
+  /** The server's clock minus this machine's clock, and the server's URL. Both come from the last response. */
   clockSkewMs: number | undefined;
   serverUrl: string | undefined;
   readonly #options: StoreCallsOptions;
@@ -56,7 +56,10 @@ export class StoreCalls {
   readonly #awaited = new WeakSet<AbortSignal>();
   readonly #progresses = new WeakMap<AbortSignal, Progress>();
 
-  /** `describe` gets the checked prefix. Throws the Trouble "store-bad-prefix". */
+  /**
+   * `describe` builds the store's description from the validated key prefix. Throws the Trouble "store-bad-prefix" if the prefix is
+   * invalid.
+   */
   constructor(options: StoreCallsOptions, describe: (prefix: string) => string) {
     const prefix = options.isForTables === true ? options.prefix : checkPrefix(options.prefix);
     this.keyPrefix = prefix === "" ? "" : `${prefix}/`;
@@ -68,7 +71,10 @@ export class StoreCalls {
     );
   }
 
-  /** Called for each request. Its result is called for the response, also for a rejection. */
+  /**
+   * Must be called when a request is sent. The returned function must be called when the response arrives, even an error response. It
+   * records the server's URL and clock.
+   */
   readonly onSent = (): ((facts: AnswerFacts) => void) => {
     const { clock, onStoreTime } = this.#options;
     const sentMs = clock.monotonicMs();
@@ -142,7 +148,10 @@ export class StoreCalls {
     return this.#options.isForSides === true || options?.isAwaited === true;
   }
 
-  /** `into` is as in `GetOptions`. */
+  /**
+   * Returns the function that sends a request: on the job thread if `isBulk`, and otherwise on this thread. The job thread reads the
+   * response body into `into`.
+   */
   getSend(isBulk: boolean, into?: Uint8Array): Send {
     return isBulk && this.bulk !== undefined ? this.bulk.makeSend(into) : sendRequest;
   }
@@ -170,7 +179,7 @@ export class StoreCalls {
     return isLong ? sumInPieces(bytes, checksum, this.#options.clock) : sumWhole(bytes, checksum);
   }
 
-  /** `expected` is undefined if the store names none. */
+  /** Rejects if `bytes` do not have the checksum `expected`. Nothing is checked if the store has sent no checksum. */
   async verifyChecksum(key: string, bytes: Uint8Array, checksum: Checksum, expected: string | undefined): Promise<void> {
     const actual = expected === undefined ? undefined : await this.sum(bytes, checksum);
     if (actual === expected) return;
@@ -182,8 +191,8 @@ export class StoreCalls {
   }
 
   /**
-   * The response to a range must begin at `start`. One without Content-Range is the whole object, which some stores send for a range that
-   * they cannot satisfy.
+   * Throws unless the response to a range request begins at `start`. A response without Content-Range is the whole object, which some
+   * stores send for a range that they cannot satisfy.
    */
   verifyStart(key: string, start: number, contentRange: string | undefined): void {
     if (contentRange === undefined ? start === 0 : contentRange.startsWith(`${start}-`, "bytes ".length)) return;
@@ -211,7 +220,8 @@ export function findObjectSize(contentRange: string | undefined, receivedBytes: 
 }
 
 /**
- * Settles like `call`, or rejects with the signal's reason if it aborts first. Libraries ignore the signal while they look for credentials.
+ * Returns the result of `call`, or rejects with the signal's reason if the signal aborts first. This is needed because the vendors'
+ * libraries ignore the signal while they look for credentials.
  */
 export function endingWith<T>(signal: AbortSignal, call: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {

@@ -10,9 +10,9 @@ import { type HttpRequest, sendRequest } from "./send-request.ts";
 export interface Transfer {
   readonly request: HttpRequest;
   readonly content: string | Uint8Array | undefined;
-  /** As in `SendOptions`. */
+  /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca: string | undefined;
-  /** Receives the body of a success. */
+  /** The buffer that receives the body of a successful response. */
   readonly into: Uint8Array | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface Transferred {
   readonly statusText: string;
   readonly headers: [name: string, value: string][];
   readonly body: Uint8Array;
-  /** As in `ReadBody`. */
+  /** The number of bytes received. It exceeds the length of `body` if the response did not fit into the caller's buffer. */
   readonly receivedBytes: number;
 }
 
@@ -46,7 +46,7 @@ export class TransferJob implements JobSteps {
     return { status, statusText, headers: [...headers], body: bytes, receivedBytes };
   }
 
-  /** `name` is that of a `Checksum`. */
+  /** Computes the checksum of `bytes` with the algorithm whose `Checksum.name` is `name`. */
   sum({ name, bytes }: { readonly name: string; readonly bytes: Uint8Array }): Promise<string> {
     const checksum = this.#checksums.find((each) => each.name === name);
     assert(checksum !== undefined, "the job knows the checksum", name);

@@ -33,12 +33,12 @@ export const AZURE_KIND: StoreKind = {
   rewrite: rewriteAzureUrl,
 };
 
-/** Without `given`, the environment has the credentials. */
+/** Returns the `StorePlace` for an Azure container. It uses the credentials `given`, or by default those of the environment. */
 export function toAzurePlace(named: AzureContainer, given?: AzureLogin): StorePlace {
   const { account, container, prefix, endpoint } = named;
   const folder = prefix === "" ? "" : `/${prefix}`;
   const suffix = /^https:\/\/\w+\.blob\.(core\.[a-z.]+)$/.exec(endpoint)?.[1];
-  // The readers of tables all know this host, and derive the blob endpoint from it.
+  // Table locations use the `dfs` host name, because all table readers understand it and derive the blob endpoint from it.
   const host = `${account}.dfs.${suffix ?? PUBLIC_SUFFIX}`;
   const findLogin = async () => given ?? (await import("../azure/azure-login.ts")).chooseLogin(account, readProcessEnvironment());
   return {
@@ -48,7 +48,7 @@ export function toAzurePlace(named: AzureContainer, given?: AzureLogin): StorePl
     access: {
       "adls.account-name": account,
       ...(suffix !== undefined && suffix !== PUBLIC_SUFFIX && { "adls.account-host": `${account}.blob.${suffix}` }),
-      // In spite of its name, Iceberg's Java library takes it as the endpoint.
+      // Iceberg's Java library reads this property as the endpoint's URL, although it is named "connection-string".
       ...(suffix === undefined && { [`adls.connection-string.${host}`]: endpoint }),
     },
     logDir: `az://${container}/${prefix}`,

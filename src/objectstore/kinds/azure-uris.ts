@@ -1,4 +1,4 @@
-/** The `abfss://` locations of outside Iceberg catalogs, with their properties. This file must not load Azure's library. */
+/** Parses the `abfss://` locations and the `adls.*` properties of external Iceberg catalogs. This file must not load Azure's library. */
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { ACCOUNT_NAME, CONTAINER_NAME, checkEndpoint } from "../azure/azure-container.ts";
@@ -42,7 +42,7 @@ export const AZURE_URIS: UriKind = {
   },
 };
 
-/** Catalogs append either the host or the account to the property's name. */
+/** Returns the catalog property `name` for a storage account. Catalogs append either the host or the account to the property's name. */
 function findProperty(access: StorageAccess, name: string, host: string): string | undefined {
   const hosts = [host, host.replace(".dfs.", ".blob."), host.replace(".blob.", ".dfs."), host.split(".")[0]];
   return hosts.map((end) => access[`${name}.${end}`]).find(Boolean);

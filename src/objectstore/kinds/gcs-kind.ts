@@ -15,7 +15,7 @@ export const GCS_KIND: StoreKind = {
   parse: (rest, fail) => toGcsPlace(parseGcsBucket(rest, fail)),
 };
 
-/** Without `token`, Application Default Credentials apply. */
+/** Returns the `StorePlace` for a Cloud Storage bucket. It uses `token`, or by default Application Default Credentials. */
 export function toGcsPlace(named: GcsBucket, token?: string): StorePlace {
   const { bucket, prefix, endpoint, userProject } = named;
   const name = prefix === "" ? `gs://${bucket}` : `gs://${bucket}/${prefix}`;
@@ -48,7 +48,7 @@ export function toGcsPlace(named: GcsBucket, token?: string): StorePlace {
       return new GcsStore(named, { ...parts, environment: readProcessEnvironment(), token });
     },
     vendingSettings: {
-      // Any other role might let readers write.
+      // Only this role may be given to table readers, because any other role might let them write.
       roles: /^roles\/storage\.objectViewer$/,
       roleForm: "roles/storage.objectViewer or empty, because the tables are in Cloud Storage",
       renewalProperty: "gcs.oauth2.refresh-credentials-endpoint",

@@ -1,4 +1,4 @@
-/** The `gs://` locations of outside Iceberg catalogs, and the properties that come with them. */
+/** Parses the `gs://` locations and the `gcs.*` properties of external Iceberg catalogs. */
 import { GCS_ENDPOINT, isBucketName, isProject, tryParseEndpoint } from "../gcs/gcs-bucket.ts";
 import { toGcsPlace } from "./gcs-kind.ts";
 import { failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";

@@ -1,4 +1,4 @@
-/** The stores without a server: a directory, and the memory of the process. They report what S3 would cost. */
+/** Registers the stores without a server: `file:` (a directory) and `memory:`. Their cost estimates use the prices of S3. */
 import { resolve } from "node:path";
 import { DirectoryStore } from "../directory-store.ts";
 import { MemoryStore } from "../memory-store.ts";

@@ -15,7 +15,7 @@ export const OSS_KIND: StoreKind = {
   parse: (rest, fail, form) => toOssPlace(parseOssBucket(rest, fail, form)),
 };
 
-/** Without `keys`, the environment names the credentials. */
+/** Returns the `StorePlace` for an OSS bucket. It uses `keys`, or by default the credentials that the environment names. */
 export function toOssPlace(named: OssBucket, keys?: OssKeys): StorePlace {
   const { bucket, prefix, region, endpoint } = named;
   const name = prefix === "" ? `oss://${bucket}` : `oss://${bucket}/${prefix}`;
@@ -40,7 +40,7 @@ export function toOssPlace(named: OssBucket, keys?: OssKeys): StorePlace {
     vendor: ALIBABA,
     prices: OSS_PRICES,
     permissions: { put: "oss:PutObject", get: "oss:GetObject", list: "oss:ListObjects", delete: "oss:DeleteObject" },
-    // On OSS, versioning is not a question of cost. `inspect` reports it as a failure.
+    // The general versioning check, which warns about cost, is skipped. On OSS, `inspect` reports versioning as a failure instead.
     rules: { prefix, lifecyclePermission: "oss:GetBucketLifecycle", versioningPermission: undefined, open: openRules },
     inspect: async (use, { clock }) => (await openRules(clock)).inspect(use),
     async open(parts) {

@@ -1,11 +1,11 @@
-/** The `oss://` locations of outside Iceberg catalogs, and the properties that come with them. */
+/** Parses the `oss://` locations and the storage properties of external Iceberg catalogs. */
 import { chooseOssServer, findOssRegion, parseOssBucket } from "../oss/oss-bucket.ts";
 import type { OssKeys } from "../oss/oss-credentials.ts";
 import { toOssPlace } from "./oss-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
 import { failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
-/** Id, secret and token, as Iceberg's Java, Rust and Python libraries name them. */
+/** The property names for the access key id, its secret and the security token, in Iceberg's Java, Rust and Python libraries. */
 const KEY_PROPERTIES = [
   ["client.access-key-id", "client.access-key-secret", "client.security-token"],
   ["oss.access-key-id", "oss.access-key-secret", "oss.security-token"],

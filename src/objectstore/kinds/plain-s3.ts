@@ -1,4 +1,7 @@
-/** The `s3://` URLs that every release can open as a WAL's bucket. They are stored, so this syntax stays when `s3://` gets more options. */
+/**
+ * Returns whether `store` is an `s3://` URL with only the options that every Weir release understands. The URL of a WAL's bucket is stored,
+ * and other releases may read it. So this list must not grow when `s3://` gets more options.
+ */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 
 export function isPlainS3(store: string): boolean {

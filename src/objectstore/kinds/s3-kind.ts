@@ -14,13 +14,13 @@ export const S3_KIND: StoreKind = {
   parse: (rest, fail, form) => toS3Place(parseS3Bucket(rest, fail, form)),
 };
 
-/** Without `credentials`, those of the AWS default chain apply. */
+/** Returns the `StorePlace` for an S3 bucket. It uses `credentials`, or by default the AWS default credential chain. */
 export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlace {
   const { bucket, prefix, endpoint, pathStyle } = named;
   const store = `s3://${bucket}`;
   const name = prefix === "" ? store : `${store}/${prefix}`;
   const region = named.region ?? (endpoint === undefined ? undefined : "us-east-1");
-  // A directory bucket neither lists keys in byte order nor from a key on, and it has no versions.
+  // A directory bucket (S3 Express One Zone) cannot list keys in byte order or start a listing at a key. It has no versioning either.
   const isDirectory = isDirectoryBucket(bucket);
   const isR2 = isCloudflareR2(endpoint);
   const checksum = named.checksum ?? (isR2 ? "md5" : "crc32c");
@@ -34,7 +34,7 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
     access: {
       ...(region === undefined ? {} : { "s3.region": region, "client.region": region }),
       ...(endpoint === undefined ? {} : { "s3.endpoint": endpoint }),
-      // The SDK puts the bucket into the path when the host is an IP address. Not all readers do.
+      // The AWS SDK uses path-style URLs by itself when the host is an IP address. Not all table readers do, so they are told to.
       ...(pathStyle || /^https?:\/\/(?:[\d.]+(?:[:/]|$)|\[)/.test(endpoint ?? "") ? { "s3.path-style-access": "true" } : {}),
     },
     logDir: `${store}/${prefix}`,

@@ -1,4 +1,4 @@
-/** The `s3://` locations of outside Iceberg catalogs, and the properties that come with them. This file must not load the SDK. */
+/** Parses the `s3://` locations and the `s3.*` properties of external Iceberg catalogs. This file must not load the AWS SDK. */
 import { isDirectoryBucket, parseS3Bucket } from "../s3/s3-bucket.ts";
 import type { Credentials } from "../s3/s3-credentials.ts";
 import { toS3Place } from "./s3-kind.ts";
@@ -46,7 +46,7 @@ function chooseServer(named: StorageAccess, own: StorageAccess, hasCredentials: 
   const isOwn = (namedEndpoint ?? ownEndpoint) === ownEndpoint || endpoint === ownEndpoint;
   if (!isOwn && !hasCredentials) throw failForeignEndpoint(fail, namedEndpoint);
   const region = named["s3.region"] || named["client.region"] || atAws?.[1] || (isOwn ? own["s3.region"] : undefined);
-  // The region becomes a part of the host name.
+  // The region is validated because it becomes a part of the host name.
   if (region !== undefined && !/^[\w-]{1,63}$/.test(region)) throw fail("a region of letters, digits and dashes from the catalog");
   const style = named["s3.path-style-access"] ?? (isOwn ? own["s3.path-style-access"] : String(endpoint !== undefined));
   return { endpoint: isOwn ? ownEndpoint : endpoint, region, pathStyle: style?.toLowerCase() === "true" };

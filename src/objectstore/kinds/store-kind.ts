@@ -1,6 +1,6 @@
 /**
- * What a kind of store supplies. The modules above ask a `StorePlace`, and never test for a vendor. A kind's file is loaded by every start,
- * so it loads its vendor's libraries only inside `open`.
+ * The interface that each kind of object store (S3, GCS, Azure, ...) implements. Other modules use the resulting `StorePlace`, and never
+ * test for a vendor. Every kind's file is loaded at startup, so it loads its vendor's libraries only inside `open`.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -13,16 +13,19 @@ import type { StorePrices } from "../store-usage.ts";
 import type { Vendor } from "./vendors.ts";
 
 export interface StoreKind {
-  /** The start of its URLs, such as "s3://". A kind whose scheme ends with "//" can also hold a WAL replica. */
+  /** The prefix of this kind's URLs, such as "s3://". A kind whose scheme ends with "//" can also hold a WAL replica. */
   readonly scheme: string;
-  /** Its syntax, for messages. */
+  /** The syntax of this kind's URLs, for error messages. */
   readonly form: string;
   /**
    * Parses `rest`, the text after the scheme. On an error it throws the result of `fail`, which takes a description of what was expected.
    * `form` lists every syntax that is allowed here.
    */
   parse(rest: string, fail: (expected: string) => Error, form: string): StorePlace;
-  /** Checks a URL that the metadata log records. Throws like `parse` if the URL alone does not say where the bucket is. */
+  /**
+   * Checks a URL that is recorded in the metadata log, where other brokers read it. Throws like `parse` if the URL alone, without
+   * environment variables, does not say where the bucket is.
+   */
   checkShared?(rest: string, fail: (expected: string) => Error): void;
   /**
    * Converts an address that the vendor's other tools use to the equivalent Weir URL, without secrets. Returns undefined for any other
@@ -34,7 +37,7 @@ export interface StoreKind {
 /** Iceberg's properties for reaching a store, such as `s3.endpoint`. They may hold credentials. */
 export type StorageAccess = Readonly<Record<string, string>>;
 
-/** One value of `object.store` or `table.store`, or the bucket that `wal` names. */
+/** A parsed object store location: the value of `object.store` or `table.store`, or the bucket that `wal` names. */
 export interface StorePlace {
   /** The store's URL as in the setting, without options. */
   readonly name: string;
@@ -42,18 +45,21 @@ export interface StorePlace {
   readonly logDir: string;
   /** The base URI to which other programs append a slash and a key. It is absolute, and has no percent-encoding. */
   readonly uri: string;
-  /** Distinguishes stores with the same `uri`. It is undefined for the vendor's own service, and for a store without a server. */
+  /**
+   * The host of a custom endpoint, which distinguishes stores with the same `uri`. It is undefined for the vendor's own service, and for a
+   * store without a server.
+   */
   readonly server?: string | undefined;
-  /** What other programs need beside `uri` and their credentials. It has no secret. */
+  /** The Iceberg properties, such as the endpoint, that other programs need besides `uri` and their credentials. They contain no secret. */
   readonly access: StorageAccess;
-  /** The failure domain whose loss also loses the objects. A store in a zone or a region is a server. */
+  /** The failure domain that holds the objects. If it is lost, they are lost. "zone" and "region" imply that the store has a server. */
   readonly keptIn: "memory" | "directory" | "zone" | "region";
-  /** The vendor's id of that zone, if the bucket's name has it. Unlike a zone's name, it is the same in every account. */
+  /** The vendor's id of the bucket's zone, if the bucket's name contains it. Unlike a zone's name, it is the same in every account. */
   readonly zoneId?: string | undefined;
   readonly vendor: Vendor;
   /** The checksum that writes carry, if the setting offers a choice. */
   readonly checksum?: "crc32c" | "md5";
-  /** True: requests may go through Weir's own HTTP client (decision 0033), and the URL takes the option `sdkOnly`. */
+  /** Whether requests may go through Weir's own HTTP client (decision 0033). The URL then accepts the option `sdkOnly`. */
   readonly hasDirectPath?: boolean;
   /**
    * The `sdkOnly` option of the URL. If it is true, every request goes through the vendor's SDK. If it is undefined, `config/sdk-only.ts`
@@ -66,7 +72,7 @@ export interface StorePlace {
   readonly permissions: Readonly<Record<"put" | "get" | "list" | "delete", string>>;
   /** The reason why no cluster can be created here. An existing cluster still opens, and a WAL replica may be stored here. */
   readonly unfitForCluster?: Trouble | undefined;
-  /** This is absent if the store has no rules that remove or keep objects. */
+  /** Access to the bucket's lifecycle rules and versioning. It is absent if the store has no rules that remove or keep objects. */
   readonly rules?: BucketRules;
   /** Checks vendor-specific settings, such as soft delete, for `weir doctor`. A setting that cannot be read gets the verdict "unknown". */
   inspect?(use: StoreUse, parts: Pick<BodyParts, "clock" | "random" | "crc32c">): Promise<readonly StoreFinding[]>;
@@ -74,13 +80,13 @@ export interface StorePlace {
   open(parts: BodyParts): Promise<ObjectStore>;
   /** Returns credentials that only read one folder. Rejects with a Trouble. The method is absent if the vendor has no such credentials. */
   vend?(request: VendRequest, parts: Pick<BodyParts, "clock" | "s3Access">): Promise<VendedCredentials>;
-  /** Present with `vend`. */
+  /** The vendor's settings for vending read-only credentials to table readers. They are present if `vend` is. */
   readonly vendingSettings?: VendingSettings;
 }
 
-/** What a cluster asks of one bucket. */
+/** Describes how a cluster uses one bucket, so that `weir doctor` can judge the bucket's settings. */
 export interface StoreUse {
-  /** How many brokers write to it, as far as that is known. At least 1. */
+  /** The number of brokers that write to the bucket, as far as it is known. It is at least 1. */
   readonly brokers: number;
   /** Whether WAL objects or relay objects go to the bucket, so that each produced byte is written and deleted once more. */
   readonly hasShortLivedObjects: boolean;
@@ -90,7 +96,7 @@ export interface StoreUse {
 
 /** A row of `weir doctor`. */
 export interface StoreFinding {
-  /** Such as "soft delete". */
+  /** The name of the check, such as "soft delete". */
   readonly check: string;
   readonly verdict: "ok" | "warning" | "failed" | "unknown";
   readonly detail: string;
@@ -100,7 +106,7 @@ export interface StoreFinding {
 export interface VendingSettings {
   /** Matches the values of `table.credentials.role`. */
   readonly roles: RegExp;
-  /** Their syntax, for messages. */
+  /** The syntax of the valid values of `table.credentials.role`, for error messages. */
   readonly roleForm: string;
   /** Iceberg's property for the path at which a reader renews its credentials. */
   readonly renewalProperty: string;
@@ -108,9 +114,9 @@ export interface VendingSettings {
 
 export interface VendRequest {
   readonly role: string;
-  /** A folder of keys, without a slash at its end. */
+  /** The key prefix that the credentials may read, without a trailing slash. */
   readonly folder: string;
-  /** For the vendor's audit log. */
+  /** The name of the user who gets the credentials. It appears in the vendor's audit log. */
   readonly principal: string;
 }
 
@@ -124,9 +130,9 @@ export interface BodyParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly crc32c: Crc32c;
-  /** As `CheckedClock.noteStoreTime`. */
+  /** Receives the Date header of each response, and the monotonic time at which the request was sent (`CheckedClock.noteStoreTime`). */
   readonly onStoreTime?: (dateMs: number, sentMs: number) => void;
-  /** Shared by the stores of one process. */
+  /** The credentials, region and certificate authorities that were read last. All stores of one process share them as a fallback. */
   readonly s3Access?: S3Access;
   /** If this is true, a missing directory is not created. The default is false. */
   readonly isReadOnly?: boolean;
@@ -138,29 +144,29 @@ export interface BodyParts {
    * Whether a backup or a restore moves whole segment objects through the store, with no memory for a second copy. The default is false.
    */
   readonly isForCopies?: boolean;
-  /** It takes the place of `StorePlace.sdkOnly`. */
+  /** If this is true, every request goes through the vendor's SDK. It overrides the URL's option (`StorePlace.sdkOnly`). */
   readonly sdkOnly?: boolean | undefined;
-  /** For `weir doctor`, as in `S3DirectOptions`. */
+  /** Called when requests fall back from Weir's own S3 client to the SDK, with the failure if there was one. `weir doctor` uses it. */
   readonly onDeclined?: ((failure: string | undefined) => void) | undefined;
-  /** The jobs that send large requests. By default, the calling thread sends all requests. */
+  /** Starts the job that sends large requests off the event loop. By default, the calling thread sends all requests. */
   readonly transferJobs?: Pick<Jobs, "start"> | undefined;
 }
 
-/** A bucket's own rules, for `weir doctor`. A broker never reads them and needs no permission for it. */
+/** How `weir doctor` reads a bucket's lifecycle rules and versioning. A broker never reads them, and needs no permission for that. */
 export interface BucketRules {
-  /** The part of the bucket that Weir uses. "" is the whole bucket. */
+  /** The key prefix below which Weir stores its objects. "" means the whole bucket. */
   readonly prefix: string;
   readonly lifecyclePermission: string;
-  /** This is undefined if the bucket does not support versioning. */
+  /** The name of the permission that is needed to read the versioning state. It is undefined if that state is not checked. */
   readonly versioningPermission: string | undefined;
   open(clock: Clock): Promise<RuleReader>;
 }
 
-/** Both methods reject with the error of the vendor's library. */
+/** Reads a bucket's lifecycle rules and versioning state. Both methods reject with the error of the vendor's library. */
 export interface RuleReader {
   /** A bucket without rules gives an empty list. */
   readLifecycleRules(): Promise<readonly LifecycleRule[]>;
-  /** False also if versioning is suspended, because objects that are created then leave no version behind. */
+  /** Returns whether versioning is enabled. Suspended versioning counts as off, because new objects then leave no version behind. */
   readIsVersioned(): Promise<boolean>;
 }
 

@@ -1,37 +1,46 @@
-/** What a kind of store supplies so that outside Iceberg catalogs can put tables there. `uri-kinds.ts` lists them. */
+/**
+ * The interface that a kind of object store implements so that external Iceberg catalogs can place tables in it. `uri-kinds.ts` lists the
+ * implementations.
+ */
 import { isKey } from "../keys.ts";
 import type { StorageAccess, StorePlace } from "./store-kind.ts";
 
 export type Fail = (expected: string, remedy?: string) => Error;
 
 export interface UriKind {
-  /** Matches the start of its URIs, as all engines spell it. */
+  /** Matches every spelling of the URI scheme that query engines use, such as `s3://` and `s3a://`. */
   readonly spellings: RegExp;
-  /** The spelling of that start in `StorePlace.uri`. */
+  /** The canonical spelling of the URI scheme, as `StorePlace.uri` has it. */
   readonly start: string;
   /**
-   * `path` follows `start`. The broker's own credentials must reach only the server of `own` or the vendor's service. On an error it throws
-   * the result of `fail`, which takes a description of what was expected.
+   * Finds the store and the folder for a table location. `path` is the URI without its scheme, `access` has the catalog's properties, and
+   * `own` is the store that the operator has configured. The broker's own credentials may only be sent to the server of `own` or to the
+   * vendor's service. On an error it throws `fail(expected)`.
    */
   locate(path: string, access: StorageAccess, own: StorePlace, fail: Fail): LocatedFolder;
-  /** Matches the names of the properties that it reads. */
+  /** Matches the names of the catalog properties that this kind of store reads. */
   readonly properties?: RegExp;
-  /** As `findAccessEndMs`. */
+  /**
+   * Returns the wall time at which the credentials in `access` expire. It is Infinity without an expiry, and undefined without credentials.
+   */
   findEndMs?(access: StorageAccess): number | undefined;
 }
 
 export interface LocatedFolder {
   readonly place: StorePlace;
-  /** A folder of keys in `place`. "": the whole place. */
+  /** The key prefix of the table within `place`. "" means that the table has the whole place. */
   readonly folder: string;
-  /** Places with the same `uri` and `login` are the same. It may hold secrets. */
+  /** Identifies the endpoint and the credentials. Places with equal `uri` and `login` can share one client. It may contain secrets. */
   readonly login: string;
 }
 
-/** The longest folder that is part of each key. It leaves space for the file's own name. */
+/** The maximum length of a table's folder that is put in front of each key. It leaves space in the key for the file's own name. */
 const MAX_FOLDER_BYTES = 300;
 
-/** Tables with the same credentials share the store of their bucket, unless their folder cannot be part of a key. */
+/**
+ * Decides whether a table's path becomes a folder within a store for the whole bucket, or the prefix of a separate store. The folder is
+ * preferred, because tables with the same credentials can then share one store. That requires a path that is a valid, short key.
+ */
 export function splitFolder(parts: readonly string[]): { readonly prefix: string; readonly folder: string } {
   const path = parts.join("/");
   return isKey(path) && path.length <= MAX_FOLDER_BYTES ? { prefix: "", folder: path } : { prefix: path, folder: "" };

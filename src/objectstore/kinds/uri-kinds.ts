@@ -1,6 +1,6 @@
 /**
- * From the URI of a folder that an Iceberg catalog has chosen to the store that has it. Only tables load this file. Such a URI has no
- * percent-encoding and no options.
+ * Finds the object store for the URI of a folder that an Iceberg catalog has chosen. Only the code for tables loads this file. Such a URI
+ * has no percent-encoding and no options.
  */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { mistake } from "../../base/trouble.ts";
@@ -22,13 +22,16 @@ const URI_KINDS: readonly UriKind[] = [S3_URIS, GCS_URIS, AZURE_URIS, OSS_URIS, 
 /** The maximum length of a location's path. Together with a key of 700 bytes, it stays within S3's limit. */
 const MAX_PATH_BYTES = 320;
 
-/** The spelling of `StorePlace.uri`. */
+/** Rewrites the URI's scheme to its canonical spelling. For example, `s3a://` becomes `s3://`. */
 export function normalizeUri(uri: string): string {
   const kind = URI_KINDS.find(({ spellings }) => spellings.test(uri));
   return kind === undefined ? uri : uri.replace(kind.spellings, kind.start);
 }
 
-/** `uri` is normalized. `own` is the store that the operator has chosen. Throws the Trouble "table-location-unusable". */
+/**
+ * Finds the store and the folder for a table location that `normalizeUri` has returned. `own` is the store that the operator has
+ * configured. Throws the Trouble "table-location-unusable" if the location is invalid.
+ */
 export function locateFolder(uri: string, access: StorageAccess, own: StorePlace): LocatedFolder {
   const fail = (expected: string, remedy = "Correct the location or the settings of the table in its catalog.") =>
     mistake(

@@ -2,13 +2,13 @@
 import { EXPRESS_PRICES, type ZoneBucketPrices } from "../store-usage.ts";
 
 export interface Vendor {
-  /** The name of its object store. */
+  /** The product name of the vendor's object store, such as "S3". */
   readonly service: string;
   /** Dollars for a GB between two zones of a region, for both ends together. */
   readonly zonePrice: number;
   /** The name of the request that deletes many keys. If it is absent, Weir deletes keys one by one. */
   readonly bulkDelete?: string;
-  /** How reports spell `wal=bucket:`. */
+  /** The prefix that reports use for a `wal` setting with this vendor's bucket: "s3:" or "bucket:". */
   readonly walName: string;
   /** The prices of the vendor's single-zone buckets. They are absent if it has none that Weir can use. */
   readonly zoneBucketPrices?: ZoneBucketPrices;
@@ -21,7 +21,7 @@ export const AMAZON: Vendor = {
   walName: "s3:",
   zoneBucketPrices: EXPRESS_PRICES,
 };
-/** Only the sender pays. */
+/** On Google Cloud, only the sender pays for traffic between zones. */
 export const GOOGLE: Vendor = { service: "Cloud Storage", walName: "bucket:", zonePrice: 0.01 };
 export const AZURE: Vendor = { service: "Blob Storage", walName: "bucket:", zonePrice: 0 };
 export const ALIBABA: Vendor = { service: "OSS", walName: "bucket:", zonePrice: 0, bulkDelete: "DeleteMultipleObjects" };

@@ -1,10 +1,10 @@
-/** The bucket that an `oss://` value names. Every start loads this file, and no other of this folder. */
+/** Parses `oss://` URLs, which name a bucket of Alibaba OSS. This is the only file of this folder that is loaded at every start. */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 
 export interface OssBucket {
   readonly bucket: string;
   readonly prefix: string;
-  /** Such as cn-hangzhou. It is a part of each signature. */
+  /** The region's id, such as cn-hangzhou. It is a part of each request's signature. */
   readonly region: string;
   /** Scheme, host and port, without the bucket. */
   readonly endpoint: string;
@@ -14,7 +14,10 @@ const WITHOUT_SECRETS = "without credentials; they come from ALIBABA_CLOUD_ACCES
 /** The public, the internal and the dual-stack host of a region. */
 const REGIONAL_HOST = /^(?:oss-([a-z]{2,3}-[a-z0-9-]+?)(?:-internal)?|([a-z]{2,3}-[a-z0-9-]+)\.oss)\.aliyuncs\.com$/;
 
-/** As `StoreKind.parse`. It also takes Hadoop's BUCKET.ENDPOINT, an endpoint without a scheme, and "oss-" before the region. */
+/**
+ * Parses the text after `oss://`, and throws `fail(expected)` if it is invalid. It also accepts Hadoop's form BUCKET.ENDPOINT, an endpoint
+ * without a scheme, and a region that begins with "oss-".
+ */
 export function parseOssBucket(rest: string, fail: (expected: string) => Error, form: string): OssBucket {
   if (/^[^?]*:[^?]*@|^[^/?]*@/.test(rest)) throw fail(`${form}, ${WITHOUT_SECRETS}`);
   const place = splitOptions(rest);
@@ -45,7 +48,7 @@ interface NamedServer {
   readonly isInternal?: boolean;
 }
 
-/** On an error it throws the result of `fail`, which takes a description of what was expected. */
+/** Returns the region and the endpoint, and derives either from the other if it is missing. On an error it throws `fail(expected)`. */
 export function chooseOssServer(
   bucket: string,
   named: NamedServer,
@@ -67,7 +70,7 @@ function parseEndpoint(bucket: string, text: string, fail: (expected: string) =>
     throw fail("an endpoint such as https://HOST, without a password, a path or parameters");
   }
   if (url.hostname.endsWith(".oss-dls.aliyuncs.com")) throw fail("an endpoint of OSS, because OSS-HDFS has another protocol");
-  // Alibaba's console also shows the endpoint with the bucket before it.
+  // Alibaba's console also shows the endpoint as BUCKET.ENDPOINT. That form is accepted, and the bucket's name is removed.
   const withoutBucket = url.hostname.slice(bucket.length + 1);
   if (url.hostname.startsWith(`${bucket}.`) && REGIONAL_HOST.test(withoutBucket)) url.hostname = withoutBucket;
   return url;

@@ -41,10 +41,16 @@ const KEY_VARIABLES = [
 const TIMEOUT_MS = 8_000;
 const SESSION_SECONDS = 3_600;
 
-/** The runtime's error for an invalid header would reveal the credential. */
+/**
+ * Returns whether a credential is valid in an HTTP header. It is checked first, because the runtime's error for an invalid header would
+ * reveal it.
+ */
 export const isKeyText = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
-/** Rejects with a retryable Trouble if a service is down, and otherwise with an Error. Neither has a secret. */
+/**
+ * Gets credentials from the first configured source. Rejects with a retryable Trouble if a service is down, and otherwise with an Error.
+ * Neither contains a secret.
+ */
 export async function askOssKeys(place: OssBucket, sources: CredentialSources): Promise<OssKeys> {
   const read = (name: string): string | undefined => sources.environment[name]?.trim() || undefined;
   for (const names of KEY_VARIABLES) {
@@ -64,7 +70,7 @@ export async function askOssKeys(place: OssBucket, sources: CredentialSources): 
 
 type ReadVariable = (name: string) => string | undefined;
 
-/** The file is read each time, because Kubernetes replaces it. */
+/** Exchanges the pod's OIDC token for credentials at STS. The token file is read each time, because Kubernetes replaces it. */
 async function assumePodRole(place: OssBucket, read: ReadVariable, clock: CredentialSources["clock"]): Promise<OssKeys> {
   const need = (name: string): string => {
     const value = read(name);
@@ -89,7 +95,7 @@ async function assumePodRole(place: OssBucket, read: ReadVariable, clock: Creden
   throw String(answer.Code).startsWith("Throttling") ? unavailable(place, said) : new Error(said);
 }
 
-/** Throws for an address to which the pod's token would go in the clear. */
+/** Returns the URL of Alibaba's STS. Throws if the pod's token would cross the network without TLS. */
 export function findStsUrl({ region, endpoint }: OssBucket, read: ReadVariable): string {
   const isInVpc = (read("VPC_ENDPOINT_ENABLED") ?? String(endpoint.endsWith("-internal.aliyuncs.com"))) === "true";
   const named = read("STS_ENDPOINT") ?? `${isInVpc ? "sts-vpc" : "sts"}.${read("STS_REGION") ?? region}.aliyuncs.com`;
@@ -112,7 +118,10 @@ async function readMachineRole(place: OssBucket, role: string, metadataUrl: stri
   return toKeys(who, parseObject(await get("GET", path, { "x-aliyun-ecs-metadata-token": token })));
 }
 
-/** A proxy would answer for its own machine, so `http:` goes directly. */
+/**
+ * Sends one request to STS or to the metadata service. An `http:` request bypasses the proxy, which would otherwise reach the metadata
+ * service of the proxy's own machine.
+ */
 async function ask(place: OssBucket, who: string, request: HttpRequest, form?: string): Promise<{ status: number; text: string }> {
   try {
     const { status, body } = await sendRequest(request, form, AbortSignal.timeout(TIMEOUT_MS), {

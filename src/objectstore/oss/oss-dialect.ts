@@ -1,4 +1,7 @@
-/** OSS's own API. Its S3 API has no conditional write, and Alibaba documents `x-oss-forbid-overwrite` only for this one. */
+/**
+ * Describes the native API of Alibaba OSS for `HttpStore`. The S3-compatible API of OSS is not used, because it has no conditional write.
+ * Alibaba documents `x-oss-forbid-overwrite` only for the native API.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { MD5, sumWhole } from "../http/checksums.ts";
 import { DeleteLimiter } from "../http/delete-limiter.ts";
@@ -31,7 +34,7 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ["400 IncompleteBody", "store-unavailable"],
 ]);
 
-/** The first whose pattern matches "CODE: MESSAGE" applies. */
+/** The remedies for known errors. The first entry whose pattern matches "CODE: MESSAGE" applies. */
 const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   [/^FileImmutable:/, "Use a bucket without a retention policy, because Weir deletes its own objects."],
   [/^InvalidObjectState:/, "Restore the object, and exclude this prefix from lifecycle rules that move objects to Archive."],
@@ -52,7 +55,7 @@ const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   ],
 ];
 
-/** OSS compresses some content types if the client allows it, and then sends no length. */
+/** This header turns compression off. Otherwise OSS compresses some content types, and then sends no Content-Length. */
 const PLAIN = { "accept-encoding": "identity" };
 
 export class OssDialect implements Dialect<OssKeys> {
@@ -66,7 +69,7 @@ export class OssDialect implements Dialect<OssKeys> {
     "store-unreachable": "Check region and endpoint in the URL. The internal endpoint can be reached only from the bucket's region.",
   };
   readonly askCredentials: () => Promise<OssKeys>;
-  /** A response has named an object's version. */
+  /** Whether any response has had an object version id, which proves that the bucket has versioning. */
   hasSeenVersion = false;
   readonly #place: OssBucket;
   readonly #signer: OssSigner;
@@ -93,7 +96,7 @@ export class OssDialect implements Dialect<OssKeys> {
     return { method: "PUT", url: this.#signer.toUrl(key), headers };
   }
 
-  /** Without "standard", a range that ends beyond the object gives the whole object. */
+  /** Without `x-oss-range-behavior: standard`, OSS returns the whole object for a range that ends beyond the object. */
   toGet(key: string): HttpRequest {
     return { method: "GET", url: this.#signer.toUrl(key), headers: { ...PLAIN, "x-oss-range-behavior": "standard" } };
   }
@@ -134,7 +137,7 @@ export class OssDialect implements Dialect<OssKeys> {
 
   judge({ operation, status, headers, text }: HttpAnswer): Verdict {
     if (status === 429 || status === 503) this.#limiter.noteThrottled();
-    // The response to HEAD has its document in a header.
+    // The response to a HEAD request has no body, so OSS sends the error document in a header.
     const error = tryParseDocument(text || Buffer.from(headers.get("x-oss-err") ?? "", "base64").toString(), "Error");
     const [code, message = "", endpoint] = ["Code", "Message", "Endpoint"].map((name) => findText(error, name));
     if (code === undefined) return operation === "head" && status === 404 ? { meaning: "perhaps-missing" } : {};
@@ -152,7 +155,7 @@ export class OssDialect implements Dialect<OssKeys> {
     return headers.has("x-oss-request-id");
   }
 
-  /** Objects from multipart uploads have no Content-MD5. */
+  /** Returns the object's Content-MD5. It is undefined for an object that was written by a multipart upload. */
   findChecksum({ headers }: HttpAnswer): string | undefined {
     return headers.get("content-md5") ?? undefined;
   }

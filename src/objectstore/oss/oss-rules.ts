@@ -1,4 +1,4 @@
-/** A bucket's lifecycle rules, versioning and redundancy, for `weir doctor`. */
+/** Checks the lifecycle rules, the versioning and the redundancy of an OSS bucket, for `weir doctor`. */
 import type { Clock } from "../../base/clock.ts";
 import type { JsonObject } from "../../base/text/json.ts";
 import { messageOf } from "../../base/trouble.ts";
@@ -11,7 +11,8 @@ import { findText, listChildren, tryParseDocument } from "./oss-xml.ts";
 
 const TIMEOUT_MS = 10_000;
 /**
- * The number of brokers above which `weir doctor` warns. OSS slows down above 1,000 guarded creates a second, and a busy broker makes 40.
+ * The number of brokers above which `weir doctor` warns. OSS slows down above 1,000 conditional creates a second, and a busy broker makes
+ * 40.
  */
 const MAX_BROKERS = 20;
 
@@ -35,7 +36,7 @@ export class OssRules implements RuleReader {
     }));
   }
 
-  /** True also if versioning is suspended. */
+  /** Returns whether versioning is enabled or suspended. In both states, OSS ignores the condition of a create. */
   async readIsVersioned(): Promise<boolean> {
     return findText(await this.#read("versioning", "VersioningConfiguration"), "Status") !== undefined;
   }
@@ -96,7 +97,10 @@ async function find(check: string, permission: string, judge: () => Promise<Judg
   }
 }
 
-/** Weir's objects have no tags. Objects in the class IA are read like any other. */
+/**
+ * Returns whether a lifecycle rule can delete or archive Weir's objects. A rule for tags cannot, because Weir sets no tags. A transition to
+ * the storage class IA is harmless, because such objects can be read at once.
+ */
 function doesHarm(rule: JsonObject): boolean {
   if (rule.Tag !== undefined) return false;
   const expires = listChildren(rule, "Expiration").some(

@@ -1,4 +1,4 @@
-/** The URLs of one bucket, and version 4 of OSS's signature. Payloads are not signed. Their Content-MD5 is. */
+/** Builds the URLs of one OSS bucket, and signs requests with OSS Signature V4. The signature covers Content-MD5 instead of the payload. */
 import { createHmac, hash } from "node:crypto";
 import { encodeUrlPart, type HttpRequest } from "../http/send-request.ts";
 import { getBucketUrl, type OssBucket } from "./oss-bucket.ts";
@@ -33,7 +33,7 @@ export class OssSigner {
     return `${this.#bucketUrl}/${encodeUrlPart(key).replaceAll("%2F", "/")}${parameters.length === 0 ? "" : "?"}${parameters.join("&")}`;
   }
 
-  /** The request's URL is one of `toUrl`. */
+  /** Returns the request with its signature headers. The request's URL must come from `toUrl`. */
   sign({ method, url, headers: given }: HttpRequest, keys: OssKeys, wallMs: number): HttpRequest {
     const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, "");
     const headers: Record<string, string> = { ...given, "x-oss-content-sha256": UNSIGNED, "x-oss-date": time };
@@ -43,7 +43,7 @@ export class OssSigner {
       .filter((name) => name.startsWith("x-oss-") || name === "content-md5" || name === "content-type")
       .sort()
       .map((name) => `${name}:${headers[name]}\n`);
-    // The empty line would list further signed headers.
+    // The empty string is the canonical request's list of additional signed headers. Weir has none.
     const canonical = [method, `/${this.#place.bucket}${path}`, query, signed.join(""), "", UNSIGNED].join("\n");
     const scope = `${time.slice(0, 8)}/${this.#place.region}/oss/aliyun_v4_request`;
     const signature = createHmac("sha256", this.#deriveKey(scope, keys.accessKeySecret))

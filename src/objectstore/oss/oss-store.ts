@@ -16,7 +16,7 @@ import { OssDialect } from "./oss-dialect.ts";
 export const VERSIONING_REMEDY =
   "Stop all brokers, and copy the objects to an OSS bucket that has never had versioning. Suspending it does not help.";
 
-/** Without `keys`, the environment names the credentials. */
+/** Creates the dialect for an OSS bucket. It uses `keys`, or by default the credentials that the environment names. */
 export function makeOssDialect(place: OssBucket, keys: OssKeys | undefined, clock: Clock): OssDialect {
   const ask = async () => keys ?? askOssKeys(place, { environment: readProcessEnvironment(), metadataUrl: ECS_METADATA_URL, clock });
   return new OssDialect(place, ask, clock);

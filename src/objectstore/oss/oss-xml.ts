@@ -1,7 +1,10 @@
-/** Reads OSS's documents. The runtime's parser gives an element that occurs once as itself, and several as a list. */
+/**
+ * Helpers for reading the XML responses of OSS. The runtime's parser returns a single element as a value, and repeated elements as an
+ * array.
+ */
 import { isObject, type JsonObject } from "../../base/text/json.ts";
 
-/** Undefined: `text` is no whole document with this root. */
+/** Returns the root element, or undefined if `text` is not a complete XML document whose root is named `root`. */
 export function tryParseDocument(text: string, root: string): JsonObject | undefined {
   try {
     return listChildren(Bun.XML.parse(text) as JsonObject, root)[0];

@@ -1,4 +1,4 @@
-/** Signs requests to other services of AWS than S3, with the SDK's signer and the credentials of the default chain. */
+/** Signs requests to AWS services other than S3, with the SDK's signer and the credentials of the default chain. */
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
 import { SignatureV4 } from "@smithy/signature-v4";
 import type { Clock } from "../../base/clock.ts";
@@ -34,13 +34,13 @@ class Sha256 {
 }
 
 export class AwsSigner {
-  /** From `AWS_CA_BUNDLE`. */
+  /** The trusted certificate authorities as PEM, or undefined if `AWS_CA_BUNDLE` is not set. */
   readonly authorities: string | undefined;
   readonly #credentials: RenewedCredentials<Credentials>;
   readonly #signer: SignatureV4;
   readonly #clock: Clock;
 
-  /** Throws the Trouble "tls-bad-certificate". */
+  /** Throws the Trouble "tls-bad-certificate" if the file in `AWS_CA_BUNDLE` cannot be used. */
   constructor({ service, region, access, clock }: AwsSignerOptions) {
     this.authorities = recallAuthorities(access);
     const ask = askChain(undefined, access, ({ expiration }) => expiration === undefined || expiration.getTime() > clock.wallMs());
@@ -49,7 +49,10 @@ export class AwsSigner {
     this.#clock = clock;
   }
 
-  /** Returns all headers of the request. Rejects with the chain's error, and may wait for the chain without a limit. */
+  /**
+   * Returns all headers of the signed request. It may wait for the AWS credential chain without a time limit, and rejects if the chain
+   * fails.
+   */
   async sign({ url, method, headers, body }: Pick<HttpRequest, "url" | "method" | "headers" | "body">): Promise<Record<string, string>> {
     const { protocol, hostname, host, pathname: path, searchParams } = new URL(url);
     const request = { method, protocol, hostname, path, query: Object.fromEntries(searchParams), headers: { ...headers, host }, body };

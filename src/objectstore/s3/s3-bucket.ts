@@ -1,4 +1,4 @@
-/** The bucket that an `s3://` value names. This file must not load the SDK. */
+/** Parses `s3://` URLs. This file must not load the AWS SDK. */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 
 export interface S3Bucket {
@@ -7,16 +7,16 @@ export interface S3Bucket {
   readonly region: string | undefined;
   readonly endpoint: string | undefined;
   readonly pathStyle: boolean;
-  /** Undefined: MD5 for Cloudflare R2, and otherwise CRC32C. */
+  /** The checksum that writes carry. The default is MD5 for Cloudflare R2, and otherwise CRC32C. */
   readonly checksum?: "crc32c" | "md5" | undefined;
-  /** As in `StorePlace`. */
+  /** The URL's `sdkOnly` option. If it is true, every request goes through the AWS SDK. */
   readonly sdkOnly?: boolean | undefined;
 }
 
-/** The option with which no request uses `direct/`. It is a choice of one process, and no part of a bucket's address. */
+/** The URL option that turns off Weir's own S3 client (`direct/`). It affects only one process, and is no part of a bucket's address. */
 export const SDK_ONLY = "sdkOnly";
 
-/** As `StoreKind.parse`. */
+/** Parses the text after `s3://`, and throws `fail(expected)` if it is invalid. It implements `StoreKind.parse`. */
 export function parseS3Bucket(rest: string, fail: (expected: string) => Error, form: string): S3Bucket {
   if (/^[^/]*:.*@/.test(rest)) throw fail(`${form}, without credentials; they come from the AWS default chain`);
   const place = splitOptions(rest);

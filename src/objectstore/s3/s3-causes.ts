@@ -1,6 +1,7 @@
 /**
- * Rejections of S3 and of compatible stores whose status misleads. Ceph's full bucket and AWS's suspended account both get 403, as wrong
- * credentials do. The codes are those of the vendors' documentation and sources. They were not provoked on the real services.
+ * Explains the errors of S3 and compatible stores whose HTTP status is misleading. For example, a full bucket in Ceph and a suspended AWS
+ * account both return 403, as wrong credentials do. The error codes are taken from the vendors' documentation and source code. They were
+ * not reproduced on the real services.
  */
 import type { StoreTroubleCode } from "../troubles.ts";
 
@@ -11,7 +12,7 @@ export interface S3Cause {
 
 const CONTINUES = "Writes are retried and continue without a restart.";
 
-/** The first whose pattern matches "CODE: MESSAGE" applies. */
+/** The known causes of errors. The first entry whose pattern matches "CODE: MESSAGE" applies. */
 const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remedy: string])[] = [
   [
     /^(?:QuotaExceeded|XMinioAdminBucketQuotaExceeded):/,
@@ -67,7 +68,7 @@ const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remed
   ],
 ];
 
-/** `said` is "CODE: MESSAGE". */
+/** Returns the known cause of an S3 error, or undefined if there is none. `said` has the form "CODE: MESSAGE". */
 export function tryFindS3Cause(said: string): S3Cause | undefined {
   const found = CAUSES.find(([pattern]) => pattern.test(said));
   return found && { code: found[1], remedy: found[2] };

@@ -1,9 +1,9 @@
 /**
- * Which checksum S3's requests carry: a CRC32C, or with `checksum=md5` an MD5, for stores that reject or ignore the former.
+ * Chooses the checksum of S3 requests. It is CRC32C, or MD5 with the URL option `checksum=md5`, for stores that reject or ignore CRC32C.
  *
- * With MD5, a whole read is verified against its ETag. Nothing promises that an ETag is the object's MD5, and a wrong guess would make the
- * object unreadable. So ETags count only after the store has answered each write of this process with one that is, and never for an
- * object that is encrypted or has several parts.
+ * With MD5, a read of a whole object is verified against its ETag. An ETag need not be the object's MD5, and a wrong assumption would make
+ * the object unreadable. So ETags are trusted only if this process has written objects, and each write returned the MD5 as its ETag. They
+ * are never trusted for an encrypted or multipart object.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Checksum, MD5, makeCrc32cChecksum } from "../http/checksums.ts";
@@ -20,7 +20,7 @@ export interface ObjectMarks {
 export class S3Checksums {
   readonly kind: Checksum;
   readonly isMd5: boolean;
-  /** Undefined: nothing was written yet. */
+  /** Whether every write of this process has returned the object's MD5 as its ETag. It is undefined before the first write. */
   #areEtagsMd5: boolean | undefined;
 
   constructor(isMd5: boolean, crc32c: Crc32c) {
@@ -28,7 +28,7 @@ export class S3Checksums {
     this.kind = isMd5 ? MD5 : makeCrc32cChecksum(crc32c);
   }
 
-  /** For PutObject. */
+  /** Returns the field of the PutObject input that carries the checksum. */
   toInput(sum: string): { ContentMD5: string } | { ChecksumCRC32C: string } {
     return this.isMd5 ? { ContentMD5: sum } : { ChecksumCRC32C: sum };
   }
@@ -40,7 +40,7 @@ export class S3Checksums {
   /** Returns the checksum that a whole read must have, or undefined if it cannot be verified. */
   findExpected({ checksum, etag, encryption }: ObjectMarks): string | undefined {
     if (this.isMd5) return this.#areEtagsMd5 === true && encryption === undefined ? toMd5(etag) : undefined;
-    // "-N" marks a checksum over the checksums of N parts.
+    // A value that ends with "-N" is a checksum over the checksums of N parts. It cannot be compared with the object's bytes.
     return checksum?.includes("-") === true ? undefined : checksum;
   }
 }

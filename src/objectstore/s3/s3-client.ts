@@ -1,7 +1,9 @@
 /**
- * The AWS SDK's client as Weir uses it. It does not retry (`retrying-store.ts` does), and it sends nothing that stores beside Amazon's or
- * proxies in between are known to reject: no `Expect`, no trailing checksums, and `Content-MD5` with DeleteObjects, which many of them
- * require and the SDK replaced by checksums of its own. A directory bucket gets the SDK's checksum.
+ * Configures the AWS SDK's S3 client. The client does not retry, because `retrying-store.ts` does.
+ *
+ * It avoids what some S3-compatible stores and proxies reject, so it sends no `Expect` header and no trailing checksums. DeleteObjects
+ * carries `Content-MD5` instead of the SDK's newer checksum, because many stores require it. Only a directory bucket gets the SDK's
+ * checksum.
  */
 import { createHash } from "node:crypto";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
@@ -15,7 +17,7 @@ import type { S3Sessions } from "./s3-sessions.ts";
 import { recallAuthorities } from "./s3-trust.ts";
 
 export interface S3Place {
-  /** undefined: as the AWS default chain says; "us-east-1" when there is an endpoint. */
+  /** The bucket's region. The default is "us-east-1" if there is an endpoint, and otherwise the region of the AWS default chain. */
   readonly region: string | undefined;
   readonly endpoint: string | undefined;
   readonly pathStyle: boolean;
@@ -35,7 +37,10 @@ interface BuiltRequest {
   readonly body?: string | Uint8Array;
 }
 
-/** Runs the chain again for each call. Only if it fails, its last answer is used for as long as that is valid. */
+/**
+ * Returns a function that gets credentials: `given`, or else those of the AWS default chain. Each call runs the chain again. If the chain
+ * fails, the previous credentials are used for as long as they are valid.
+ */
 export function askChain(
   given?: Credentials,
   access: S3Access = {},
@@ -43,13 +48,13 @@ export function askChain(
 ): (context: unknown) => Promise<Credentials> {
   if (given !== undefined) return () => Promise.resolve(given);
   const ca = recallAuthorities(access);
-  // The client for STS inherits the handler of S3's client. Those for SSO do not.
+  // The SDK's STS client inherits the S3 client's HTTP handler, which trusts `ca`. The SSO clients do not, so they get such a handler here.
   const trust = ca === undefined ? {} : { clientConfig: { requestHandler: new S3HttpHandler(ca) } };
   const { profile } = access;
   const init = { ignoreCache: true, ...trust };
   return async (context) => {
     try {
-      // The chain would take the machine's identity in the place of a mistyped profile.
+      // A named profile is read directly, because the default chain would fall back to the machine's identity if the name is mistyped.
       const provider =
         profile === undefined ? defaultProvider(init) : (await import("@aws-sdk/credential-provider-ini")).fromIni({ ...init, profile });
       access.credentials = await provider(context as Parameters<typeof provider>[0]);
@@ -61,11 +66,11 @@ export function askChain(
 }
 
 export interface ClientOptions {
-  /** True: no request has a header of S3's newer checksums. */
+  /** Whether checksums are MD5. No request then has one of S3's newer `x-amz-checksum-*` headers. */
   readonly isMd5?: boolean;
-  /** Called for each request. Its result is called for the response, also for a rejection. */
+  /** Called when a request is sent. The function that it returns is called when the response arrives, even an error response. */
   readonly onSent?: () => (facts: AnswerFacts) => void;
-  /** For a directory bucket. Without them, each request is signed with the ordinary credentials. */
+  /** The sessions of a directory bucket (S3 Express One Zone). Without them, each request is signed with the ordinary credentials. */
   readonly sessions?: S3Sessions | undefined;
 }
 
@@ -104,7 +109,7 @@ export function makeS3Client(
       if (context.commandName === "DeleteObjectsCommand" && context.s3ExpressIdentity === undefined) replaceChecksumByMd5(request);
       return next(args);
     },
-    // After the SDK's own checksums, before the signature.
+    // This middleware runs after the SDK has added its own checksums, and before it signs the request.
     { step: "build", name: "weirHeaders", priority: "low" },
   );
   client.middlewareStack.add(
@@ -134,13 +139,15 @@ export function makeS3Client(
   return client;
 }
 
-/** For a client that has built a request, and so knows its region. */
+/** Saves the client's region in `access`, so that later clients need not look it up. The client must have built a request already. */
 async function noteRegion(client: S3Client, access: S3Access): Promise<void> {
   const region = await client.config.region().catch(() => undefined);
   if (region !== undefined) access.region = region;
 }
 
-/** The SDK asks for a session twice for each request: whether there is one, and then which. */
+/**
+ * Makes the SDK use Weir's own S3 Express sessions. For each request, the SDK first asks whether there is a session, and then asks for it.
+ */
 function useSessions(sessions: S3Sessions): S3ClientConfig {
   return {
     disableS3ExpressSessionAuth: async () => (await sessions.provide()) === undefined,

@@ -20,8 +20,9 @@ export interface SessionRequest {
 }
 
 /**
- * Returns undefined if the server at a configured endpoint has no sessions, and takes the ordinary credentials. Rejects with a Trouble, so
- * that the request that needed the session cannot mistake the response for its own.
+ * Creates an S3 Express session. Returns undefined if a custom endpoint does not support sessions, so the ordinary credentials must be
+ * used. Rejects with a Trouble instead of the SDK's error, so that the request that needed the session cannot mistake the error for its
+ * own.
  */
 export async function createSession({ place, description, credentials, clock }: SessionRequest): Promise<Session | undefined> {
   let serverMs: number | undefined;

@@ -1,4 +1,7 @@
-/** What S3's requests are signed with. `http/renewed-credentials.ts` renews it, because the SDK keeps what has no expiry for ever. */
+/**
+ * The credentials that sign S3 requests. `http/renewed-credentials.ts` renews them, because the SDK would cache credentials without an
+ * expiry for ever.
+ */
 export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;

@@ -1,8 +1,8 @@
 /**
- * S3's errors, translated once into troubles. `http/failures.ts` has what holds for every server.
+ * Translates S3 errors into Troubles. The rules that apply to all clouds are in `http/failures.ts`.
  *
- * A 4xx is a mistake that waiting does not correct, with exceptions that are known by name: a body that came too slowly, a clock,
- * credentials that ended.
+ * A 4xx status normally means a mistake that waiting does not correct. The exceptions are recognized by their error code, such as a body
+ * that arrived too slowly, a wrong clock or expired credentials.
  */
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -20,9 +20,9 @@ import { tryFindS3Cause } from "./s3-causes.ts";
 import { UNTRUSTED_STORE_REMEDY } from "./s3-trust.ts";
 
 export interface S3Failure extends CallFailure {
-  /** As configured; undefined when the default chain decides. */
+  /** The configured region, or undefined if the AWS default chain decides. */
   readonly region?: string | undefined;
-  /** As in `ClientOptions`. */
+  /** Whether the store is configured to use MD5 checksums instead of CRC32C. */
   readonly isMd5?: boolean;
 }
 
@@ -62,7 +62,7 @@ const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, S
   ["IncompleteBody", "store-unavailable"],
 ]);
 
-/** What S3 answers to a request in another region than the bucket's. */
+/** The error codes that S3 returns when a request is sent to another region than the bucket's. */
 const ELSEWHERE: ReadonlySet<string> = new Set([
   "PermanentRedirect",
   "TemporaryRedirect",
@@ -70,7 +70,7 @@ const ELSEWHERE: ReadonlySet<string> = new Set([
   "IllegalLocationConstraintException",
 ]);
 
-/** Rejections of the credentials themselves, not of what they may do. */
+/** The error codes which mean that the credentials are invalid or expired, as opposed to lacking a permission. */
 const CREDENTIALS_REFUSED: ReadonlySet<string> = new Set([
   "ExpiredToken",
   "ExpiredTokenException",
@@ -90,10 +90,12 @@ export function classifyS3Error(failure: S3Failure): unknown {
     return code === undefined ? error : make(code, failure);
   }
   const name = error instanceof Error ? error.name : "";
-  // Only a response that was read whole says anything; one that broke off in its body is a broken connection, whatever its status.
+  // The status counts only if the whole response was read. A response that broke off in its body is a broken connection, whatever its
+  // status.
   const status = isServiceAnswer(error) ? statusOf(error) : undefined;
   if (name === "Error" && /Region is missing/.test(describeError(error))) return make("store-wrong-region", failure);
-  // When a container's endpoint fails, the SDK drops the reason and tries again with a client that has no TLS.
+  // If the container credentials endpoint fails, the SDK drops the reason and retries with a client that has no TLS. That causes this
+  // message.
   if (/Protocol "https:" not supported/.test(describeError(error))) {
     const said = "the endpoint in AWS_CONTAINER_CREDENTIALS_FULL_URI gave no credentials";
     const remedy = "Check that it is up. If a private certificate authority has signed its certificate, set NODE_EXTRA_CA_CERTS.";
@@ -125,7 +127,10 @@ function mayRefuseCrc32c({ operation, error, isMd5 }: S3Failure, status: number)
   );
 }
 
-/** A direct request that the server rejects goes through the SDK by itself. One that fails in these ways does not. */
+/**
+ * The failures of Weir's own S3 client that do not fall back to the SDK by themselves, as a rejected request does. Their remedy suggests
+ * `sdkOnly`.
+ */
 const DIRECT_FAILURES: ReadonlySet<string> = new Set<StoreTroubleCode>(["store-outcome-unknown", "store-timeout", "store-unavailable"]);
 const DIRECT_REMEDY = `If this goes on, check that the store is up and reachable from here, and run \`weir doctor\`. If only Weir's own S3 client fails, add ${SDK_ONLY}=true to the options of the s3:// URL.`;
 
@@ -138,7 +143,10 @@ export function adviseOnDirectFailure(error: unknown): unknown {
   return new StoreTrouble(error.store, { code, message, remedy: DIRECT_REMEDY, retryable, exitCode, cause });
 }
 
-/** A failure that did not come through the SDK, in the shape of the SDK's errors. One in the body of a success counts as a 500. */
+/**
+ * Converts an error response that Weir's own S3 client has received to an error like those of the SDK. An error in the body of a 2xx
+ * response counts as status 500.
+ */
 export function toServiceError({ status, reason, body }: { status: number; reason: string; body: Uint8Array }): Error {
   const document = Buffer.from(body).toString();
   const read = (element: string) => new RegExp(`<${element}>([^<]{1,1000})</${element}>`).exec(document)?.[1];
@@ -150,7 +158,7 @@ export function toServiceError({ status, reason, body }: { status: number; reaso
   });
 }
 
-/** What a store says of one key in the response to DeleteObjects. */
+/** Converts the error that a DeleteObjects response reports for one key to a Trouble. */
 export function classifyKeyError(code: string, context: StoreTroubleContext): Trouble {
   const cause = tryFindS3Cause(context.detail);
   if (cause !== undefined) return s3Trouble(cause.code, { ...context, remedy: cause.remedy });
@@ -187,12 +195,15 @@ export function areCredentialsRefused(error: unknown): boolean {
   return error instanceof Error && CREDENTIALS_REFUSED.has(error.name);
 }
 
-/** Whether a new session of a directory bucket may help. A session that has ended may also be answered with a plain AccessDenied. */
+/** Returns whether the error may mean that the S3 Express session has expired. That can also appear as a plain AccessDenied. */
 export function isSessionRefused(error: unknown): boolean {
   return areCredentialsRefused(error) || statusOf(error) === 403;
 }
 
-/** What a server answers to a request that it does not implement, or takes for a read of an object without a name. */
+/**
+ * Returns whether the error means that the server does not implement the request. Such a server may also mistake the request for the read
+ * of an object without a name, and return NoSuchKey.
+ */
 export function isUnknownRequest(error: unknown): boolean {
   return error instanceof Error && ["NotImplemented", "MethodNotAllowed", "NoSuchKey"].includes(error.name);
 }
@@ -230,7 +241,7 @@ const REMEDIES: Partial<Record<StoreTroubleCode, string>> = {
     "Give them as the AWS default chain takes them: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, or an instance role.",
 };
 
-/** As `storeTrouble`, with remedies in the words of AWS. */
+/** Creates a store Trouble whose remedy names the credentials and permissions of AWS. */
 export function s3Trouble(code: StoreTroubleCode, context: StoreTroubleContext): Trouble {
   const remedy = context.remedy ?? (code === "store-access-denied" ? adviseOnDenial(context) : REMEDIES[code]);
   return storeTrouble(code, { ...context, remedy });
@@ -255,7 +266,10 @@ const PERMISSIONS: Readonly<Record<string, string>> = {
   list: "s3:ListBucket on the bucket",
 };
 
-/** A proxy's answer has no error document of S3's, and the SDK calls it "Unknown". */
+/**
+ * Describes an error response. A proxy's response has no S3 error document, so the SDK names it "Unknown". Its HTTP reason phrase is used
+ * instead.
+ */
 function describeAnswer(error: unknown): string {
   const reason = (error as { $response?: { reason?: string } }).$response?.reason;
   return error instanceof Error && error.name === "Unknown" && reason ? reason : describeError(error);
@@ -266,7 +280,7 @@ function statusOf(error: unknown): number | undefined {
   return metadata?.httpStatusCode;
 }
 
-/** An error that the SDK made from the server's own error document. */
+/** Returns whether the SDK made this error from a complete error response of the server. */
 function isServiceAnswer(error: unknown): boolean {
   return typeof error === "object" && error !== null && "$fault" in error;
 }

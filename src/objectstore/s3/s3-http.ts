@@ -6,23 +6,23 @@ type SdkRequest = Parameters<FetchHttpHandler["handle"]>[0];
 type SdkOptions = NonNullable<Parameters<FetchHttpHandler["handle"]>[1]>;
 type SdkAnswer = Awaited<ReturnType<FetchHttpHandler["handle"]>>;
 
-/** For `S3Client.send`, which passes it on to the handler. */
+/** The options of `S3Client.send`, which the SDK passes to `S3HttpHandler.handle`. */
 export interface SdkCallOptions {
   readonly abortSignal: AbortSignal;
-  /** Default `sendRequest`. */
+  /** The function that sends the HTTP request. The default is `sendRequest`. */
   readonly send?: Send;
 }
 
 export class S3HttpHandler extends FetchHttpHandler {
   readonly #ca: string | undefined;
 
-  /** As in `SendOptions`. */
+  /** `ca` has the trusted certificate authorities as PEM. By default, those of the runtime are trusted. */
   constructor(ca?: string) {
     super();
     this.#ca = ca;
   }
 
-  /** Rejects with the signal's reason when that comes first. */
+  /** Sends one request of the SDK. Rejects with the signal's reason if the signal aborts before the response arrives. */
   override async handle(request: SdkRequest, options: SdkOptions = {}): Promise<SdkAnswer> {
     const { abortSignal, send = sendRequest } = options as Partial<SdkCallOptions>;
     const { method } = request;

@@ -1,4 +1,4 @@
-/** A bucket's lifecycle rules and versioning, for `weir doctor`. */
+/** Reads the lifecycle rules and the versioning state of an S3 bucket, for `weir doctor`. */
 import {
   GetBucketLifecycleConfigurationCommand,
   GetBucketVersioningCommand,
@@ -20,7 +20,7 @@ export class S3RuleReader implements RuleReader {
   readonly #clock: Clock;
   readonly #credentials: Credentials | undefined;
 
-  /** Without `credentials`, the AWS default chain gives them. */
+  /** Without `credentials`, the AWS default credential chain is used. */
   constructor(bucket: S3Bucket, clock: Clock, credentials?: Credentials) {
     this.#bucket = bucket;
     this.#credentials = credentials;
@@ -62,7 +62,10 @@ export class S3RuleReader implements RuleReader {
   }
 }
 
-/** A deleted WAL object has one version. A rule that spares the newest ones, or that selects by tag or size, may keep it. */
+/**
+ * Returns after how many days the rule removes the noncurrent version of a deleted WAL object, or undefined if it may keep it. Such an
+ * object has only one version. So a rule that spares the newest versions keeps it, and a rule that selects by tag or size may miss it.
+ */
 function findVersionDays({ Filter, NoncurrentVersionExpiration: expiration }: LifecycleRuleOutput): number | undefined {
   const { Tag, Tags = [], ObjectSizeGreaterThan, ObjectSizeLessThan } = { ...Filter, ...Filter?.And };
   const isNarrowed = Tag !== undefined || Tags.length > 0 || (ObjectSizeGreaterThan ?? 0) > 0 || ObjectSizeLessThan !== undefined;
@@ -70,8 +73,8 @@ function findVersionDays({ Filter, NoncurrentVersionExpiration: expiration }: Li
 }
 
 /**
- * Weir reads no noncurrent versions, delete markers or aborted uploads, and its objects have no tags. A GET reads objects of the class
- * GLACIER_IR without delay.
+ * Returns whether a lifecycle rule can delete or archive Weir's objects. Rules for noncurrent versions, delete markers, aborted uploads or
+ * tags cannot, because Weir uses none of these. A transition to GLACIER_IR is harmless, because a GET reads that class without delay.
  */
 function doesHarm({ Filter, Expiration, Transitions = [] }: LifecycleRuleOutput): boolean {
   if (Filter?.Tag !== undefined || (Filter?.And?.Tags ?? []).length > 0) return false;

@@ -35,13 +35,13 @@ export class S3Sessions {
   #askedMs = Number.NEGATIVE_INFINITY;
   #isUnsupported = false;
 
-  /** `create` must end by itself. It resolves with undefined if the server has no sessions. */
+  /** `create` sends CreateSession, and must have its own timeout. It resolves with undefined if the server does not support sessions. */
   constructor(create: () => Promise<Session | undefined>, clock: Clock) {
     this.#create = create;
     this.#clock = clock;
   }
 
-  /** Undefined: the server has no sessions. Rejects with the error of `create`. */
+  /** Returns the session's credentials, or undefined if the server does not support sessions. Rejects if no session can be created. */
   async provide(): Promise<Credentials | undefined> {
     const [held, nowMs] = [this.#held, this.#clock.monotonicMs()];
     if (this.#isUnsupported) {
@@ -54,7 +54,7 @@ export class S3Sessions {
     return held.credentials;
   }
 
-  /** The server has rejected a request. A newer session than that request's is kept. */
+  /** Discards the session with this token, because the server has rejected it. If the session was replaced meanwhile, nothing happens. */
   noteRefused(sessionToken: string): void {
     if (this.#held?.credentials.sessionToken === sessionToken) this.#held = undefined;
   }

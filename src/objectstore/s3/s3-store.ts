@@ -51,16 +51,19 @@ import { S3Sessions } from "./s3-sessions.ts";
 
 export interface S3StoreOptions extends S3Place, StoreCallsOptions, Pick<S3DirectOptions, "onDeclined"> {
   readonly bucket: string;
-  /** undefined: the AWS default chain. */
+  /** Fixed credentials. By default, the AWS default credential chain is used. */
   readonly credentials?: Credentials | undefined;
   readonly crc32c: Crc32c;
-  /** Default CRC32C. */
+  /** The checksum that writes carry. The default is CRC32C. */
   readonly checksum?: "crc32c" | "md5" | undefined;
-  /** As in `ObjectStore`. */
+  /** Whether the store allows only one write a second to a key. */
   readonly limitsKeyWrites?: boolean;
-  /** Default false. True: creates and reads go through `direct/s3-direct.ts` where that works. */
+  /** Whether creates and reads use Weir's own S3 client (`direct/s3-direct.ts`) where that works. The default is false. */
   readonly isDirect?: boolean;
-  /** Default false. True: with `isDirect`, so does `put`, because `fetch` copies a body. */
+  /**
+   * Whether `put` also uses Weir's own S3 client if `isDirect` is set. That avoids the copy of the body that `fetch` makes. The default is
+   * false.
+   */
   readonly isForCopies?: boolean;
 }
 
@@ -172,7 +175,10 @@ export class S3Store extends ServerStore<S3Call> {
     return { bytes, sizeBytes };
   }
 
-  /** Reads one byte. The response to a HEAD has no body, so it could not tell a missing object from a missing bucket. */
+  /**
+   * Gets an object's size and time by reading its first byte. A HEAD response has no body, so it could not tell a missing object from a
+   * missing bucket.
+   */
   protected async readInfo(call: ServerCall): Promise<ObjectInfo | undefined> {
     const found = await this.#getEdge(call, { range: "bytes=0-0", lengthBytes: 1, isBulk: false });
     if (found === undefined) return undefined;
@@ -214,7 +220,8 @@ export class S3Store extends ServerStore<S3Call> {
       this.deletesSingly = false;
       return kept;
     } catch (error) {
-      // Stores without DeleteObjects, or with a lower limit of keys, say so in many ways.
+      // A store may lack DeleteObjects, or allow fewer keys in it. Stores report that in many ways, so any rejection leads to single
+      // deletions.
       if (!(error instanceof Trouble) || error.code !== "store-refused") throw error;
       this.deletesSingly = true;
       return this.deleteEach(keys, options, (key, left) => this.#deleteOne(key, left));
@@ -226,7 +233,10 @@ export class S3Store extends ServerStore<S3Call> {
     await this.call("delete", key, options, ({ signal }) => this.#client.send(command, { abortSignal: signal }));
   }
 
-  /** Throws when an error does not name one of the keys: then nobody knows which of them are gone. */
+  /**
+   * Returns the objects that DeleteObjects failed to delete. Throws if an error names none of the requested keys, because it is then
+   * unknown which objects are gone.
+   */
   #keptOf(asked: ReadonlySet<string>, errors: readonly S3KeyError[]): readonly KeptObject[] {
     const kept: KeptObject[] = [];
     for (const { Key = "", Code = "", Message = "" } of errors) {
@@ -251,7 +261,8 @@ export class S3Store extends ServerStore<S3Call> {
   async #get(call: S3Call, read: DirectRead): Promise<Found | undefined> {
     const { key, signal } = call;
     const { range, into, isBulk } = read;
-    // A whole object may be longer than a direct response. Those that an acknowledgement or the metadata log waits for are short.
+    // A whole object may exceed the direct client's size limit. So that client reads only ranges, and the objects that an acknowledgement
+    // or the metadata log waits for, which are short.
     call.isDirect = this.#direct !== undefined && (range !== undefined || this.calls.isAwaited(signal));
     try {
       const direct = call.isDirect ? await this.#direct?.trySend(key, read, signal) : undefined;
@@ -281,7 +292,7 @@ export class S3Store extends ServerStore<S3Call> {
     });
   }
 
-  /** Each response tells whether the credentials are valid. */
+  /** Runs one store call, and converts its failure to a Trouble. It also records whether the server has accepted the credentials. */
   protected async run<T>(operation: string, key: string, options: CallOptions, act: (call: S3Call) => Promise<T>): Promise<T> {
     const credentials = this.#credentials;
     let { generation } = credentials;

@@ -1,4 +1,7 @@
-/** A private certificate authority for S3, STS and SSO: `AWS_CA_BUNDLE`, as in AWS's other tools. Their SDK for JavaScript ignores it. */
+/**
+ * Supports a private certificate authority for S3, STS and SSO through `AWS_CA_BUNDLE`. AWS's other tools read that variable, but its
+ * JavaScript SDK ignores it.
+ */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { getCACertificates } from "node:tls";
@@ -12,8 +15,8 @@ export const UNTRUSTED_STORE_REMEDY =
   "The check cannot be turned off.";
 
 /**
- * The certificate authorities of the file and those that the runtime trusts anyway, as PEM. Undefined: the variable is not set. Throws
- * Trouble "tls-bad-certificate".
+ * Returns the certificate authorities in the file `AWS_CA_BUNDLE` and those that the runtime trusts anyway, as PEM. Returns undefined if
+ * the variable is not set. Throws the Trouble "tls-bad-certificate" if the file cannot be used.
  */
 export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE): string | undefined {
   if (path === undefined || path === "") return undefined;
@@ -37,7 +40,10 @@ export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE
   return [...new Set([...certificates, ...known])].join("\n");
 }
 
-/** As `readAwsAuthorities`. A file that can no longer be used is replaced by what it held before. */
+/**
+ * Reads the certificate authorities of `AWS_CA_BUNDLE`, and saves them in `access`. If the file can no longer be used, it returns the saved
+ * ones.
+ */
 export function recallAuthorities(access: S3Access, path?: string): string | undefined {
   try {
     access.authorities = readAwsAuthorities(path);

@@ -1,7 +1,8 @@
 /**
- * Credentials from STS that only read one folder of a bucket. They have what both the role and the session policy allow.
+ * Gets temporary credentials from STS that can only read one folder of a bucket. They allow only what both the role and the session policy
+ * allow.
  *
- * A store with an endpoint outside AWS is its own STS, as MinIO and Ceph are. `AWS_ENDPOINT_URL_STS` names another one.
+ * For a store outside AWS, such as MinIO or Ceph, the STS request goes to the store's own endpoint. `AWS_ENDPOINT_URL_STS` overrides that.
  */
 import { AssumeRoleCommand, STSClient } from "@aws-sdk/client-sts";
 import type { Clock } from "../../base/clock.ts";
@@ -61,7 +62,7 @@ export async function vendS3Credentials(
       lifetimeMs: Math.min(1_000 * LIFETIME_SECONDS, endMs - clock.latestWallMs()),
     };
   } catch (error) {
-    // The response to a wrong signature repeats the request's headers, with the session token, after its first line.
+    // Only the first line is kept. In the error for a wrong signature, the other lines repeat the request's headers with the session token.
     const said = escapeControls(describeError(error).split("\n")[0]!.slice(0, 400));
     throw new Trouble({
       code: "table-credentials-unavailable",
@@ -75,7 +76,9 @@ export async function vendS3Credentials(
   }
 }
 
-/** `partition` is the second part of an ARN, such as "aws-cn". */
+/**
+ * Returns the IAM session policy that allows reading and listing one folder. `partition` is the second part of an ARN, such as "aws-cn".
+ */
 export function printReadPolicy(partition: string, bucket: string, folder: string, isAws: boolean): string {
   const bucketArn = `arn:${partition.startsWith("aws") ? partition : "aws"}:s3:::${bucket}`;
   // These three characters are escaped, because they begin a wildcard or a variable in a policy.

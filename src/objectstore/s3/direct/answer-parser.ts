@@ -1,10 +1,10 @@
 /**
- * Reads one HTTP/1.1 response (RFC 9112) from the chunks of a connection, in bounded memory.
+ * Parses one HTTP/1.1 response (RFC 9112) from the chunks of a connection, in bounded memory.
  *
- * Invariant: a response is returned only when its end is certain. Whatever could be read in two ways is an error.
+ * Invariant: a response is returned only when its end is certain. An ambiguous response is an error.
  *
- * Headers are read by plain loops. Between two answers the processor's caches go cold, and then regular expressions, `split` and a Map
- * cost several times as much.
+ * Headers are parsed with plain loops. The CPU caches go cold between two responses, and then regular expressions, `split` and a Map cost
+ * several times as much.
  */
 
 import type { ObjectMarks } from "../s3-checksums.ts";
@@ -59,7 +59,7 @@ export class AnswerParser {
   /** What remains of the body or of the present chunk. */
   #leftBytes = 0;
 
-  /** `into` receives the body of a success that announces exactly its length. */
+  /** The buffer `into` receives the body if the response is successful, and its Content-Length equals the buffer's length. */
   constructor(maxBodyBytes: number, into?: Uint8Array) {
     this.#maxBodyBytes = maxBodyBytes;
     this.#into = into;
@@ -75,7 +75,10 @@ export class AnswerParser {
     return this.#expected === "nothing" ? this.#finish(this.#isReusable && at === chunk.length) : undefined;
   }
 
-  /** Handles the end of the connection. Only an error response may end in this way, because a truncated body could not be detected. */
+  /**
+   * Called when the server closes the connection. Returns the response if it is an error response without a length, whose body ends with
+   * the connection. A successful response may not end in this way, because a truncated body could not be detected.
+   */
   end(): HttpAnswer | undefined {
     return this.#expected === "close" ? this.#finish(false) : undefined;
   }
@@ -197,7 +200,7 @@ export class AnswerParser {
   }
 }
 
-/** Ignores the case of `text`. `start` is in lower case. */
+/** Returns whether `text` begins with `start`, ignoring the case of `text`. `start` must be in lower case. */
 function beginsWith(text: string, start: string): boolean {
   if (text.length < start.length) return false;
   for (let index = 0; index < start.length; index++) {
@@ -207,7 +210,7 @@ function beginsWith(text: string, start: string): boolean {
   return true;
 }
 
-/** The values of a repeated header are joined by commas. */
+/** Returns the trimmed value of a header line. If the header is repeated, the value is appended to `earlier` after a comma. */
 function addValue(earlier: string | undefined, line: string, colon: number): string {
   let [start, end] = [colon + 1, line.length];
   while (start < end && line.charCodeAt(start) <= SPACE) start++;

@@ -1,17 +1,23 @@
 /**
- * The connections to one server. A request takes the one that was used last, so that those of a burst expire.
+ * A pool of connections to one server. A request takes the most recently used connection, so that the extra connections of a burst stay
+ * idle and expire.
  *
- * Bounds: the store limits its concurrent requests, and a connection without a request lives for `IDLE_MS`.
+ * The pool is bounded, because the store limits its concurrent requests and an idle connection is closed after `IDLE_MS`.
  */
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import type { JobKind, JobSteps } from "../../../base/jobs.ts";
 import type { HttpAnswer } from "./answer-parser.ts";
 import { type ConnectionOwner, HttpConnection, type HttpRequest, type Server } from "./http-connection.ts";
 
-/** Amazon S3 closes an idle connection after about 20 s. A request that meets the close has an unknown outcome. */
+/**
+ * How long an idle connection is kept. Amazon S3 closes one after about 20 s, and a request that is sent at that moment has an unknown
+ * outcome.
+ */
 const IDLE_MS = 15_000;
 const SWEEP_EVERY_MS = 5_000;
-/** When a request has waited this long, the connections that have had no response since it began may be dead too. */
+/**
+ * If a request has waited this long, the connections that have been idle since before it began are closed, because they may be dead too.
+ */
 const SUSPECT_AFTER_MS = 500;
 
 export class ConnectionPool implements JobSteps {
@@ -43,7 +49,10 @@ export class ConnectionPool implements JobSteps {
     this.#clock = clock;
   }
 
-  /** As `HttpConnection.send`. */
+  /**
+   * Sends a request on an idle or new connection. Rejects with NotConnected or the signal's reason. After any other error, the server may
+   * have executed the request.
+   */
   send(request: HttpRequest, signal: AbortSignal): Promise<HttpAnswer> {
     if (signal.aborted) return Promise.reject(signal.reason);
     const nowMs = this.#clock.monotonicMs();
@@ -56,7 +65,10 @@ export class ConnectionPool implements JobSteps {
     return connection.send(request, signal);
   }
 
-  /** Opens a connection unless one is idle for the next `forMs`, so that the next request waits for no handshake. */
+  /**
+   * Opens a connection in advance, so that the next request waits for no handshake. It does nothing if an idle connection will stay open
+   * for the next `forMs`.
+   */
   keepSpare(forMs = 0): void {
     const newest = this.#idle.at(-1);
     if (newest !== undefined && this.#clock.monotonicMs() + forMs < newest.sinceMs + IDLE_MS) return;
@@ -85,7 +97,10 @@ export class ConnectionPool implements JobSteps {
   }
 }
 
-/** A pool for bulk requests. Its sockets encrypt on the job thread, and send the caller's bytes without a copy. */
+/**
+ * The job that runs a connection pool for large requests. Its sockets encrypt on the job thread, and send the caller's bytes without a
+ * copy.
+ */
 export const CONNECTIONS_JOB: JobKind<Server, ConnectionPool, { readonly clock: Clock }> = {
   name: "connections",
   begin: (server, { clock }) => new ConnectionPool(server, clock),

@@ -12,22 +12,22 @@ import { AnswerParser, BadAnswer, type HttpAnswer } from "./answer-parser.ts";
 import { noteSocket } from "./socket-note.ts";
 
 export interface Server {
-  /** An IPv6 address has no brackets. */
+  /** The server's host name or IP address. An IPv6 address has no brackets. */
   readonly hostname: string;
   readonly port: number;
   readonly isSecure: boolean;
-  /** As in `ClientTls`. */
+  /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca: string | undefined;
 }
 
 export interface HttpRequest {
-  /** Up to and including the empty line. */
+  /** The request line and the headers, including the empty line that ends them. */
   readonly head: string;
   readonly body?: Uint8Array | undefined;
   readonly maxAnswerBytes: number;
-  /** As in `AnswerParser`. */
+  /** The buffer that receives the body of a successful response, if the body has exactly its length. */
   readonly into?: Uint8Array | undefined;
-  /** For `socket-note.ts`. */
+  /** The array in which the connection records its socket, so that the event loop can watch the transfer's progress (`socket-note.ts`). */
   readonly socket?: Uint8Array;
 }
 
@@ -36,7 +36,7 @@ export interface ConnectionOwner {
    * Called when the connection is ready for a request: after its handshake, unless a request is already waiting, and after each response.
    */
   onIdle(connection: HttpConnection): void;
-  /** Called once. */
+  /** Called once, when the connection is closed for any reason. */
   onClosed(connection: HttpConnection): void;
 }
 
@@ -64,11 +64,11 @@ const ABANDONED_MS = 1_000;
  * need new memory.
  */
 const FREED_CHUNK_BYTES = 16 * 1024;
-/** A small request is copied here, so that it needs one system call. */
+/** A scratch buffer in which the headers and the body of a small request are joined, so that one system call sends both. */
 const joined = Buffer.allocUnsafeSlow(64 * 1024);
 
 export class HttpConnection {
-  /** When it was opened, got its request, or became idle. */
+  /** The monotonic time of the connection's last change: it was opened, got a request, or became idle. */
   sinceMs: number;
   readonly #clock: Clock;
   readonly #owner: ConnectionOwner;
@@ -139,7 +139,7 @@ export class HttpConnection {
     return promise;
   }
 
-  /** A request that is under way fails with `cause`. What the kernel has not sent yet is dropped. */
+  /** Closes the connection, and drops the bytes that the kernel has not sent yet. An in-flight request fails with `cause`. */
   close(cause: unknown = new Error("the connection was closed before the response was complete")): void {
     if (this.#state === "closed") return;
     const error = this.#state === "connecting" ? new NotConnected("no connection to the store", { cause }) : cause;
@@ -208,7 +208,7 @@ export class HttpConnection {
   }
 
   #read(chunk: Buffer): void {
-    // Some servers send a 408 before they close an idle connection.
+    // Bytes that arrive without a request end the connection. Some servers send a 408 before they close an idle connection.
     if (this.#exchange === undefined || this.#state !== "open") {
       this.close();
       return;

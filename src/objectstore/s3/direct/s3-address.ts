@@ -1,4 +1,4 @@
-/** Where the SDK would send a request, and for which region and service it would sign. No request is made to find that out. */
+/** Finds the URL to which the AWS SDK would send a request, and the region and service for which it would sign. No request is sent. */
 import { PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import type { SigningScope } from "./s3-signer.ts";
 
@@ -7,7 +7,7 @@ export interface S3Address extends SigningScope {
   readonly url: URL;
   /** The value of the Host header. */
   readonly host: string;
-  /** Up to the key, with the store's prefix. */
+  /** The part of the URL's path before an object's key. It includes the store's prefix. */
   readonly path: string;
 }
 
@@ -24,7 +24,8 @@ const KEY = "address";
 const SCOPE = /^AWS4-HMAC-SHA256 Credential=[^,]*\/\d{8}\/([^/,]+)\/([^/,]+)\/aws4_request,/;
 
 /**
- * Returns undefined if the SDK does something that `s3-signer.ts` cannot. Rejects like a request if no region or no credentials are found.
+ * Lets the SDK build and sign a dummy PUT, and extracts the address from it. Returns undefined if `s3-signer.ts` could not sign such a
+ * request. Rejects if no region or no credentials are found.
  */
 export async function findAddress(client: S3Client, bucket: string, keyPrefix: string): Promise<S3Address | undefined> {
   const command = new PutObjectCommand({ Bucket: bucket, Key: keyPrefix + KEY, Body: new Uint8Array(0), ChecksumCRC32C: "AAAAAA==" });

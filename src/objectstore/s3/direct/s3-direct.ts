@@ -37,13 +37,13 @@ export interface S3DirectOptions extends ClientOptions {
   readonly bucket: string;
   /** What the store puts before each key. */
   readonly keyPrefix: string;
-  /** As in `ClientTls`. */
+  /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca: string | undefined;
   readonly clock: Clock;
-  /** True: a connection is kept ready beside those in use. */
+  /** Returns whether a spare connection should be kept open in addition to those in use. */
   readonly wantsSpare: () => boolean;
   readonly bulk: BulkRequests | undefined;
-  /** As in `StoreCalls`. */
+  /** Returns the progress tracker of the store call that has this abort signal. */
   readonly getProgress?: (signal: AbortSignal) => Progress | undefined;
   /**
    * Called with the failure when requests begin to go through the SDK. The argument is undefined if nothing has failed, as behind a proxy.
@@ -64,10 +64,10 @@ export interface DirectRead extends ObjectRead {
 
 interface DirectWrite {
   readonly body: Uint8Array;
-  /** The CRC32C or the MD5, as S3 takes it. */
+  /** The CRC32C or the MD5 of the body, in base64. */
   readonly checksum: string;
   readonly isBulk: boolean;
-  /** If this is false, the request has `If-None-Match: *`. A failure is handled alike in both cases. */
+  /** Whether the PUT may replace an existing object. Otherwise it has `If-None-Match: *`. Failures are handled alike in both cases. */
   readonly replaces: boolean;
 }
 
@@ -77,7 +77,9 @@ const MAX_ERROR_BYTES = 64 * 1024;
 /** How long requests go through the SDK after a rejection. A rejection may be transient, for example with expired credentials. */
 const REFUSED_FOR_MS = 60_000;
 const UNREACHABLE_FOR_MS = 10_000;
-/** These statuses do not suggest that anything is wrong with the direct client's request. */
+/**
+ * The 4xx statuses that are thrown to the caller. They do not suggest a fault of the direct client, so they cause no fallback to the SDK.
+ */
 const ORDINARY_FAILURES: ReadonlySet<number> = new Set([408, 409, 412, 416, 429]);
 /** Matches keys that need no escaping in a URL. */
 const PLAIN_KEY = /^[\w./-]+$/;
@@ -94,7 +96,9 @@ export class S3Direct {
     this.#options = options;
   }
 
-  /** Has a connection ready for the next `forMs`. Rejects as `findAddress` does. */
+  /**
+   * Opens a spare connection if one is wanted and no idle connection will last for `forMs`. Rejects if no region or credentials are found.
+   */
   async warmUp(forMs: number): Promise<void> {
     const route = this.#isDeclining() ? undefined : await this.#findRoute();
     if (this.#options.wantsSpare() && !this.#isDeclining()) route?.pool.keepSpare(forMs);
@@ -114,12 +118,13 @@ export class S3Direct {
     const route = this.#route ?? (await this.#findRoute());
     if (route === undefined) return undefined;
     const session = sessions && (await sessions.provide());
-    // A renewal must begin in the SDK, which tells the chain its region and its handler.
+    // Credentials that need renewal are requested through the SDK, because it passes its region and its HTTP handler to the credential
+    // chain.
     const credentials = session ?? this.#options.credentials.tryGetFresh() ?? (await client.config.credentials());
     if (this.#isDeclining() || !this.#fitsHeaders(credentials)) return undefined;
     const isCreate = body !== undefined;
     const [method, path, wantsChecksum] = [isCreate ? "PUT" : "GET", route.path + key, !isCreate && range === undefined && !isMd5];
-    // The SDK corrects a wrong clock by the server's Date.
+    // `systemClockOffset` is the SDK's correction of a wrong local clock, taken from the server's Date header.
     const wallMs = clock.wallMs() + client.config.systemClockOffset;
     const unsigned = {
       method,
@@ -171,7 +176,7 @@ export class S3Direct {
     if (status < 300 && !(isCreate && body.length > 0 && Buffer.from(body).includes("<Error"))) return answer;
     const error = toServiceError(answer);
     if (status < 300 || status >= 500 || ORDINARY_FAILURES.has(status) || (!isCreate && error.name === "NoSuchKey")) throw error;
-    // The SDK sends this request with a new session, which the next one can use here.
+    // The S3 Express session has expired. The SDK repeats this request with a new session, which later direct requests can use too.
     if (sessionToken !== undefined && error.name === "ExpiredToken") this.#options.sessions?.noteRefused(sessionToken);
     else {
       this.#declineFor(REFUSED_FOR_MS);
@@ -188,7 +193,7 @@ export class S3Direct {
     this.#declinesUntilMs = Math.max(this.#declinesUntilMs, this.#options.clock.monotonicMs() + ms);
   }
 
-  /** A line break in a credentials file must not become a header. */
+  /** Returns whether the credentials are safe in an HTTP header. A line break from a credentials file could otherwise inject a header. */
   #fitsHeaders(credentials: Credentials): boolean {
     if (credentials === this.#checkedCredentials) return true;
     if (!HEADER_VALUE.test(credentials.accessKeyId + (credentials.sessionToken ?? ""))) return false;
@@ -201,7 +206,10 @@ export class S3Direct {
     return Number.isNaN(this.#date.ms) ? undefined : this.#date.ms;
   }
 
-  /** Concurrent requests do not share one lookup, because a lookup that waits for credentials may never end. */
+  /**
+   * Finds the bucket's address and creates the connection pools. Returns undefined if requests must use the SDK. Concurrent requests do not
+   * share one lookup, because a lookup that waits for credentials may never end.
+   */
   async #findRoute(): Promise<Route | undefined> {
     const { client, bucket, keyPrefix, ca, clock, bulk } = this.#options;
     const address = this.#route ?? (await findAddress(client, bucket, keyPrefix));

@@ -14,17 +14,17 @@ export interface SigningScope {
 export interface UnsignedRequest {
   readonly method: string;
   readonly host: string;
-  /** As it is sent, with its escapes. */
+  /** The URL's path as it is sent, with its percent-encoding. */
   readonly path: string;
   /** The value of `x-amz-checksum-crc32c`. */
   readonly checksum?: string | undefined;
   /** The value of `Content-MD5`. */
   readonly md5?: string | undefined;
-  /** True: `If-None-Match: *`. */
+  /** Whether the request has `If-None-Match: *`. */
   readonly isCreate?: boolean;
   /** The value of `Range`. */
   readonly range?: string | undefined;
-  /** True: the response should have the object's checksum. */
+  /** Whether to ask the server for the object's checksum in the response. */
   readonly wantsChecksum?: boolean;
 }
 
@@ -36,7 +36,7 @@ const DIGEST_BYTES = 32;
 export class S3Signer {
   readonly #scope: SigningScope;
   #second = Number.NaN;
-  /** "20260131T235959Z" */
+  /** The current second in the format of `x-amz-date`, such as "20260131T235959Z". */
   #time = "";
   #key: SigningKey | undefined;
 
@@ -44,7 +44,10 @@ export class S3Signer {
     this.#scope = scope;
   }
 
-  /** The signed headers and `authorization`, each line with its CRLF. `isSession`: the credentials come from CreateSession. */
+  /**
+   * Returns the signed headers and `authorization` as lines that end with CRLF. `isSession` is true if the credentials come from
+   * CreateSession.
+   */
   sign(request: UnsignedRequest, credentials: Credentials, isSession: boolean, wallMs: number): string {
     const { method, host, path, checksum, md5, isCreate, range, wantsChecksum } = request;
     const time = this.#formatTime(wallMs);
@@ -57,7 +60,7 @@ export class S3Signer {
       canonical += `${name}:${value}\n`;
       lines += `${name}: ${value}\r\n`;
     };
-    // In the order of their names.
+    // The headers are added in the order of their names, as the signature requires.
     if (isCreate === true) add("if-none-match", "*");
     if (range !== undefined) add("range", range);
     if (checksum !== undefined) add("x-amz-checksum-crc32c", checksum);
@@ -86,7 +89,9 @@ export class S3Signer {
   }
 }
 
-/** HMAC-SHA256 (RFC 2104) with pads that are made once. Two plain hashes cost half as much as an Hmac object. */
+/**
+ * Computes HMAC-SHA256 (RFC 2104) with inner and outer pads that are computed once. Two plain hashes cost half as much as an Hmac object.
+ */
 class SigningKey {
   readonly secret: string;
   readonly day: string;
@@ -109,7 +114,7 @@ class SigningKey {
     }
   }
 
-  /** Returns hexadecimal digits. */
+  /** Returns the signature of a canonical request, in hexadecimal. */
   sign(time: string, canonicalRequest: string): string {
     this.#inner.write(this.#toText(time, canonicalRequest), BLOCK_BYTES, "latin1");
     Bun.SHA256.hash(this.#inner, this.#innerDigest);

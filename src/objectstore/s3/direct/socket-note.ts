@@ -1,7 +1,9 @@
 /**
- * Lets the event loop see the bytes of a request move, on whichever thread its connection is. The connection notes its socket in an array
- * of the request, and the event loop asks the kernel. Layout: the descriptor as int32, or 0; at 8, the socket's bytes until then as
- * float64.
+ * Lets the event loop watch the progress of a request whose connection may be on another thread. The connection records its socket in a
+ * small array that belongs to the request. The event loop then asks the kernel how many bytes that socket has transferred.
+ *
+ * At offset 0, the array has the file descriptor as int32, or 0 if there is none yet. At offset 8, it has the number of bytes that the
+ * socket had transferred before this request, as float64.
  */
 
 import { descriptorOf } from "../../../base/socket-connection.ts";
