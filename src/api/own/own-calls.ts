@@ -16,6 +16,7 @@ import { FORMAT_SERVICE } from "./format-report.ts";
 import { GAPS_SERVICE } from "./gaps-report.ts";
 import { GROUP_HISTORY_SERVICE } from "./group-history.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE, TRANSACTION_OUTCOME_SERVICE } from "./lag-report.ts";
+import { LAST_COMMITS_SERVICE } from "./last-commits.ts";
 import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnHandler, OwnService } from "./own-service.ts";
 import { PROFILE_SERVICE } from "./profile-request.ts";
@@ -53,6 +54,7 @@ export const OWN_SERVICES: readonly OwnService<ApiServices, any, object>[] = [
   GAPS_SERVICE,
   RESTORE_SERVICE,
   GROUP_HISTORY_SERVICE,
+  LAST_COMMITS_SERVICE,
 ];
 
 export function createOwnHandlers(services: ApiServices): readonly OwnHandler[] {

@@ -2,7 +2,7 @@
 
 import { countRecords, GAP_STEP, type Gap } from "../../base/collections/offset-gaps.ts";
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
-import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
+import { checked, EMPTY, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { HistoryFindingFields } from "./history-findings.ts";
 
 /** The age from which an open transaction is reported as a finding. It is the producers' default transaction timeout. */
@@ -142,8 +142,7 @@ interface StalledRecord extends WaitingRecord {
 export type GroupFindingFields = {
   readonly group: string;
   readonly clients?: readonly GroupClientFields[];
-} & /** `restarts` members have joined and left, one after the other, while records waited. */
-(
+} /** `restarts` members have joined and left, one after the other, while records waited. */ & (
   | ({ readonly kind: "rebalancing"; readonly restarts: number } & StalledRecord)
   /** Without `cause`, the fetches are not known. */
   | ({ readonly kind: "stuck"; readonly cause?: StuckCause } & StalledRecord)
@@ -189,6 +188,15 @@ export const GROUP_LAG_CALL = ownCall<LagRequest, { readonly groups: readonly Gr
   checked(({ groups, hasPartitions }) => ({ groups: pickStrings(groups), hasPartitions: hasPartitions === true })),
   json(),
 );
+
+/** A group that has offsets and no members. */
+export interface LastCommitFields {
+  readonly group: string;
+  readonly committedAtMs: number;
+}
+
+/** Each broker reports those of its groups without members that have committed last, the latest first. It measures no lag for that. */
+export const LAST_COMMITS_CALL = ownCall<null, { readonly groups: readonly LastCommitFields[] }>(10_149, EMPTY, json());
 
 /** Each broker reports the partitions that it leads. If `topics` is null, it reports those of all topics. */
 export const OPEN_TRANSACTIONS_CALL = ownCall<

@@ -1,13 +1,12 @@
 /** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers and partitions, and not on the groups. */
 
 import { collectInSlices, filterInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
-import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
+import { Trouble } from "../../../base/trouble.ts";
 import { type GroupErrors, readGroupErrors } from "../../../client/admin/groups/group-errors.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
-import { hasMembers, rankGroup, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
+import { rankGroup, readLastCommits, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
 import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../../../client/admin/groups/group-view.ts";
-import { readGroupLags } from "../../../client/admin/groups/lag-causes.ts";
 import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
 import { startListing } from "../../../client/start-listing.ts";
@@ -63,27 +62,24 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
 const countErrors = ({ listing, topics, subscribed }: Entry, errors: GroupErrors): number | null =>
   errors.count(listing.groupId, new Set([...topics, ...subscribed]));
 
-/** It reads the members and offsets only of the groups that may have errors. Of a group without members, it reads the last commit. */
+/** It reads the members and offsets only of the groups that may have errors. */
 async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors, onMissing: OnMissing): Promise<void> {
   const { kafka, services } = scope;
   const slices = startListing(services);
   const suspects = await filterInSlices(slices, entries, ({ listing }) => errors.mayHave(listing.groupId));
-  const [warned] = await Promise.all([readWarnedGroups(kafka), fill(scope, suspects, onMissing)]);
+  const coordinators = (await groupInSlices(slices, entries, ({ listing }) => listing.coordinator)).keys();
+  const [warned, commits] = await Promise.all([
+    readWarnedGroups(kafka),
+    readLastCommits(kafka, coordinators),
+    fill(scope, suspects, onMissing),
+  ]);
   const failing = new Set(suspects.filter((entry) => countErrors(entry, errors)));
   const nowMs = services.clock.wallMs();
-  const work = [...(await groupInSlices(slices, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
-    const empty = await filterInSlices(slices, own, ({ listing }) => !hasMembers(listing.groupState));
-    const lags = await kafka
-      .broker(nodeId)
-      .then((coordinator) => readGroupLags(coordinator, idsOf(empty)))
-      .catch(ignoreTrouble);
-    await forEachInSlices(slices, own, (entry) => {
-      const { groupId, groupState: state } = entry.listing;
-      const committedAtMs = lags?.get(groupId)?.committedAtMs ?? null;
-      entry.rank = rankGroup({ state, committedAtMs, isTroubled: failing.has(entry) || warned.has(groupId) }, nowMs);
-    });
+  await forEachInSlices(slices, entries, (entry) => {
+    const { groupId, groupState: state } = entry.listing;
+    const isTroubled = failing.has(entry) || warned.has(groupId);
+    entry.rank = rankGroup({ state, isTroubled, committedAtMs: commits.get(groupId) ?? null }, nowMs);
   });
-  await Promise.all(work);
 }
 
 export const typeOf = ({ groupType }: Listing): GroupType => groupType.toLowerCase() as GroupType;

@@ -46,7 +46,7 @@ test("an operator sees all applications, an administrator those of its tenant, a
     ordinary: ["shopper"],
   });
   expect(await ask(OPERATOR)).toMatchObject({ forgottenCount: 7 });
-  expect(await ask("User:shop.alice")).toMatchObject({ forgottenCount: 0 });
+  expect(await ask("User:shop.alice")).toMatchObject({ forgottenCount: 0, isRestricted: true });
 });
 
 test("a name that the asker may not describe is in no field and no text, and the filter does not find it", async () => {
@@ -54,7 +54,9 @@ test("a name that the asker may not describe is in no field and no text, and the
     ["shop.own", "bank.secret"].map((name) => makeClientError({ [field]: name, reason: `about ${name}`, remedy: `change ${name}` })),
   );
   const topics = [makeClientTopic("shop.own"), makeClientTopic("bank.secret")];
-  const { ask, listIds } = await startWith(() => [makeApplication({ principal: "User:shop.bob", topics, errors })]);
+  const { ask, listIds } = await startWith(() => [
+    makeApplication({ principal: "User:shop.bob", topics, errors, createdTopics: ["bank.secret"] }),
+  ]);
   const answer = await ask("User:shop.alice");
   expect(JSON.stringify(answer)).not.toContain("secret");
   expect(answer.applications[0]!.errors.filter(({ remedy }) => remedy === "change shop.own")).toHaveLength(3);

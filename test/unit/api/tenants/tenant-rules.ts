@@ -8,7 +8,7 @@ import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { GAPS_CALL } from "../../../../src/protocol/lag/gaps-call.ts";
 import { GROUP_HISTORY_CALL } from "../../../../src/protocol/lag/group-history.ts";
-import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
+import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, LAST_COMMITS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
 import { PROFILE_CALL } from "../../../../src/protocol/profile-call.ts";
@@ -91,11 +91,18 @@ export const CALL_RULES = [
   ]),
   ofCall("lag", GROUP_LAG_CALL, "filtered", (_topic, group) => [{ groups: [group], hasPartitions: true }]),
   ofCall("history of a group", GROUP_HISTORY_CALL, "filtered", (_topic, group) => [{ group }]),
+  ofCall("last commits", LAST_COMMITS_CALL, "filtered", () => [null]),
   ofCall("gaps", GAPS_CALL, "filtered", (_topic, _group, topicId) => [{ topicId, partitions: [0] }]),
   ofCall("findings of lag", LAG_FINDINGS_CALL, "filtered", (topic, group) => [{}, { topic }, { group }]),
   ofCall("open transactions", OPEN_TRANSACTIONS_CALL, "filtered", (topic) => [{ topics: null }, { topics: [topic] }]),
   ofCall("outcome of a transaction", TRANSACTION_OUTCOME_CALL, "filtered", (topic) => [{ topic, partition: 0, firstOffset: 0 }]),
-  ofCall("clients", CLIENTS_CALL, "filtered", (topic) => [{}, { topic }, { isFailing: true }, { principal: "User:bank.app" }]),
+  ofCall("clients", CLIENTS_CALL, "filtered", (topic) => [
+    {},
+    { topic },
+    { isFailing: true },
+    { trends: "all" },
+    { principal: "User:bank.app" },
+  ]),
   ofCall("findings of clients", CLIENT_FINDINGS_CALL, "filtered", (topic) => [
     { candidates: {} },
     { candidates: { topic } },

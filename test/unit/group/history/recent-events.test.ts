@@ -5,6 +5,7 @@ import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { heartbeatApi, newHeartbeatRequest } from "../../../../src/protocol/messages/heartbeat.ts";
 import { commit, crash, fetchOffset, joinAndSync, makeHarness } from "../../api/groups-harness.ts";
 import { ManualClock, settle } from "../../support/manual-clock.ts";
+import { World } from "../shard-world.ts";
 
 test("all events of an hour are counted, a few are kept, and the groups are bounded", async () => {
   const clock = new ManualClock();
@@ -35,6 +36,22 @@ test("a commit below the last one is recorded with its sender, and is not record
   expect(await fetchOffset(next)).toBe(4n);
   await commit(next, 5n, { memberId, generationIdOrMemberEpoch: generation });
   expect(next.services.groups.history.read("g", 0).rewinds).toEqual({ steps: [], latest: [] });
+});
+
+test("a transaction sets an offset back only when it commits", async () => {
+  const world = new World(Number.POSITIVE_INFINITY);
+  await world.h.shard.load();
+  world.commit("g", "t0", 0, 10n, undefined);
+  for (const [offset, isCommit] of [
+    [2n, false],
+    [3n, true],
+  ] as const) {
+    world.commitInTransaction("g", "t0", 0, offset, 900);
+    await settle();
+    world.endTransaction(900, isCommit);
+    await settle();
+  }
+  expect(world.h.shard.history.read("g", 0).rewinds?.latest).toMatchObject([{ from: "10", to: "3", by: "transaction" }]);
 });
 
 test("static members that replace each other are recorded, also if their heartbeats have no instance id", async () => {

@@ -35,16 +35,16 @@ test("without all reports, a group is not known to have no errors", () => {
   expect([errors.count("billing", new Set()), errors.count("audit", new Set())]).toEqual([1, null]);
 });
 
-test("troubled and running groups come before abandoned ones, and a group that only commits is running", () => {
+test("troubled and running groups come before abandoned ones, also before those that have just ended", () => {
   const nowMs = 1e12;
   const ranks = [
     { state: "Stable", isTroubled: true, committedAtMs: null },
     { state: "Empty", isTroubled: true, committedAtMs: 0 },
-    { state: "Empty", isTroubled: false, committedAtMs: nowMs - 60_000 },
+    { state: "Stable", isTroubled: false, committedAtMs: 0 },
+    { state: "Empty", isTroubled: false, committedAtMs: nowMs - 1_000 },
     { state: "Empty", isTroubled: false, committedAtMs: nowMs - 3_600_000 },
     { state: "Empty", isTroubled: false, committedAtMs: nowMs - 7_200_000 },
     { state: "Empty", isTroubled: false, committedAtMs: null },
   ].map((status) => rankGroup(status, nowMs));
   expect(ranks).toEqual([...new Set(ranks)].sort((left, right) => left - right));
-  expect(rankGroup({ state: "Stable", isTroubled: false, committedAtMs: 0 }, nowMs)).toBe(ranks[2]!);
 });

@@ -1,0 +1,34 @@
+/** Reports when groups without members last committed. A list can then order thousands of abandoned groups without measuring their lag. */
+import { collectInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
+import { LAST_COMMITS_CALL, type LastCommitFields } from "../../protocol/lag/lag-report.ts";
+import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+import { getVisibility, type OwnService, startReport } from "./own-service.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clock" | "groups">;
+
+export const LAST_COMMITS_MAX = 1_000;
+
+export const LAST_COMMITS_SERVICE: OwnService<Services, null, { readonly groups: readonly LastCommitFields[] }> = {
+  call: LAST_COMMITS_CALL,
+  permission: "per-resource",
+  isBare: true,
+  async answer(services, _request, context) {
+    const [slices, isVisible] = [startReport(services), getVisibility(services, context)];
+    const found: LastCommitFields[][] = [];
+    for (const shard of [...services.groups.listShards()].filter(({ loaded }) => loaded !== undefined)) {
+      const own = await collectInSlices(slices, [...shard.groups()], ({ groupId, state }) => {
+        if (state !== "Empty" || !isAllowed(services, context, PERMISSIONS[60].group, groupId, true)) return undefined;
+        let committedAtMs = -1;
+        for (const [topic, partitions] of shard.offsets.ofGroup(groupId)) {
+          if (!isVisible(topic)) continue;
+          for (const { commitTimestampMs } of partitions.values()) committedAtMs = Math.max(committedAtMs, commitTimestampMs);
+        }
+        return committedAtMs < 0 ? undefined : { group: groupId, committedAtMs };
+      });
+      found.push(own);
+    }
+    const sorted = await sortInSlices(slices, found.flat(), (left, right) => right.committedAtMs - left.committedAtMs);
+    return { groups: sorted.slice(0, LAST_COMMITS_MAX) };
+  },
+};
