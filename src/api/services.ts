@@ -9,6 +9,7 @@ import type { Profiler } from "../base/work/profiler.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import type { FetchInterval } from "../flow/fetch-interval.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import type { LagSampler } from "../group/lag/lag-sampler.ts";
@@ -72,6 +73,7 @@ export interface ApiServices {
   readonly logger: Logger;
   readonly logLevel: LiveLogLevel;
   readonly metrics: Metrics;
+  readonly clientState: ClientState;
 
   // The cluster.
   readonly metadata: ClusterMetadata;

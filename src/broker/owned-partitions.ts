@@ -9,6 +9,7 @@ import type { LiveConfig } from "../config/live-config.ts";
 import { findBatchSizeWarning } from "../config/topics/batch-limit.ts";
 import { changesSides, getWalKind } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import type { StatedVolumeLimits } from "../flow/volume/volume-budget.ts";
 import { getCutMsPerRange } from "../metadata/crowding.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -111,12 +112,13 @@ export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "wasKnow
   /** The part of the store that is this cluster's. */
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;
+  readonly clientState?: ClientState;
   /** The default is true. If it is false, the process only evacuates the WAL, and somebody is waiting for its uploads. */
   readonly hasClients?: boolean;
 }
 
 export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
-  const { config, world, nodeId, metadata, clusterStore, opened, hasClients = true } = step;
+  const { config, world, nodeId, metadata, clusterStore, opened, clientState, hasClients = true } = step;
   const { wal, recovered, damage } = opened;
   const ranges = metadata.committedRanges;
   const ownership = new Ownership({ metadata, nodeId });
@@ -145,7 +147,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     yieldsTo: isYielding(config) ? world.processor : undefined,
   });
   const topicRules = new TopicRulesCache(config);
-  const partitions = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges });
+  const partitions = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, clientState });
   const handOver = new HandOver({ ...world, partitions, storage, metadata });
   return { wal, storage, ownership, topicRules, partitions, handOver };
 }

@@ -60,6 +60,7 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     credentials,
     tokens,
     quotas,
+    clientState: inputs.clientState,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
     applications,

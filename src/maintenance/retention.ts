@@ -13,7 +13,7 @@
  * back into the metadata afterwards.
  *
  * Ranges above the newest checkpoint hold producer state that is stored nowhere else. They are released only once producers of that age
- * have expired anyway.
+ * have expired anyway. A record may have an old timestamp while its producer still retries, so the release also waits for ten minutes.
  */
 
 import { assert } from "../base/assert.ts";
@@ -24,6 +24,7 @@ import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
+import { getRetryMs } from "../partition/producers/idle-producers.ts";
 import type { RecordHold } from "../partition/record-hold.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { CommittedRange, CommittedRangesPort } from "../storage/ports.ts";
@@ -149,9 +150,17 @@ function showTime(timeMs: number): string {
   return Number.isNaN(date.getTime()) ? String(timeMs) : date.toISOString();
 }
 
+interface WaitingRelease {
+  readonly stream: StreamId;
+  readonly endOffset: number;
+  readonly sinceMs: number;
+}
+
 export class Retention {
   readonly #options: RetentionOptions;
   readonly #tasks: PeriodicTasks;
+  /** The releases of producer state that wait, since a monotonic time. */
+  readonly #waitingReleases = new Map<StreamKey, WaitingRelease>();
 
   constructor(options: RetentionOptions) {
     this.#options = options;
@@ -169,6 +178,7 @@ export class Retention {
   /** One pass over the partitions that this broker owns. What fails is tried again by the next pass. */
   async run(): Promise<void> {
     const { metadata, clock, logger } = this.#options;
+    this.#forgetNeedlessWaits();
     const starts: LogStart[] = [];
     const trims: TopicTrim[] = [];
     const pages = await this.#readFrontPages();
@@ -335,7 +345,8 @@ export class Retention {
     const limit = hold?.covers(topic) === true ? (findings.limits.get(key) ?? 0) : undefined;
     const offset = findRetainedStart(ranges, view.logStartOffset, this.#getRules(topic, limit), nowMs);
     noteTimes(trim, ranges, view.logStartOffset, offset, nowMs);
-    const releaseBelow = findExpiredEnd(ranges, offset, config.getNumber("producer.id.expiration.ms"), nowMs);
+    const expiredEnd = findExpiredEnd(ranges, offset, config.getNumber("producer.id.expiration.ms"), nowMs);
+    const releaseBelow = this.#delayRelease({ topicId, partition }, expiredEnd);
     assert(offset >= view.logStartOffset && releaseBelow <= offset, "retention releases only what lies below the log start", offset);
     if (offset > view.logStartOffset) {
       assert(offset <= listed.at(-1)!.endOffset, "retention never drops the tail", offset);
@@ -343,5 +354,26 @@ export class Retention {
       assert(findCopy(this.#options.metadata.image, topicId) === undefined, "only its source moves the start of a copy", topic.name);
     } else if (releaseBelow < first.endOffset) return undefined;
     return { topicId, partition, leaderEpoch: view.leaderEpoch, offset, releaseBelow };
+  }
+
+  /** Returns up to where ranges may be released now. Those above the checkpoint must have been expired for as long as producers retry. */
+  #delayRelease(stream: StreamId, expiredEnd: number): number {
+    const { ranges, config, clock } = this.#options;
+    const [stateEnd, retryMs] = [ranges.getStateEnd(stream), getRetryMs(config)];
+    if (expiredEnd <= stateEnd || retryMs === 0) return expiredEnd;
+    const [key, nowMs] = [streamKey(stream), clock.monotonicMs()];
+    const waiting = this.#waitingReleases.getOrInsert(key, { stream, endOffset: expiredEnd, sinceMs: nowMs });
+    if (nowMs - waiting.sinceMs < retryMs) return stateEnd;
+    this.#waitingReleases.delete(key);
+    return Math.min(waiting.endOffset, expiredEnd);
+  }
+
+  #forgetNeedlessWaits(): void {
+    const { ranges, ownership } = this.#options;
+    for (const [key, { stream, endOffset }] of this.#waitingReleases) {
+      const isOwned = ownership.leaderEpochOf(stream.topicId, stream.partition) !== undefined;
+      const keptStart = isOwned ? (ranges.getRanges(stream)[0]?.baseOffset ?? endOffset) : endOffset;
+      if (keptStart >= endOffset) this.#waitingReleases.delete(key);
+    }
   }
 }

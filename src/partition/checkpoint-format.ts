@@ -21,19 +21,14 @@
  * can read it. A reader rejects another magic, a version that it does not know, and a wrong checksum. No field is a 32-bit delta of an
  * offset (case M5).
  */
+import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { nonRetryable, type Trouble } from "../base/trouble.ts";
 import { viewOf } from "../protocol/big-endian.ts";
 import { readInt64, writeInt64 } from "./batch/batch-layout.ts";
 import type { LeaderEpochStart } from "./leader-epochs.ts";
-import {
-  DUPLICATE_WINDOW,
-  listBatches,
-  NO_OFFSET,
-  type ProducerEntry,
-  type ProducerSnapshot,
-  type RememberedBatch,
-} from "./producer-state.ts";
+import { NO_OFFSET, type ProducerSnapshot } from "./producer-state.ts";
+import type { RememberedBatch } from "./producers/producer-table.ts";
 import type { AbortedTransaction } from "./transaction-state.ts";
 
 const MAGIC = 0x5750434b;
@@ -54,21 +49,19 @@ export interface PartitionCheckpoint {
   readonly aborted: readonly AbortedTransaction[];
 }
 
-export interface CheckpointInput {
-  readonly endOffset: number;
-  readonly leaderEpochs: readonly LeaderEpochStart[];
-  readonly producers: Iterable<ProducerEntry>;
-  readonly aborted: readonly AbortedTransaction[];
+/** A checkpoint whose producers need not exist as objects all at once. They can be iterated several times. */
+export interface CheckpointInput extends Omit<PartitionCheckpoint, "producers"> {
+  readonly producers: Iterable<ProducerSnapshot>;
 }
 
-/** Returns an upper bound for a checkpoint's size. It assumes transactions, and the maximum number of batches for every producer. */
-export function checkpointBytesAtMost(epochCount: number, producerCount: number, abortedCount: number): number {
-  const producerBytes = PRODUCER_BYTES + PRODUCER_TRANSACTION_BYTES + DUPLICATE_WINDOW * BATCH_BYTES;
-  return HEADER_BYTES + 4 + CRC_BYTES + epochCount * EPOCH_BYTES + producerCount * producerBytes + abortedCount * ABORTED_BYTES;
+/** Returns an upper bound for a checkpoint's size. It assumes transactions. */
+export function checkpointBytesAtMost(epochCount: number, producerCount: number, batchCount: number, abortedCount: number): number {
+  const producerBytes = producerCount * (PRODUCER_BYTES + PRODUCER_TRANSACTION_BYTES) + batchCount * BATCH_BYTES;
+  return HEADER_BYTES + 4 + CRC_BYTES + epochCount * EPOCH_BYTES + producerBytes + abortedCount * ABORTED_BYTES;
 }
 
-function hasTransactions(entry: ProducerEntry): boolean {
-  return entry.coordinatorEpoch !== -1 || entry.transactionFirstOffset !== NO_OFFSET || entry.count === 0;
+function hasTransactions(entry: ProducerSnapshot): boolean {
+  return entry.coordinatorEpoch !== -1 || entry.transactionFirstOffset !== NO_OFFSET || entry.batches.length === 0;
 }
 
 /**
@@ -79,19 +72,24 @@ const scratch = new Uint8Array(4096);
 const scratchView = viewOf(scratch);
 
 export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8Array {
-  const { leaderEpochs, aborted } = input;
-  const entries = [...input.producers];
-  const isPlain = aborted.length === 0 && !entries.some(hasTransactions);
-  const batches = entries.reduce((sum, entry) => sum + entry.count, 0);
-  const common = HEADER_BYTES + leaderEpochs.length * EPOCH_BYTES + entries.length * PRODUCER_BYTES + batches * BATCH_BYTES + CRC_BYTES;
-  const length = isPlain ? common : common + 4 + entries.length * PRODUCER_TRANSACTION_BYTES + aborted.length * ABORTED_BYTES;
+  const { leaderEpochs, producers, aborted } = input;
+  let isPlain = aborted.length === 0;
+  let producerCount = 0;
+  let batchCount = 0;
+  for (const entry of producers) {
+    isPlain &&= !hasTransactions(entry);
+    producerCount += 1;
+    batchCount += entry.batches.length;
+  }
+  const atMost = checkpointBytesAtMost(leaderEpochs.length, producerCount, batchCount, aborted.length);
+  const length = isPlain ? atMost - 4 - producerCount * PRODUCER_TRANSACTION_BYTES : atMost;
   const bytes = length <= scratch.length ? scratch : new Uint8Array(length);
   const view = bytes === scratch ? scratchView : viewOf(bytes);
   view.setUint32(0, MAGIC);
   view.setUint16(4, isPlain ? PLAIN_VERSION : TRANSACTIONS_VERSION);
   writeInt64(view, 8, input.endOffset);
   view.setUint32(16, leaderEpochs.length);
-  view.setUint32(20, entries.length);
+  view.setUint32(20, producerCount);
   let at = HEADER_BYTES;
   if (!isPlain) {
     view.setUint32(at, aborted.length);
@@ -102,16 +100,17 @@ export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8A
     writeInt64(view, at + 4, startOffset);
     at += EPOCH_BYTES;
   }
-  for (const entry of entries) at = encodeProducer(view, at, entry, isPlain);
+  for (const entry of producers) at = encodeProducer(view, at, entry, isPlain);
   if (!isPlain) for (const transaction of aborted) at = encodeAborted(view, at, transaction);
+  assert(at === length - CRC_BYTES, "both passes over the producers have seen the same ones", at, length);
   view.setUint32(at, crc32c(bytes, 0, at));
   return bytes === scratch ? scratch.slice(0, length) : bytes;
 }
 
-function encodeProducer(view: DataView, start: number, entry: ProducerEntry, isPlain: boolean): number {
+function encodeProducer(view: DataView, start: number, entry: ProducerSnapshot, isPlain: boolean): number {
   writeInt64(view, start, entry.producerId);
   view.setInt16(start + 8, entry.epoch);
-  view.setUint16(start + 10, entry.count);
+  view.setUint16(start + 10, entry.batches.length);
   writeInt64(view, start + 12, entry.lastUsedMs);
   let at = start + PRODUCER_BYTES;
   if (!isPlain) {
@@ -120,7 +119,7 @@ function encodeProducer(view: DataView, start: number, entry: ProducerEntry, isP
     writeInt64(view, at + 12, entry.lastTimestampMs);
     at += PRODUCER_TRANSACTION_BYTES;
   }
-  for (const batch of listBatches(entry)) {
+  for (const batch of entry.batches) {
     view.setInt32(at, batch.firstSequence);
     view.setInt32(at + 4, batch.lastSequence);
     writeInt64(view, at + 8, batch.lastOffset);
@@ -146,6 +145,12 @@ function damaged(what: string): Trouble {
 
 /** Throws Trouble "partition-checkpoint-damaged". */
 export function decodeCheckpoint(bytes: Uint8Array, crc32c: Crc32c): PartitionCheckpoint {
+  const checkpoint = viewCheckpoint(bytes, crc32c);
+  return { ...checkpoint, producers: [...checkpoint.producers] };
+}
+
+/** As `decodeCheckpoint`, but a producer is decoded when an iteration reaches it. `bytes` must not change until then. */
+export function viewCheckpoint(bytes: Uint8Array, crc32c: Crc32c): CheckpointInput {
   if (bytes.length < HEADER_BYTES + CRC_BYTES) throw damaged(`only ${bytes.length} bytes`);
   const view = viewOf(bytes);
   if (view.getUint32(0) !== MAGIC) throw damaged("another magic number");
@@ -162,12 +167,16 @@ export function decodeCheckpoint(bytes: Uint8Array, crc32c: Crc32c): PartitionCh
     leaderEpochs.push({ epoch: view.getInt32(at), startOffset: readInt64(view, at + 4) });
     at += EPOCH_BYTES;
   }
-  const producers: ProducerSnapshot[] = [];
-  for (let left = view.getUint32(20); left > 0; left--) {
-    const producer = decodeProducer(view, at, isPlain);
-    producers.push(producer);
-    at += PRODUCER_BYTES + (isPlain ? 0 : PRODUCER_TRANSACTION_BYTES) + producer.batches.length * BATCH_BYTES;
-  }
+  const producersAt = at;
+  const skipProducer = (start: number): number =>
+    start + PRODUCER_BYTES + (isPlain ? 0 : PRODUCER_TRANSACTION_BYTES) + view.getUint16(start + 10) * BATCH_BYTES;
+  for (let left = view.getUint32(20); left > 0; left--) at = skipProducer(at);
+  const producersEnd = at;
+  const producers = {
+    *[Symbol.iterator]() {
+      for (let start = producersAt; start < producersEnd; start = skipProducer(start)) yield decodeProducer(view, start, isPlain);
+    },
+  };
   const aborted: AbortedTransaction[] = [];
   for (let left = isPlain ? 0 : view.getUint32(HEADER_BYTES); left > 0; left--) {
     aborted.push({

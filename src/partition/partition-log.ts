@@ -15,13 +15,14 @@
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Trouble } from "../base/trouble.ts";
+import type { StateOwner } from "../flow/state/state-owners.ts";
 import { getInt64Number, viewOf } from "../protocol/big-endian.ts";
 import { BASE_TIMESTAMP_AT, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
 import { addToSequence, patchOffsetAndEpoch, type StoredBatch, toEntryTime } from "./batch/batch-layout.ts";
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { chooseMarkerTime, makeMarker, readMarker } from "./batch/control-batch.ts";
-import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
+import { type CheckpointInput, checkpointBytesAtMost, encodeCheckpoint } from "./checkpoint-format.ts";
 import { CHECKPOINT_BATCHES, CheckpointSchedule } from "./checkpoint-schedule.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
@@ -29,15 +30,8 @@ import { Flow } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
 import type { PartitionLogOptions } from "./partition-log-options.ts";
-import {
-  getLastOffset,
-  getLastSequence,
-  NO_OFFSET,
-  NO_SEQUENCE,
-  type ProducedBatch,
-  type ProducerEntry,
-  ProducerState,
-} from "./producer-state.ts";
+import { NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerSnapshot, ProducerState } from "./producer-state.ts";
+import type { ProducerMemory } from "./producers/producer-table.ts";
 import { Traffic } from "./traffic.ts";
 import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } from "./transaction-ports.ts";
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
@@ -54,6 +48,8 @@ export type AppendOutcome =
   | { readonly kind: "stale-epoch" }
   /** The transaction is not verified (any more), or the batch is not transactional while one is open. */
   | { readonly kind: "invalid-transaction-state" };
+
+type TimedBatch = ProducedBatch & { readonly maxTimestampMs: number };
 
 const NOT_OWNER = { kind: "not-owner" } as const;
 const STALE_EPOCH = { kind: "stale-epoch" } as const;
@@ -167,12 +163,16 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#producers.knowsSequence(producerId);
   }
 
+  /** Returns whether a batch of this producer would add a producer entry. */
+  isNewProducer(producerId: number): boolean {
+    return producerId >= 0 && this.#producers.getEpoch(producerId) === undefined;
+  }
+
   /** Returns whether the log has this batch of an idempotent producer, or a later one of the same epoch. */
   hasSequenceOf({ producerId, producerEpoch, lastSequence }: Pick<CheckedBatch, "producerId" | "producerEpoch" | "lastSequence">): boolean {
-    const entry = this.#producers.get(producerId);
-    if (entry?.epoch !== producerEpoch || getLastSequence(entry) === NO_SEQUENCE) return false;
+    const known = this.#producers.getLastSequence(producerId, producerEpoch);
     // Sequences wrap at 2^31.
-    return ((getLastSequence(entry) - lastSequence) & 0x7fffffff) < 2 ** 30;
+    return known !== NO_SEQUENCE && ((known - lastSequence) & 0x7fffffff) < 2 ** 30;
   }
 
   isDuplicate(batch: CheckedBatch): boolean {
@@ -213,7 +213,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    * producer state of the batches in between is unknown, so all producers are forgotten, as in Kafka. The replay finds open transactions
    * again if they have records at or above `replayStart`.
    */
-  restoreCheckpoint(checkpoint: PartitionCheckpoint, replayStart: number): void {
+  restoreCheckpoint(checkpoint: CheckpointInput, replayStart: number): void {
     for (const { epoch, startOffset } of checkpoint.leaderEpochs) this.#epochs.assign(epoch, startOffset);
     this.#producers.noteGap(findGapEnd(checkpoint.leaderEpochs));
     if (replayStart > checkpoint.endOffset) return;
@@ -256,8 +256,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#noteMarker({ producerId, producerEpoch, ...marker }, batch.baseOffset, maxTimestampMs, nowMs);
   }
 
-  /** `guardEndMs`: see `arrivals.ts`. It counts only if the partition came from another broker. */
-  startServing(guardEndMs: number): void {
+  /** `guardEndMs`: see `arrivals.ts`. It counts only if the partition came from another broker. `memory` is charged until `close`. */
+  startServing(guardEndMs: number, memory?: ProducerMemory): void {
+    this.#producers.chargeTo(memory);
     // After a gap, a producer that is not known may have lost its first batches for good.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
     if (this.leaderEpoch > (this.#epochs.latest ?? 0) && !endsWithGap) this.#guardEndMs = guardEndMs;
@@ -276,8 +277,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    * The synchronous section of a produce. `batch` has passed `validateFramedBatch`; the caller holds a reservation that covers its bytes.
    * The batch is patched in place and copied before the call returns. `guard` is the result of `startVerification`, once the coordinator
    * has verified the transaction. A batch with a producer id and without sequences is a coordinator's (offsets within a transaction).
+   * A new producer's entry is charged to `owner`.
    */
-  append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD): AppendOutcome {
+  append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD, owner?: StateOwner): AppendOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
     if (this.#copy !== undefined) return NOT_OWNER;
     const { producerId } = batch;
@@ -291,7 +293,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#write(batch.bytes, lastOffset, batch.maxTimestampMs, reservation);
     this.flow.countProduced(batch.bytes.length, batch.recordCount);
     this.traffic.noteProducer(nowMs - getInt64Number(batch.bytes, BASE_TIMESTAMP_AT), nowMs - batch.maxTimestampMs);
-    if (producerId >= 0) this.#noteProduced(batch, baseOffset, lastOffset, nowMs);
+    if (producerId >= 0) this.#noteProduced(batch, baseOffset, lastOffset, nowMs, owner);
     return { kind: "appended", baseOffset };
   }
 
@@ -306,19 +308,16 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /** Updates the producer state for a data batch with a producer id at [baseOffset, lastOffset]. */
-  #noteProduced(batch: ProducedBatch & { readonly maxTimestampMs: number }, baseOffset: number, lastOffset: number, nowMs: number): void {
+  #noteProduced(batch: TimedBatch, baseOffset: number, lastOffset: number, nowMs: number, owner?: StateOwner): void {
     const { producerId, producerEpoch, maxTimestampMs } = batch;
     if (batch.baseSequence === NO_SEQUENCE) this.#producers.touch(producerId, producerEpoch, maxTimestampMs, nowMs);
     else {
       const remembered = { firstSequence: batch.baseSequence, lastSequence: batch.lastSequence, lastOffset, maxTimestampMs };
-      if (this.#producers.record(producerId, producerEpoch, remembered, nowMs)) this.#checkpoints.countNewProducer();
+      if (this.#producers.record(producerId, producerEpoch, remembered, nowMs, owner)) this.#checkpoints.countNewProducer();
     }
     if (!batch.isTransactional) return;
     this.#verifications.clear(producerId);
-    const entry = this.#producers.get(producerId);
-    if (entry === undefined || entry.transactionFirstOffset !== NO_OFFSET) return;
-    entry.transactionFirstOffset = baseOffset;
-    this.#transactions.begin(producerId, baseOffset, nowMs);
+    if (this.#producers.beginTransaction(producerId, baseOffset)) this.#transactions.begin(producerId, baseOffset, nowMs);
   }
 
   // --- while the topic is a copy (`copies/log-copy.ts`) ---
@@ -393,9 +392,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   #settle(producerId: number): void {
-    const entry = this.#producers.get(producerId)!;
-    this.#transactions.end(producerId, entry.transactionFirstOffset, this.logEndOffset - 1, false);
-    entry.transactionFirstOffset = NO_OFFSET;
+    this.#transactions.end(producerId, this.#producers.endTransaction(producerId), this.logEndOffset - 1, false);
     this.requireCheckpoint();
     this.onReleased();
   }
@@ -403,16 +400,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   // --- transactions ---
 
   /** Lists the open transactions that began below the fork point `forkedEnd`. No coordinator knows them in this topic. */
-  listOrphans(forkedEnd: number): readonly ProducerEntry[] {
-    return [...this.#producers.entries()].filter(({ transactionFirstOffset: first }) => first !== NO_OFFSET && first < forkedEnd);
+  listOrphans(forkedEnd: number): readonly ProducerSnapshot[] {
+    return this.#producers.listOpen().filter(({ transactionFirstOffset }) => transactionFirstOffset < forkedEnd);
   }
 
   listOpenTransactions(): readonly OpenTransaction[] {
     if (this.#transactions.openCount === 0) return [];
-    const open = [...this.#producers.entries()].filter(({ transactionFirstOffset }) => transactionFirstOffset !== NO_OFFSET);
-    return open.map((entry) => {
+    return this.#producers.listOpen().map((entry) => {
       const { producerId, epoch: producerEpoch, coordinatorEpoch, transactionFirstOffset: firstOffset } = entry;
-      const hasRecordsBehindGap = getLastOffset(entry) - firstOffset >= SKIPPED_OFFSETS;
+      const hasRecordsBehindGap = (entry.batches.at(-1)?.lastOffset ?? NO_OFFSET) - firstOffset >= SKIPPED_OFFSETS;
       return { producerId, producerEpoch, coordinatorEpoch, firstOffset, isAtGap: this.#isOpenAtGap(producerId), hasRecordsBehindGap };
     });
   }
@@ -426,13 +422,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isOpenAtGap(producerId: number): boolean {
     const latestOffset = this.logEndOffset - SKIPPED_OFFSETS;
     if (this.#transactions.firstUnstableOffset > latestOffset) return false;
-    const firstOffset = this.#producers.get(producerId)?.transactionFirstOffset ?? NO_OFFSET;
+    const firstOffset = this.#producers.getTransactionFirstOffset(producerId);
     return firstOffset !== NO_OFFSET && firstOffset <= latestOffset;
   }
 
   /** The coordinator epoch of the producer's newest marker, or -1. */
   getMarkerEpoch(producerId: number): number {
-    return this.#producers.get(producerId)?.coordinatorEpoch ?? -1;
+    return this.#producers.getCoordinatorEpoch(producerId);
   }
 
   /** Returns whether the producer's transaction is open here. Its batches then need no verification. */
@@ -447,7 +443,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   startVerification(start: VerificationStart, nowMs: number): number | "stale-epoch" | "not-owner" {
     if (!this.#isServing) return "not-owner";
     const { producerId, producerEpoch } = start;
-    if (producerEpoch < (this.#producers.get(producerId)?.epoch ?? producerEpoch)) return "stale-epoch";
+    if (producerEpoch < (this.#producers.getEpoch(producerId) ?? producerEpoch)) return "stale-epoch";
     if (this.hasOpenTransaction(producerId, producerEpoch)) return NO_GUARD;
     return this.#verifications.start(producerId, producerEpoch, start.baseSequence, start.supportsEpochBump, nowMs).guard;
   }
@@ -461,16 +457,17 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     // No transaction of this cluster has records in a copy, and only the source ends the others.
     if (this.#copy !== undefined) return this.isCopy ? { kind: "appended", offset: NO_OFFSET } : NOT_OWNER;
     const { producerId, producerEpoch } = marker;
-    const entry = this.#producers.get(producerId);
+    const knownEpoch = this.#producers.getEpoch(producerId);
+    const firstOffset = knownEpoch === undefined ? undefined : this.#producers.getTransactionFirstOffset(producerId);
     const { onlyFirstOffset, waitsAtGap = onlyFirstOffset === undefined } = marker;
     if (waitsAtGap && this.#isOpenAtGap(producerId)) return NOT_OWNER;
-    if (onlyFirstOffset !== undefined && onlyFirstOffset !== entry?.transactionFirstOffset) return STALE_EPOCH;
-    const lastEpoch = entry?.epoch ?? -1;
+    if (onlyFirstOffset !== undefined && onlyFirstOffset !== firstOffset) return STALE_EPOCH;
+    const lastEpoch = knownEpoch ?? -1;
     if (producerEpoch < lastEpoch) return STALE_EPOCH;
     // The same epoch without an open transaction means that the marker is retried after a crash of its coordinator. It has no effect.
-    const isRepeated = entry?.transactionFirstOffset === NO_OFFSET || producerEpoch === MAX_EPOCH;
+    const isRepeated = firstOffset === NO_OFFSET || producerEpoch === MAX_EPOCH;
     if (marker.transactionVersion >= 2 && producerEpoch === lastEpoch && !isRepeated) return STALE_EPOCH;
-    if (entry !== undefined && entry.coordinatorEpoch > marker.coordinatorEpoch) return COORDINATOR_FENCED;
+    if (knownEpoch !== undefined && this.getMarkerEpoch(producerId) > marker.coordinatorEpoch) return COORDINATOR_FENCED;
     const timestampMs = chooseMarkerTime(marker, nowMs);
     const offset = this.stream.nextOffset;
     this.#write(makeMarker(marker, timestampMs, this.#isLogAppendTime(), this.#crc32c), offset, timestampMs, reservation);
@@ -485,13 +482,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     nowMs: number,
   ): void {
     const { producerId } = marker;
-    const entry = this.#producers.touch(producerId, marker.producerEpoch, timestampMs, nowMs);
-    entry.coordinatorEpoch = marker.coordinatorEpoch;
+    this.#producers.touch(producerId, marker.producerEpoch, timestampMs, nowMs);
     this.#verifications.noteMarker(producerId, marker.producerEpoch);
-    const firstOffset = entry.transactionFirstOffset;
-    if (firstOffset === NO_OFFSET) return;
-    entry.transactionFirstOffset = NO_OFFSET;
-    this.#transactions.end(producerId, firstOffset, offset, !marker.isCommit);
+    const firstOffset = this.#producers.endTransaction(producerId, marker.coordinatorEpoch);
+    if (firstOffset !== NO_OFFSET) this.#transactions.end(producerId, firstOffset, offset, !marker.isCommit);
   }
 
   /** Lists the aborted transactions that may have records in [fromOffset, endOffset), for read_committed consumers. */
@@ -499,8 +493,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#transactions.listAborted(fromOffset, endOffset);
   }
 
-  listProducers(): IterableIterator<ProducerEntry> {
-    return this.#producers.entries();
+  listProducers(): ReturnType<ProducerState["copyEntries"]> {
+    return this.#producers.copyEntries();
   }
 
   /** Tells the waiting fetches how many bytes became readable, after the high watermark has risen. */
@@ -587,12 +581,17 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#transactions.trimTo(purgedEndOffset);
   }
 
-  expireProducers(nowMs: number, expirationMs: number): number {
+  expireProducers(nowMs: number, expirationMs: number, idleMinutes = 0): number {
     this.#verifications.expire(nowMs, expirationMs);
-    return this.#producers.expire(nowMs, expirationMs);
+    return this.#producers.expire(nowMs, expirationMs, idleMinutes);
+  }
+
+  forgetIdleProducers(idleMinutes: number, isChosen: (owner: StateOwner) => boolean): number {
+    return this.#producers.forgetIdle(idleMinutes, isChosen);
   }
 
   close(): void {
+    this.#producers.chargeTo(undefined);
     this.#isServing = false;
     this.#wakeAll();
   }
@@ -604,7 +603,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   takeCheckpoint(force: boolean): Uint8Array | undefined {
     if (!this.#isServing) return undefined;
     const { entries: epochs } = this.#epochs;
-    const sizeBytes = checkpointBytesAtMost(epochs.length, this.#producers.size, this.#transactions.aborted.length);
+    const { size, batchCount } = this.#producers;
+    const sizeBytes = checkpointBytesAtMost(epochs.length, size, batchCount, this.#transactions.aborted.length);
     if (!this.#checkpoints.tryTake(sizeBytes, force)) return undefined;
     return this.encodeState();
   }

@@ -7,9 +7,8 @@
 
 import { assert } from "../base/assert.ts";
 import type { TimerHandle } from "../base/clock.ts";
-import { forEachInSlices } from "../base/collections/in-slices.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
-import { TimeSlices } from "../base/time-slices.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import type { ClusterMetadata, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
@@ -20,7 +19,8 @@ import { LogLoader, type LogSources } from "./opening/log-loader.ts";
 import { RunningOpenings } from "./opening/running-openings.ts";
 import type { Ownership } from "./ownership.ts";
 import { PartitionLog } from "./partition-log.ts";
-import type { ProducerEntry } from "./producer-state.ts";
+import type { ProducerSnapshot } from "./producer-state.ts";
+import { IdleProducers } from "./producers/idle-producers.ts";
 import type { RecordHold } from "./record-hold.ts";
 import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
 
@@ -37,6 +37,8 @@ export interface FrozenPartition {
 
 export interface PartitionRegistryOptions extends PeriodicOptions, LogSources {
   readonly ownership: Ownership;
+  /** Undefined in a process that serves no clients. It neither counts nor forgets producers. */
+  readonly clientState: Pick<ClientState, "budgets"> | undefined;
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange" | "advanceLogStarts">;
 }
 
@@ -70,6 +72,7 @@ export class PartitionRegistry {
   readonly #failureListeners: ((id: StreamId, offset: number | undefined) => void)[] = [];
   readonly #tasks: PeriodicTasks;
   readonly #copies: CopyUpkeep;
+  readonly #producers: IdleProducers | undefined;
   #isClosed = false;
 
   constructor(options: PartitionRegistryOptions) {
@@ -105,10 +108,8 @@ export class PartitionRegistry {
     options.storage.onReleased((streams) => {
       for (const stream of streams) this.#byStream.get(stream)?.onReleased();
     });
-    this.#tasks.every(
-      () => options.config.getNumber("producer.id.expiration.check.interval.ms"),
-      () => this.#expireProducers(),
-    );
+    const budget = options.clientState?.budgets.producers;
+    this.#producers = budget && new IdleProducers({ ...options, budget, listOpen: () => this.listOpen() }, this.#tasks);
   }
 
   /** `listener` runs when a log begins to serve. */
@@ -315,7 +316,7 @@ export class PartitionRegistry {
           return "not-owner";
         }
         this.#copies.prepare(log);
-        log.startServing(this.#arrivals.getGuardEndMs(log));
+        log.startServing(this.#arrivals.getGuardEndMs(log), this.#producers);
         if (room !== undefined) this.#abortOrphans(log, orphans, room);
         this.#follow(log, now);
         this.#add(log);
@@ -339,7 +340,7 @@ export class PartitionRegistry {
   }
 
   /** Aborts the transactions that were open at the fork point. These markers are the first batches of the fork's own. */
-  #abortOrphans(log: PartitionLog, orphans: readonly ProducerEntry[], room: Reservation): void {
+  #abortOrphans(log: PartitionLog, orphans: readonly ProducerSnapshot[], room: Reservation): void {
     for (const { producerId, epoch: producerEpoch, coordinatorEpoch, transactionFirstOffset: onlyFirstOffset } of orphans) {
       const marker = { producerId, producerEpoch, coordinatorEpoch, onlyFirstOffset, isCommit: false, transactionVersion: 0 } as const;
       const { kind } = log.appendMarker(marker, room, this.#options.clock.latestWallMs());
@@ -407,15 +408,6 @@ export class PartitionRegistry {
     // The ring buffer and the WAL may still hold the aborted records, whichever broker has compacted them.
     this.#options.storage.noteCompacted(log, compaction.purgedEndOffset);
     log.forgetAborted(compaction.purgedEndOffset);
-  }
-
-  #expireProducers(): Promise<void> {
-    const { clock, config } = this.#options;
-    const expirationMs = config.getNumber("producer.id.expiration.ms");
-    const nowMs = clock.earliestWallMs();
-    return forEachInSlices(new TimeSlices(clock, "the expiry of producers"), this.listOpen(), (log) =>
-      log.expireProducers(nowMs, expirationMs),
-    );
   }
 }
 

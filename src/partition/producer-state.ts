@@ -8,14 +8,14 @@
  *
  * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the response
  * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka. A producer with an open
- * transaction never expires.
+ * transaction is never forgotten. `producers/idle-producers.ts` decides when the others are, and `producers/producer-table.ts` holds them.
  */
+import type { StateOwner } from "../flow/state/state-owners.ts";
 import { addToSequence } from "./batch/batch-layout.ts";
+import { NO_ROW, type ProducerMemory, ProducerTable, type RememberedBatch } from "./producers/producer-table.ts";
 import { NO_GUARD, type Verification } from "./verification.ts";
 
-/** The number of batches that are remembered for each producer. It equals the most that an idempotent client keeps in flight. */
-export const DUPLICATE_WINDOW = 5;
-/** The maximum number of producers in a partition. Above it, those that have been idle for longest are evicted before they expire. */
+/** The number of producers in a partition above which those that have been idle for longest are forgotten before they expire. */
 export const MAX_PRODUCERS_PER_PARTITION = 50_000;
 export const NO_SEQUENCE = -1;
 /** The epoch of a batch that has a producer id and no epoch. Kafka accepts such batches in any order, while it knows no other epoch. */
@@ -26,33 +26,19 @@ export const NO_OFFSET = -1;
 /** The limit for the sequence numbers that a producer may skip after a gap. It is half of all. A greater distance means an old batch. */
 const MAX_LOST_SEQUENCES = 2 ** 30;
 
-const FIELDS = 4;
-const FIRST_SEQUENCE = 0;
-const LAST_SEQUENCE = 1;
-const LAST_OFFSET = 2;
-const TIMESTAMP = 3;
-
-export interface ProducerEntry {
+/** A copy of a producer's entry, as a checkpoint holds it. */
+export interface ProducerSnapshot {
   readonly producerId: number;
-  epoch: number;
+  readonly epoch: number;
   /** The coordinator epoch of the newest marker, or -1 before the first. */
-  coordinatorEpoch: number;
+  readonly coordinatorEpoch: number;
   /** First offset of the open transaction; NO_OFFSET when none is open. */
-  transactionFirstOffset: number;
-  lastUsedMs: number;
+  readonly transactionFirstOffset: number;
+  readonly lastUsedMs: number;
   /** The max timestamp of the newest batch or marker. DescribeProducers returns it. */
-  lastTimestampMs: number;
-  /** Batches held, 0..5; the newest is at index count - 1. */
-  count: number;
-  /** DUPLICATE_WINDOW rows of first sequence, last sequence, last offset, max timestamp; oldest first. */
-  readonly rows: Float64Array;
-}
-
-export interface RememberedBatch {
-  readonly firstSequence: number;
-  readonly lastSequence: number;
-  readonly lastOffset: number;
-  readonly maxTimestampMs: number;
+  readonly lastTimestampMs: number;
+  /** Up to five batches, oldest first. */
+  readonly batches: readonly RememberedBatch[];
 }
 
 /** A batch that has a producer id. `firstSequence` is NO_SEQUENCE when a coordinator wrote it, not a client. */
@@ -83,24 +69,62 @@ function sequenceDistance(first: number, last: number): number {
 }
 
 export class ProducerState {
-  readonly #entries = new Map<number, ProducerEntry>();
-  readonly #maxProducers: number;
+  readonly #table = new ProducerTable();
   #gapEndOffset = 0;
 
-  constructor(maxProducers: number = MAX_PRODUCERS_PER_PARTITION) {
-    this.#maxProducers = maxProducers;
-  }
-
   get size(): number {
-    return this.#entries.size;
+    return this.#table.size;
   }
 
-  entries(): IterableIterator<ProducerEntry> {
-    return this.#entries.values();
+  /** The number of remembered batches of all producers. */
+  get batchCount(): number {
+    return this.#table.batchCount;
   }
 
-  get(producerId: number): ProducerEntry | undefined {
-    return this.#entries.get(producerId);
+  /** Counts the entries against a broker's budget. Without an argument it ends that. */
+  chargeTo(memory?: ProducerMemory): void {
+    this.#table.chargeTo(memory);
+  }
+
+  /** Each iteration reads the current entries, in order of their creation. It must end before the state changes. */
+  entries(): Iterable<ProducerSnapshot> {
+    return { [Symbol.iterator]: () => iterate(this.#table) };
+  }
+
+  /** Returns the entries as they are now, for a reader that takes several event-loop iterations. */
+  copyEntries(): { readonly length: number; get(index: number): ProducerSnapshot } {
+    const table = this.#table.copy();
+    return { length: table.size, get: (row) => toSnapshot(table, row) };
+  }
+
+  /** Makes an object. The methods below read one field without that. */
+  get(producerId: number): ProducerSnapshot | undefined {
+    const row = this.#table.find(producerId);
+    return row === NO_ROW ? undefined : toSnapshot(this.#table, row);
+  }
+
+  getEpoch(producerId: number): number | undefined {
+    const row = this.#table.find(producerId);
+    return row === NO_ROW ? undefined : this.#table.getEpoch(row);
+  }
+
+  /** Returns the coordinator epoch of the producer's newest marker, or -1. */
+  getCoordinatorEpoch(producerId: number): number {
+    const row = this.#table.find(producerId);
+    return row === NO_ROW ? -1 : this.#table.getCoordinatorEpoch(row);
+  }
+
+  /** Returns NO_OFFSET if the producer has no open transaction. */
+  getTransactionFirstOffset(producerId: number): number {
+    const row = this.#table.find(producerId);
+    return row === NO_ROW ? NO_OFFSET : this.#table.getTransactionFirstOffset(row);
+  }
+
+  /** Returns the last sequence of the producer's last batch under this epoch, or NO_SEQUENCE. */
+  getLastSequence(producerId: number, epoch: number): number {
+    const table = this.#table;
+    const row = table.find(producerId);
+    return row === NO_ROW || table.getEpoch(row) !== epoch || table.countBatches(row) === 0 ? NO_SEQUENCE : table.getLastSequence(row);
   }
 
   /** Batches below `endOffset` may have been lost with a WAL (`offset-gap.ts`). */
@@ -115,25 +139,24 @@ export class ProducerState {
 
   /** Returns whether it is certain which sequence number the producer must send next. */
   knowsSequence(producerId: number): boolean {
-    const entry = this.#entries.get(producerId);
-    return entry !== undefined && !this.#isBeforeGap(entry);
+    const row = this.#table.find(producerId);
+    return row !== NO_ROW && !this.#isBeforeGap(row);
   }
 
-  #isBeforeGap(entry: ProducerEntry): boolean {
-    return entry.count > 0 && getLastOffset(entry) < this.#gapEndOffset;
+  #isBeforeGap(row: number): boolean {
+    return this.#gapEndOffset > 0 && this.#table.countBatches(row) > 0 && this.#table.getLastOffset(row) < this.#gapEndOffset;
   }
 
   /** Returns whether the batch continues after acknowledged batches that were lost. The producer cannot send those again. */
-  #skipsLostBatches(entry: ProducerEntry, { producerEpoch, baseSequence }: ProducedBatch): boolean {
-    if (!this.#isBeforeGap(entry)) return false;
-    const distance = sequenceDistance(getLastSequence(entry), baseSequence);
-    return producerEpoch > entry.epoch || (distance > 0 && distance < MAX_LOST_SEQUENCES);
+  #skipsLostBatches(row: number, { producerEpoch, baseSequence }: ProducedBatch): boolean {
+    if (!this.#isBeforeGap(row)) return false;
+    const distance = sequenceDistance(this.#table.getLastSequence(row), baseSequence);
+    return producerEpoch > this.#table.getEpoch(row) || (distance > 0 && distance < MAX_LOST_SEQUENCES);
   }
 
   /** Returns whether the producer's transaction is open here under this epoch. */
   hasOpenTransaction(producerId: number, epoch: number): boolean {
-    const entry = this.#entries.get(producerId);
-    return entry !== undefined && entry.transactionFirstOffset !== NO_OFFSET && entry.epoch === epoch;
+    return this.getTransactionFirstOffset(producerId) !== NO_OFFSET && this.getEpoch(producerId) === epoch;
   }
 
   /**
@@ -144,176 +167,138 @@ export class ProducerState {
   check(batch: ProducedBatch, guard: number = NO_GUARD, verification?: Verification, mustVerify = true): SequenceVerdict {
     const { producerEpoch: epoch, isTransactional } = batch;
     const isFromClient = batch.baseSequence !== NO_SEQUENCE;
-    const entry = this.#entries.get(batch.producerId);
-    if (entry !== undefined && isFromClient && entry.epoch === epoch) {
-      const duplicate = findDuplicate(entry, batch.baseSequence, batch.lastSequence);
+    const table = this.#table;
+    const row = table.find(batch.producerId);
+    const knownEpoch = row === NO_ROW ? NO_EPOCH : table.getEpoch(row);
+    if (row !== NO_ROW && isFromClient && knownEpoch === epoch && table.mayHaveBatch(row, batch.baseSequence)) {
+      const duplicate = findDuplicate(table.listBatches(row), batch);
       if (duplicate !== undefined) return duplicate;
     }
-    if (epoch < (entry?.epoch ?? NO_EPOCH)) return STALE_EPOCH;
-    if (isTransactional && mustVerify && !this.hasOpenTransaction(batch.producerId, epoch)) {
+    if (epoch < knownEpoch) return STALE_EPOCH;
+    const isOpen = row !== NO_ROW && table.getTransactionFirstOffset(row) !== NO_OFFSET;
+    if (isTransactional && mustVerify && !(isOpen && knownEpoch === epoch)) {
       if (guard === NO_GUARD || verification?.guard !== guard) return INVALID_TRANSACTION_STATE;
     }
-    const predecessor = entry !== undefined && this.#skipsLostBatches(entry, batch) ? undefined : entry;
-    if (isFromClient && !isInSequence(predecessor, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;
-    if (entry !== undefined && entry.transactionFirstOffset !== NO_OFFSET && !isTransactional) return INVALID_TRANSACTION_STATE;
-    return NEXT;
+    const predecessor = row !== NO_ROW && this.#skipsLostBatches(row, batch) ? NO_ROW : row;
+    if (isFromClient && !this.#isInSequence(predecessor, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;
+    return isOpen && !isTransactional ? INVALID_TRANSACTION_STATE : NEXT;
   }
 
-  /** Remembers an appended batch with sequences. True when the producer was not known before. */
-  record(producerId: number, epoch: number, batch: RememberedBatch, nowMs: number): boolean {
-    const isNew = !this.#entries.has(producerId);
-    const entry = this.touch(producerId, epoch, batch.maxTimestampMs, nowMs);
-    if (entry.count === DUPLICATE_WINDOW) {
-      entry.rows.copyWithin(0, FIELDS);
-      entry.count -= 1;
+  /** Follows ProducerAppendInfo.checkSequence. A producer that is known only from a marker begins at 0, as after a new epoch. */
+  #isInSequence(row: number, epoch: number, firstSequence: number, verification: Verification | undefined): boolean {
+    const table = this.#table;
+    const hasBatch = row !== NO_ROW && table.countBatches(row) > 0;
+    if (verification !== undefined) {
+      // KIP-890: with an epoch per transaction each one begins at 0, so nothing else may be a producer's first batch here.
+      if (verification.supportsEpochBump && !hasBatch && firstSequence !== 0) return false;
+      // A lower sequence was seen and not yet appended: this one would overtake it.
+      if (firstSequence > verification.lowestSequence) return false;
     }
-    const at = entry.count * FIELDS;
-    entry.rows[at + FIRST_SEQUENCE] = batch.firstSequence;
-    entry.rows[at + LAST_SEQUENCE] = batch.lastSequence;
-    entry.rows[at + LAST_OFFSET] = batch.lastOffset;
-    entry.rows[at + TIMESTAMP] = batch.maxTimestampMs;
-    entry.count += 1;
-    return isNew;
+    if (row === NO_ROW || table.getEpoch(row) === NO_EPOCH) return true;
+    if (epoch !== table.getEpoch(row) || !hasBatch) return firstSequence === 0;
+    return firstSequence === addToSequence(table.getLastSequence(row), 1);
   }
 
-  /** Notes a write of the producer under this epoch. A new epoch clears the remembered batches. */
-  touch(producerId: number, epoch: number, timestampMs: number, nowMs: number): ProducerEntry {
-    let entry = this.#entries.get(producerId);
-    if (entry === undefined) {
-      if (this.#entries.size >= this.#maxProducers) this.#dropLongestIdle();
-      entry = newProducerEntry(producerId, epoch);
-      this.#entries.set(producerId, entry);
-    }
-    if (entry.epoch !== epoch) {
-      entry.epoch = epoch;
-      entry.count = 0;
-    }
-    entry.lastUsedMs = nowMs;
-    entry.lastTimestampMs = timestampMs;
-    return entry;
+  /** Remembers an appended batch with sequences. True when the producer was not known before. It is then charged to `owner`. */
+  record(producerId: number, epoch: number, batch: RememberedBatch, nowMs: number, owner?: StateOwner): boolean {
+    const { size } = this.#table;
+    this.#table.addBatch(this.#use(producerId, epoch, batch.maxTimestampMs, nowMs, owner), batch);
+    return this.#table.size > size;
+  }
+
+  /** Notes a write of the producer that has no sequences. A new epoch clears the remembered batches. */
+  touch(producerId: number, epoch: number, timestampMs: number, nowMs: number): void {
+    this.#use(producerId, epoch, timestampMs, nowMs);
+  }
+
+  #use(producerId: number, epoch: number, timestampMs: number, nowMs: number, owner?: StateOwner): number {
+    const found = this.#table.find(producerId);
+    const row = found === NO_ROW ? this.#table.add(producerId, epoch, owner) : found;
+    this.#table.noteUse(row, epoch, timestampMs, nowMs);
+    return row;
+  }
+
+  /** Opens a transaction of a known producer, unless one is open. Returns whether it did. */
+  beginTransaction(producerId: number, firstOffset: number): boolean {
+    const row = this.#table.find(producerId);
+    if (this.#table.getTransactionFirstOffset(row) !== NO_OFFSET) return false;
+    this.#table.setTransactionFirstOffset(row, firstOffset);
+    return true;
+  }
+
+  /** Ends the transaction of a known producer. Returns its first offset, or NO_OFFSET if none was open. */
+  endTransaction(producerId: number, coordinatorEpoch = this.getCoordinatorEpoch(producerId)): number {
+    const row = this.#table.find(producerId);
+    const firstOffset = this.#table.getTransactionFirstOffset(row);
+    this.#table.setTransactionFirstOffset(row, NO_OFFSET);
+    this.#table.setCoordinatorEpoch(row, coordinatorEpoch);
+    return firstOffset;
+  }
+
+  /** Lists the producers with an open transaction. */
+  listOpen(): ProducerSnapshot[] {
+    const table = this.#table;
+    const open: ProducerSnapshot[] = [];
+    for (let row = 0; row < table.size; row++) if (table.getTransactionFirstOffset(row) !== NO_OFFSET) open.push(toSnapshot(table, row));
+    return open;
   }
 
   /** Puts back an entry from a checkpoint. */
   restore(snapshot: ProducerSnapshot): void {
-    const entry = newProducerEntry(snapshot.producerId, snapshot.epoch);
-    this.#entries.set(snapshot.producerId, entry);
-    for (const batch of snapshot.batches) this.record(snapshot.producerId, snapshot.epoch, batch, snapshot.lastUsedMs);
-    entry.lastUsedMs = snapshot.lastUsedMs;
-    entry.lastTimestampMs = snapshot.lastTimestampMs;
-    entry.coordinatorEpoch = snapshot.coordinatorEpoch;
-    entry.transactionFirstOffset = snapshot.transactionFirstOffset;
+    const table = this.#table;
+    const row = this.#use(snapshot.producerId, snapshot.epoch, snapshot.lastTimestampMs, snapshot.lastUsedMs);
+    table.clearBatches(row);
+    for (const batch of snapshot.batches) table.addBatch(row, batch);
+    table.setCoordinatorEpoch(row, snapshot.coordinatorEpoch);
+    table.setTransactionFirstOffset(row, snapshot.transactionFirstOffset);
   }
 
   /** Resets the state at a fork point. Only producers with an open transaction are kept, without their batches. */
   leaveSource(): void {
-    for (const entry of this.#entries.values()) {
-      if (entry.transactionFirstOffset === NO_OFFSET) this.#entries.delete(entry.producerId);
-      entry.count = 0;
-      entry.coordinatorEpoch = -1;
+    const table = this.#table;
+    this.#forget(() => true);
+    for (let row = 0; row < table.size; row++) {
+      table.clearBatches(row);
+      table.setCoordinatorEpoch(row, -1);
     }
   }
 
-  /** Removes the producers that have been idle for `expirationMs` or longer, and returns their number. */
-  expire(nowMs: number, expirationMs: number): number {
-    let dropped = 0;
-    for (const entry of this.#entries.values()) {
-      if (entry.transactionFirstOffset !== NO_OFFSET || nowMs - entry.lastUsedMs < expirationMs) continue;
-      this.#entries.delete(entry.producerId);
-      dropped += 1;
-    }
-    return dropped;
+  /** Removes the producers that have been idle for `expirationMs` by the wall clock, and for `idleMinutes` here. Returns their number. */
+  expire(nowMs: number, expirationMs: number, idleMinutes = 0): number {
+    const table = this.#table;
+    return this.#forget((row) => nowMs - table.getLastUsedMs(row) >= expirationMs && table.getIdleMinutes(row) >= idleMinutes);
   }
 
-  /** Makes room at the limit. An eighth of the table is evicted at once, so that the sort runs rarely. */
-  #dropLongestIdle(): void {
-    const idle = [...this.#entries.values()].filter((entry) => entry.transactionFirstOffset === NO_OFFSET);
-    idle.sort((a, b) => a.lastUsedMs - b.lastUsedMs);
-    const count = Math.max(1, this.#maxProducers >> 3);
-    for (const entry of idle.slice(0, count)) this.#entries.delete(entry.producerId);
+  /** Removes the producers of the chosen applications that have been idle for `idleMinutes` here. Returns their number. */
+  forgetIdle(idleMinutes: number, isChosen: (owner: StateOwner) => boolean): number {
+    const table = this.#table;
+    return this.#forget((row) => table.getIdleMinutes(row) >= idleMinutes && isChosen(table.getOwner(row)));
+  }
+
+  #forget(isDue: (row: number) => boolean): number {
+    return this.#table.retain((row) => this.#table.getTransactionFirstOffset(row) !== NO_OFFSET || !isDue(row));
   }
 }
 
-/** An entry as a checkpoint holds it. */
-export interface ProducerSnapshot {
-  readonly producerId: number;
-  readonly epoch: number;
-  readonly coordinatorEpoch: number;
-  readonly transactionFirstOffset: number;
-  readonly lastUsedMs: number;
-  readonly lastTimestampMs: number;
-  readonly batches: readonly RememberedBatch[];
+function* iterate(table: ProducerTable): Generator<ProducerSnapshot, void> {
+  for (let row = 0; row < table.size; row++) yield toSnapshot(table, row);
 }
 
-export function newProducerEntry(producerId: number, epoch: number): ProducerEntry {
-  const rows = new Float64Array(DUPLICATE_WINDOW * FIELDS);
+function toSnapshot(table: ProducerTable, row: number): ProducerSnapshot {
   return {
-    producerId,
-    epoch,
-    coordinatorEpoch: -1,
-    transactionFirstOffset: NO_OFFSET,
-    lastUsedMs: 0,
-    lastTimestampMs: -1,
-    count: 0,
-    rows,
+    producerId: table.getProducerId(row),
+    epoch: table.getEpoch(row),
+    coordinatorEpoch: table.getCoordinatorEpoch(row),
+    transactionFirstOffset: table.getTransactionFirstOffset(row),
+    lastUsedMs: table.getLastUsedMs(row),
+    lastTimestampMs: table.getLastTimestampMs(row),
+    batches: table.listBatches(row),
   };
 }
 
-function findDuplicate(entry: ProducerEntry, firstSequence: number, lastSequence: number): SequenceVerdict | undefined {
-  const { rows, count } = entry;
-  for (let index = count - 1; index >= 0; index--) {
-    const at = index * FIELDS;
-    if (rows[at + FIRST_SEQUENCE] !== firstSequence || rows[at + LAST_SEQUENCE] !== lastSequence) continue;
-    const lastOffset = rows[at + LAST_OFFSET] as number;
-    return {
-      kind: "duplicate",
-      baseOffset: lastOffset - sequenceDistance(firstSequence, lastSequence),
-      lastOffset,
-      maxTimestampMs: rows[at + TIMESTAMP] as number,
-    };
-  }
-  return undefined;
-}
-
-/** Follows ProducerAppendInfo.checkSequence. A producer that is known only from a marker begins at 0, as after a new epoch. */
-function isInSequence(
-  entry: ProducerEntry | undefined,
-  epoch: number,
-  firstSequence: number,
-  verification: Verification | undefined,
-): boolean {
-  if (verification !== undefined) {
-    // KIP-890: with an epoch per transaction each one begins at 0, so nothing else may be a producer's first batch here.
-    const mustBegin = verification.supportsEpochBump && (entry === undefined || entry.count === 0);
-    if (mustBegin && firstSequence !== 0) return false;
-    // A lower sequence was seen and not yet appended: this one would overtake it.
-    if (firstSequence > verification.lowestSequence) return false;
-  }
-  if (entry === undefined || entry.epoch === NO_EPOCH) return true;
-  if (epoch !== entry.epoch || entry.count === 0) return firstSequence === 0;
-  return firstSequence === addToSequence(entry.rows[(entry.count - 1) * FIELDS + LAST_SEQUENCE] as number, 1);
-}
-
-/** Sequence of the producer's last batch; NO_SEQUENCE when none is remembered. */
-export function getLastSequence(entry: ProducerEntry): number {
-  return entry.count === 0 ? NO_SEQUENCE : (entry.rows[(entry.count - 1) * FIELDS + LAST_SEQUENCE] as number);
-}
-
-/** Last offset of the producer's last batch; NO_OFFSET when none is remembered. */
-export function getLastOffset(entry: ProducerEntry): number {
-  return entry.count === 0 ? NO_OFFSET : (entry.rows[(entry.count - 1) * FIELDS + LAST_OFFSET] as number);
-}
-
-/** The batches of an entry, oldest first. */
-export function listBatches(entry: ProducerEntry): RememberedBatch[] {
-  const batches: RememberedBatch[] = [];
-  for (let index = 0; index < entry.count; index++) {
-    const at = index * FIELDS;
-    batches.push({
-      firstSequence: entry.rows[at + FIRST_SEQUENCE] as number,
-      lastSequence: entry.rows[at + LAST_SEQUENCE] as number,
-      lastOffset: entry.rows[at + LAST_OFFSET] as number,
-      maxTimestampMs: entry.rows[at + TIMESTAMP] as number,
-    });
-  }
-  return batches;
+function findDuplicate(batches: readonly RememberedBatch[], { baseSequence, lastSequence }: ProducedBatch): SequenceVerdict | undefined {
+  const first = batches.findLast((batch) => batch.firstSequence === baseSequence && batch.lastSequence === lastSequence);
+  if (first === undefined) return undefined;
+  const { lastOffset, maxTimestampMs } = first;
+  return { kind: "duplicate", baseOffset: lastOffset - sequenceDistance(baseSequence, lastSequence), lastOffset, maxTimestampMs };
 }

@@ -14,7 +14,7 @@ export interface ReplayStart {
  * `findFirstKept` returns the base offset of the first range that ends above an offset, or the end of the log if there is none.
  */
 export function findReplayStart(
-  checkpoint: PartitionCheckpoint | undefined,
+  checkpoint: Pick<PartitionCheckpoint, "endOffset"> | undefined,
   logStartOffset: number,
   findFirstKept: (offset: number) => number,
 ): ReplayStart {

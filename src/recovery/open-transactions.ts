@@ -231,6 +231,8 @@ async function openReader(search: TransactionSearch, image: ClusterImage, ranges
   };
   const ownership = new Ownership({ metadata, nodeId: NOBODY });
   const topicRules = new TopicRulesCache(config);
-  const reader = undo.add(new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges }));
+  const reader = undo.add(
+    new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, clientState: undefined }),
+  );
   return reader;
 }

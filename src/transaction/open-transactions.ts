@@ -140,7 +140,7 @@ export class OpenTransactions {
     const wanted = new Set(producerIds);
     const known: Known[] = [];
     for (const shard of shards) {
-      for (const { transactionalId, fields } of shard.entries()) {
+      for (const { transactionalId, fields } of shard.entries({ producerIds: wanted })) {
         const { producerId, state, timeoutMs, startTimestampMs } = fields;
         if (!wanted.has(producerId) || fields.partitions.size === 0) continue;
         const ageMs = Math.max(0, clock.wallMs() - startTimestampMs);

@@ -20,6 +20,7 @@ import type { ShardLog } from "../coordinator/shard-log.ts";
 import { ShardSet } from "../coordinator/shard-set.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import { isEarlyProducerId } from "../metadata/links/early-producer-ids.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
@@ -48,6 +49,7 @@ const VERSION_FEATURE = "transaction.version";
 
 export interface TransactionCoordinatorOptions extends CoordinatorOptions {
   readonly markers: MarkerWriter;
+  readonly clientState: Pick<ClientState, "budgets">;
   /** While a WAL may be lost, the log's history may be needed to end transactions (`reconciliation.ts`). */
   readonly keepsHistory?: LogRewritesOptions["keepsHistory"];
   readonly onBug: (error: unknown) => void;
@@ -273,8 +275,8 @@ export class TransactionCoordinator implements TransactionGate {
     const includes = makeFilter(filter, this.#options.clock.wallMs());
     if (includes === undefined) return "invalid-pattern";
     const transactions: ListedTransaction[] = [];
-    // The entries are copied at once, so that a shard that moves between two event-loop iterations is listed completely.
-    const entries = [...this.#shards.all()].flatMap((shard) => [...shard.entries()]);
+    // A shard that moves between two event-loop iterations is still listed completely, because a closed shard keeps its ids.
+    const entries = [...this.#shards.all()].values().flatMap((shard) => [...shard.entries()]);
     const steps = visitInSteps(entries, (entry) => {
       const { producerId, state } = entry.fields;
       if (includes(entry)) transactions.push({ transactionalId: entry.transactionalId, producerId, state });
@@ -291,7 +293,7 @@ export class TransactionCoordinator implements TransactionGate {
 
   #countTransactions(state: TransactionState): number {
     let count = 0;
-    for (const shard of this.#shards.all()) for (const { fields } of shard.entries()) if (fields.state === state) count += 1;
+    for (const shard of this.#shards.all()) count += shard.countInState(state);
     return count;
   }
 

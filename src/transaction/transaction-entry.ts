@@ -23,6 +23,7 @@
 
 import { assert } from "../base/assert.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import { type StateOwner, UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 import type { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
 
 /**
@@ -134,15 +135,19 @@ export interface EndOptions {
 
 export class TransactionEntry {
   readonly transactionalId: string;
+  /** The application that has created the id. */
+  readonly owner: StateOwner;
   #fields: TransactionFields;
   /** The prepared changes, the oldest first. The first `#givenCount` of them have been appended to the log. */
   readonly #pending: TransactionFields[] = [];
   #givenCount = 0;
-  #beginCount = 0;
+  #beginCount: number;
   #lastPartitions: ReadonlyMap<string, TopicPartition> | undefined;
 
-  constructor(transactionalId: string, fields: TransactionFields) {
+  constructor(transactionalId: string, fields: TransactionFields, owner = UNKNOWN_OWNER, beginCount = 0) {
     this.transactionalId = transactionalId;
+    this.owner = owner;
+    this.#beginCount = beginCount;
     this.#fields = fields;
   }
 

@@ -17,6 +17,8 @@ const CODES: Readonly<Record<TransactionError, number>> = {
   "invalid-pattern": ErrorCodes.INVALID_REGULAR_EXPRESSION,
   "two-phase-commit-refused": ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
   "keep-prepared-unsupported": ErrorCodes.UNSUPPORTED_VERSION,
+  "too-many-ids": ErrorCodes.THROTTLING_QUOTA_EXCEEDED,
+  "too-many-producers": ErrorCodes.THROTTLING_QUOTA_EXCEEDED,
   "no-producer-id": ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
   "epochs-exhausted": ErrorCodes.UNKNOWN_SERVER_ERROR,
   "record-too-large": ErrorCodes.UNKNOWN_SERVER_ERROR,

@@ -33,10 +33,14 @@ import type { LogShard, ShardState } from "../coordinator/shard-set.ts";
 import type { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
+import type { ClientState } from "../flow/client-state.ts";
+import { UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
+import { PRODUCER_ENTRY_BYTES } from "../partition/producers/producer-table.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { ForcedAbort, ForcedAborts } from "./forced-aborts.ts";
 import { HeldRequests } from "./held-requests.ts";
+import { type IdleIdFilter, measureIdleId } from "./idle-ids.ts";
 import type { RetryDelay } from "./retry-delay.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import {
@@ -47,6 +51,7 @@ import {
   partitionKey,
   TransactionEntry,
   type TransactionFields,
+  type TransactionState,
 } from "./transaction-entry.ts";
 import { readHistories, TransactionHistory } from "./transaction-history.ts";
 import type { TransactionMetrics } from "./transaction-metrics.ts";
@@ -79,6 +84,7 @@ import type {
   ReviewRequest,
   TransactionError,
 } from "./transaction-types.ts";
+import { TransactionalIds } from "./transactional-ids.ts";
 
 export interface TransactionShardSettings {
   readonly loadBufferBytes: number;
@@ -100,6 +106,7 @@ export interface TransactionShardOptions {
   readonly decompress: Decompress;
   readonly rewrites: LogRewrites;
   readonly forcedAborts: ForcedAborts;
+  readonly clientState: Pick<ClientState, "budgets">;
   /** Returns the size of the largest batch that the topic accepts now. */
   maxBatchBytes(): number;
   /** Returns the cluster's current transaction.version. */
@@ -115,10 +122,12 @@ export type ProducerAnswer = ProducerIdentity | TransactionError;
 const MARKER_RETRY_MS = 100;
 /** The interval for polling whether a change of a transactional id is durable. */
 const PENDING_RETRY_MS = 2;
+/** The number of expired ids whose removal is written at a time. They are unpacked meanwhile. */
+const EXPIRED_AT_ONCE = 2_000;
 
 export class TransactionShard implements LogShard {
   readonly partition: number;
-  readonly #entries = new Map<string, TransactionEntry>();
+  readonly #entries: TransactionalIds;
   readonly #options: TransactionShardOptions;
   readonly #log: ShardLog;
   readonly #rewrite: LogRewrite<TransactionRecord>;
@@ -135,6 +144,7 @@ export class TransactionShard implements LogShard {
     this.partition = options.partition;
     this.#options = options;
     this.#log = log;
+    this.#entries = new TransactionalIds(options.clientState.budgets.transactional_ids);
     this.#timeouts = new TransactionTimeouts(options.clock);
     this.#answers = new PendingAnswers(options.timers, options.settings.answerTimeoutMs);
     this.#held = new HeldRequests(options.clock, (transactionalId) => !this.#isClosed() && this.get(transactionalId)?.isPending === true);
@@ -153,10 +163,16 @@ export class TransactionShard implements LogShard {
     return this.#entries.size;
   }
 
-  entries(): Iterable<TransactionEntry> {
-    return this.#entries.values();
+  countInState(state: TransactionState): number {
+    return this.#entries.count(state);
   }
 
+  /** The entries are only for reading, and the iteration must end within its synchronous section. */
+  entries(filter?: IdleIdFilter): Iterable<TransactionEntry> {
+    return this.#entries.list(filter);
+  }
+
+  /** The entry is only for reading, and may not show later changes. */
   get(transactionalId: string): TransactionEntry | undefined {
     return this.#entries.get(transactionalId);
   }
@@ -198,7 +214,7 @@ export class TransactionShard implements LogShard {
     if (this.#isClosed()) return;
     this.#state = "active";
     let unfinished = 0;
-    for (const entry of this.#entries.values()) {
+    for (const entry of this.#entries.listInUse()) {
       if (entry.fields.state !== "PrepareCommit" && entry.fields.state !== "PrepareAbort") continue;
       unfinished += 1;
       void this.#finish(entry, entry.prepareComplete(clock.latestWallMs()));
@@ -215,12 +231,15 @@ export class TransactionShard implements LogShard {
   }
 
   #replay(transactionalId: string, fields: TransactionFields | undefined): void {
-    if (fields === undefined) this.#entries.delete(transactionalId);
-    else this.#entries.set(transactionalId, new TransactionEntry(transactionalId, fields));
+    this.#entries.delete(transactionalId);
+    if (fields === undefined) return;
+    const entry = new TransactionEntry(transactionalId, fields);
+    this.#entries.add(entry);
+    this.#entries.pack(entry);
   }
 
   #forgetAll(): void {
-    for (const { transactionalId, fields } of this.#entries.values()) this.#forgotten.set(fields.producerId, transactionalId);
+    for (const { transactionalId, fields } of this.#entries.list()) this.#forgotten.set(fields.producerId, transactionalId);
     this.#entries.clear();
   }
 
@@ -232,16 +251,20 @@ export class TransactionShard implements LogShard {
   }
 
   async #tryInit(request: InitRequest): Promise<ProducerAnswer> {
-    const { transactionalId, expected, enableTwoPhaseCommit } = request;
+    const { transactionalId, expected, enableTwoPhaseCommit, owner = UNKNOWN_OWNER } = request;
+    const { budgets } = this.#options.clientState;
     const timeoutMs = enableTwoPhaseCommit ? NO_TIMEOUT_MS : request.timeoutMs;
     const serverVersion = this.#options.serverVersion();
     let created: TransactionEntry | undefined;
     const decided = await this.#decide((context) => {
-      created = this.#entries.get(transactionalId);
+      created = this.#entries.use(transactionalId);
       if (created === undefined) {
+        if (!budgets.transactional_ids.admit(owner, measureIdleId(transactionalId))) return { kind: "refused", error: "too-many-ids" };
+        // Its markers would add producer entries, and a marker cannot be rejected.
+        if (!budgets.producers.admit(owner, PRODUCER_ENTRY_BYTES)) return { kind: "refused", error: "too-many-producers" };
         if (context.freshProducerId === undefined) return { kind: "needs-producer-id" };
-        created = new TransactionEntry(transactionalId, newTransactionFields(context.freshProducerId, timeoutMs, context.nowMs));
-        this.#entries.set(transactionalId, created);
+        created = new TransactionEntry(transactionalId, newTransactionFields(context.freshProducerId, timeoutMs, context.nowMs), owner);
+        this.#entries.add(created);
       }
       return decideInit(created, { timeoutMs, expected, serverVersion }, context);
     });
@@ -254,14 +277,16 @@ export class TransactionShard implements LogShard {
     }
     if (decided.kind !== "append") return "invalid-transaction-state";
     const failure = await this.#store(entry, decided.next);
+    this.#entries.pack(entry);
     return failure ?? { producerId: decided.next.producerId, producerEpoch: decided.next.producerEpoch };
   }
 
   /** If the named transaction is ongoing, aborts it and fences its producer, as `init` does. Otherwise it changes nothing. */
   async abort(request: AbortRequest): Promise<TransactionError> {
-    const entry = this.#entries.get(request.transactionalId);
-    if (entry === undefined) return "invalid-transaction-state";
-    const decided = await this.#decide((context) => decideAbort(entry, request, this.#options.serverVersion(), context));
+    const serverVersion = this.#options.serverVersion();
+    const [decided, entry] = await this.#decideFor(request, "invalid-transaction-state", (each, context) =>
+      decideAbort(each, request, serverVersion, context),
+    );
     if (typeof decided === "string") return decided;
     if (decided.kind !== "abort-first") return decided.kind === "refused" ? decided.error : "invalid-transaction-state";
     this.#noteForced(entry, "operator");
@@ -275,7 +300,7 @@ export class TransactionShard implements LogShard {
   }
 
   async #tryAdd(request: AddPartitionsRequest): Promise<TransactionError | undefined> {
-    const entry = this.#entries.get(request.transactionalId);
+    const entry = this.#entries.use(request.transactionalId);
     if (entry === undefined) return "invalid-producer-id-mapping";
     const decided = decideAdd(entry, request, { nowMs: this.#options.clock.latestWallMs(), freshProducerId: undefined });
     if (decided.kind === "refused") return decided.error;
@@ -309,15 +334,30 @@ export class TransactionShard implements LogShard {
 
   async #tryEnd(request: EndRequest): Promise<ProducerAnswer> {
     const isNew = request.transactionVersion === 2;
-    const entry = this.#entries.get(request.transactionalId);
-    if (entry === undefined) return "invalid-producer-id-mapping";
-    const decided = await this.#decide((context) => decideEnd(entry, request, context));
+    const [decided, entry] = await this.#decideFor(request, "invalid-producer-id-mapping", (each, context) =>
+      decideEnd(each, request, context),
+    );
     if (typeof decided === "string") return decided;
     if (decided.kind === "refused") return decided.error;
     if (decided.kind === "done") return isNew ? identityOf(entry.fields) : NOBODY;
     if (decided.kind !== "append") return "invalid-transaction-state";
     const ended = await this.#end(entry, decided.next);
     return isNew || typeof ended === "string" ? ended : NOBODY;
+  }
+
+  /** As `#decide`, for an id that exists. Each run gets the entry again, because it may have been packed meanwhile. */
+  async #decideFor(
+    { transactionalId }: { readonly transactionalId: string },
+    unknownError: TransactionError,
+    decide: (entry: TransactionEntry, context: RuleContext) => Decision,
+  ) {
+    let entry: TransactionEntry | undefined;
+    const decided = await this.#decide((context) => {
+      entry = this.#entries.use(transactionalId);
+      return entry === undefined ? { kind: "refused", error: unknownError } : decide(entry, context);
+    });
+    // Only a refusal comes without an entry.
+    return [decided, entry as TransactionEntry] as const;
   }
 
   /** Runs a decision. If it needs a new producer id, allocates one and runs the decision again. */
@@ -412,10 +452,13 @@ export class TransactionShard implements LogShard {
   /** Returns undefined if the producer is not known here. Rejects with a Trouble if the request must be retried. */
   async review(request: ReviewRequest): Promise<ProducerReview | undefined> {
     const { producerId, isAtGap, abortsOngoing } = request;
-    const entry = this.#entries.values().find(({ fields }) => fields.producerId === producerId || fields.previousProducerId === producerId);
+    const [entry] = this.#entries.list({ producerIds: new Set([producerId]) });
     const transactionalId = entry?.transactionalId ?? this.#forgotten.get(producerId);
     if (transactionalId === undefined) return undefined;
-    const isActive = (): boolean => entry?.fields.producerId === producerId && entry.fields.partitions.has(partitionKey(request));
+    const isActive = (): boolean => {
+      const fields = this.get(transactionalId)?.fields;
+      return fields?.producerId === producerId && fields.partitions.has(partitionKey(request));
+    };
     if (isActive() && !isAtGap) return { transactionalId, isActive: true, endings: [] };
     if (entry !== undefined && abortsOngoing && isActive()) await this.#abortAfterLoss(entry, isActive);
     const history = new TransactionHistory(request);
@@ -427,7 +470,7 @@ export class TransactionShard implements LogShard {
 
   /** Aborts the ongoing transactions that include one of these partitions, by `partitionKey`. Their records there may be lost. */
   abortUsing(lost: ReadonlySet<string>): void {
-    for (const entry of this.#entries.values()) {
+    for (const entry of this.#entries.listInUse()) {
       const { state, startTimestampMs, partitions } = entry.fields;
       if (state !== "Ongoing" || !partitions.keys().some((key) => lost.has(key))) continue;
       this.#abortAfterLoss(entry, () => entry.fields.startTimestampMs === startTimestampMs).catch((error) => {
@@ -466,12 +509,13 @@ export class TransactionShard implements LogShard {
 
   // --- housekeeping ---
 
-  /** Aborts the transactions that have been open for longer than their producer's timeout. */
+  /** Aborts the transactions that have been open for longer than their producer's timeout, and packs the idle ids. */
   async abortTimedOut(): Promise<void> {
     const { logger, metrics } = this.#options;
-    for (const entry of [...this.#entries.values()]) {
+    for (const entry of this.#entries.listInUse()) {
       // An id may stay unused for days, and keeps no partitions in memory meanwhile.
       if (!entry.isPending && entry.fields.state !== "Ongoing") entry.expectNothing();
+      this.#entries.pack(entry);
       if (!this.#timeouts.isOver(entry)) continue;
       const decided = await this.#decide((context) =>
         this.#timeouts.isOver(entry) ? decideFence(entry, this.#options.serverVersion(), context) : { kind: "done" },
@@ -496,21 +540,18 @@ export class TransactionShard implements LogShard {
   expire(): void {
     const { clock, settings, metrics, logger, partition } = this.#options;
     const latestMs = clock.earliestWallMs() - settings.idExpirationMs;
-    const expired = [...this.#entries.values()].filter((entry) => {
-      const { state, lastUpdateTimestampMs } = entry.fields;
-      const isIdle = state === "Empty" || state === "CompleteCommit" || state === "CompleteAbort";
-      return isIdle && !entry.isPending && lastUpdateTimestampMs <= latestMs;
-    });
+    const expired = this.#entries.useExpired(latestMs, EXPIRED_AT_ONCE);
     const sizeOf = (entry: TransactionEntry): number => recordBytes(encodeTombstone(entry.transactionalId));
     for (const entries of groupBySize(expired, this.#options.maxBatchBytes() / 2, sizeOf)) {
       for (const entry of entries) entry.prepareDead();
       const records = entries.map((entry) => encodeTombstone(entry.transactionalId));
       const done = (): void => {
         for (const entry of entries) {
-          if (this.#entries.get(entry.transactionalId) === entry) this.#entries.delete(entry.transactionalId);
+          if (this.get(entry.transactionalId) === entry) this.#entries.delete(entry.transactionalId);
           this.#held.wake(entry.transactionalId);
         }
         metrics.expired.add(entries.length);
+        if (entries.at(-1) === expired[EXPIRED_AT_ONCE - 1] && !this.#isClosed()) this.expire();
       };
       if (this.#appendRecords(records, done) !== undefined) for (const entry of entries) entry.giveUp();
       else for (const entry of entries) entry.noteGiven();
@@ -531,6 +572,7 @@ export class TransactionShard implements LogShard {
   close(): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
+    this.#entries.close();
     this.#log.close();
     this.#closing.abort(new Trouble({ code: "coordinator-closed", message: "the transaction coordinator was closed", retryable: true }));
     this.#answers.close();

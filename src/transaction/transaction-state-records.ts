@@ -13,11 +13,12 @@ import type { StateRecords } from "../coordinator/log-rewrite.ts";
 import { recordBytes } from "../coordinator/plain-batch.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
-import { NO_EPOCH, NO_PRODUCER_ID, type TransactionEntry, type TransactionFields } from "./transaction-entry.ts";
+import { NO_EPOCH, NO_PRODUCER_ID, type TransactionFields } from "./transaction-entry.ts";
 import { buildTransactionBatches, encodeTransaction, type TransactionRecord } from "./transaction-records.ts";
+import type { TransactionalIds } from "./transactional-ids.ts";
 
 export interface TransactionShardState {
-  readonly entries: ReadonlyMap<string, TransactionEntry>;
+  readonly entries: Pick<TransactionalIds, "get" | "list" | "size">;
 }
 
 export interface TransactionStateOptions {
@@ -46,7 +47,7 @@ export class TransactionStateRecords implements StateRecords<TransactionRecord> 
 
   *records(): Generator<TransactionRecord, void> {
     const { entries } = this.#state;
-    for (const transactionalId of [...entries.keys()]) {
+    for (const transactionalId of Array.from(entries.list(), (entry) => entry.transactionalId)) {
       const entry = entries.get(transactionalId);
       if (entry === undefined || entry.isBeingWritten || entry.fields.producerEpoch === NO_EPOCH) continue;
       yield this.#encode(transactionalId, entry.fields);
@@ -64,7 +65,7 @@ export class TransactionStateRecords implements StateRecords<TransactionRecord> 
     const { entries } = this.#state;
     let count = 0;
     let bytes = 0;
-    for (const { transactionalId, fields } of entries.values()) {
+    for (const { transactionalId, fields } of entries.list()) {
       count += 1;
       bytes += recordBytes(this.#encode(transactionalId, fields));
       if (count === SAMPLES) break;

@@ -1,6 +1,7 @@
 /** The requests and results of the transaction coordinator. Errors are values, which `transaction-errors.ts` maps to Kafka's codes. */
 
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { StateOwner } from "../flow/state/state-owners.ts";
 import type { TransactionState, TransactionVersion } from "./transaction-entry.ts";
 
 /** The reason why a request about a transaction has failed. */
@@ -24,6 +25,9 @@ export type TransactionError =
   | "two-phase-commit-refused"
   /** KIP-939: Kafka 4.4 does not keep prepared transactions either. */
   | "keep-prepared-unsupported"
+  /** The transactional id is new, and its application has used up its memory for ids, or for producer entries. */
+  | "too-many-ids"
+  | "too-many-producers"
   /** No producer id can be allocated now. */
   | "no-producer-id"
   /**
@@ -42,6 +46,8 @@ export interface ProducerIdentity {
 
 export interface InitRequest {
   readonly transactionalId: string;
+  /** The application that is charged if the id is new. */
+  readonly owner?: StateOwner;
   /** The transaction timeout as the client sent it, which can be any int32. */
   readonly timeoutMs: number;
   /** The producer's current id and epoch, which it sends to continue after an error (KIP-360). */

@@ -10,6 +10,7 @@
  *   never returned (case R7).
  * - New producers: if a new producer's batch is rejected for a temporary reason, later batches are rejected too until it is retried. This
  *   keeps their order (`produce/first-batch-guard.ts`).
+ * - Memory: an application that keeps adding producers to a full broker gets THROTTLING_QUOTA_EXCEEDED for them (`produce/new-producers.ts`).
  * - Gaps: a batch that is out of order only because of a temporary rejection or a move gets NOT_LEADER_OR_FOLLOWER
  *   (`produce/rejected-pipelines.ts`, `produce/other-routes.ts`).
  * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition
@@ -29,6 +30,7 @@
  * A function with a closure allocates at every call, so the rare ways that need one have functions of their own.
  */
 
+import { UNKNOWN_OWNER } from "../../flow/state/state-owners.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import {
   type BatchProducer,
@@ -58,6 +60,7 @@ import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
 import { FirstBatchGuard } from "../produce/first-batch-guard.ts";
 import { LinkedProduce } from "../produce/linked-produce.ts";
+import { admitProducer } from "../produce/new-producers.ts";
 import { type OtherRouteServices, OtherRoutes } from "../produce/other-routes.ts";
 import {
   answerNotAppended,
@@ -81,7 +84,7 @@ type Services = OtherRouteServices &
   ProduceWaitServices &
   RecordCountServices &
   SchemaDemandServices &
-  Pick<ApiServices, "blockCodecs" | "crc32c" | "links" | "stats" | "topicRules">;
+  Pick<ApiServices, "blockCodecs" | "clientState" | "crc32c" | "links" | "stats" | "topicRules">;
 
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 
@@ -290,7 +293,12 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       const { log, batch, answer, guard } = append;
       if (log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
       if (batch.linked === "forward") continue;
-      const outcome = this.#order.holdsBack(append, log, produce.context) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard);
+      const owner = log.isNewProducer(batch.producerId) ? admitProducer(this.#services, produce, append) : UNKNOWN_OWNER;
+      if (owner === undefined) {
+        this.#order.noteRefused([append]);
+        continue;
+      }
+      const outcome = this.#order.holdsBack(append, log, produce.context) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard, owner);
       if (outcome.kind === "appended") {
         produce.needsDurability = true;
         this.#order.noteAppended(append);

@@ -6,10 +6,14 @@
  * waits for that; an expected id and epoch are checked (KIP-360). Two-phase commit (KIP-939) as far as 4.4: no timeout, rejected
  * unless `transaction.two.phase.commit.enable`; prepared transactions are not kept (UNSUPPORTED_VERSION).
  *
+ * A new transactional id gets THROTTLING_QUOTA_EXCEEDED if its application keeps adding ids or producers to a full broker (decision 0072).
+ *
  * With the tag `ONLY_TRANSACTION` it only aborts one transaction.
  */
 
 import { messageOf } from "../../base/trouble.ts";
+import type { StateBudget } from "../../flow/state/state-budget.ts";
+import type { StateOwner } from "../../flow/state/state-owners.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type InitProducerIdRequest,
@@ -18,12 +22,14 @@ import {
   newInitProducerIdResponse,
 } from "../../protocol/messages/init-producer-id.ts";
 import { ONLY_TRANSACTION } from "../../protocol/transaction-abort.ts";
+import { attachReasonText } from "../applications/error-notes.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
+import { NEW_PRODUCER_THROTTLE_MS } from "../produce/new-producers.ts";
 import type { ApiServices } from "../services.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "config" | "logger" | "metadata" | "transactions">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "config" | "logger" | "metadata" | "transactions">;
 
 const KNOWS_FENCED_FROM = 4;
 const STABLE_MAX = 5;
@@ -45,13 +51,18 @@ export class InitProducerIdHandler extends BaseHandler<Services, InitProducerIdR
     const only = ONLY_TRANSACTION.read(request);
     if (only !== undefined)
       return refuse(codeForVersion(await this.services.transactions.abort({ transactionalId, ...only }), apiVersion, KNOWS_FENCED_FROM));
+    const { clientState } = this.services;
+    const owner = clientState.identify(context.connection, context.clientId);
     const answer = await this.services.transactions.initProducerId({
       transactionalId,
+      owner,
       timeoutMs: request.transactionTimeoutMs,
       expected: producerId === -1n ? undefined : { producerId: toProducerId(producerId), producerEpoch },
       enableTwoPhaseCommit: request.enable2Pc,
       keepPreparedTransaction: request.keepPreparedTxn,
     });
+    if (answer === "too-many-ids") return throttle(clientState.budgets.transactional_ids, owner);
+    if (answer === "too-many-producers") return throttle(clientState.budgets.producers, owner);
     if (typeof answer === "string") return refuse(codeForVersion(answer, apiVersion, KNOWS_FENCED_FROM));
     return newInitProducerIdResponse({ producerId: BigInt(answer.producerId), producerEpoch: answer.producerEpoch });
   }
@@ -81,6 +92,12 @@ export class InitProducerIdHandler extends BaseHandler<Services, InitProducerIdR
       return refuse(ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS);
     }
   }
+}
+
+function throttle(budget: StateBudget, owner: StateOwner): InitProducerIdResponse {
+  const response = { ...refuse(ErrorCodes.THROTTLING_QUOTA_EXCEEDED), throttleTimeMs: NEW_PRODUCER_THROTTLE_MS };
+  attachReasonText(response, budget.explain(owner));
+  return response;
 }
 
 function refuse(errorCode: number): InitProducerIdResponse {

@@ -9,7 +9,7 @@ import { whenDone } from "../../base/work/steps.ts";
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
-import { getLastSequence, type ProducerEntry } from "../../partition/producer-state.ts";
+import { NO_SEQUENCE, type ProducerSnapshot } from "../../partition/producer-state.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import { indexedList, type Lazy, lazyList, type Made } from "../../protocol/lists/lazy-list.ts";
 import { nestedList } from "../../protocol/lists/nested-list.ts";
@@ -68,16 +68,16 @@ function describePartition(topic: TopicView | undefined, partitionIndex: number,
     return newPartitionResponse({ partitionIndex, errorCode: found.errorCode, errorMessage });
   }
   // The producers can change between event-loop iterations, so the list is copied now.
-  const producers = [...found.listProducers()];
-  const activeProducers = indexedList(producers.length, (index) => describeProducer(producers[index]!));
+  const producers = found.listProducers();
+  const activeProducers = indexedList(producers.length, (index) => describeProducer(producers.get(index)));
   return { partitionIndex, errorCode: ErrorCodes.NONE, errorMessage: null, activeProducers };
 }
 
-function describeProducer(entry: ProducerEntry): ProducerState {
+function describeProducer(entry: ProducerSnapshot): ProducerState {
   return {
     producerId: BigInt(entry.producerId),
     producerEpoch: entry.epoch,
-    lastSequence: getLastSequence(entry),
+    lastSequence: entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE,
     lastTimestamp: BigInt(entry.lastTimestampMs),
     coordinatorEpoch: entry.coordinatorEpoch,
     currentTxnStartOffset: BigInt(entry.transactionFirstOffset),

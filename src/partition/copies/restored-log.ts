@@ -17,7 +17,6 @@ import type { Storage } from "../../storage/storage.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { decodeCheckpoint, type PartitionCheckpoint } from "../checkpoint-format.ts";
 import type { PartitionLog } from "../partition-log.ts";
-import { ProducerState } from "../producer-state.ts";
 import { checkCopiedBatch } from "./copied-batch.ts";
 import type { CopyOutcome } from "./log-copy.ts";
 
@@ -94,10 +93,7 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
   const parts = all.filter(({ log, endOffset }) => endOffset > 0 && log.logEndOffset >= endOffset);
   for (const part of parts) {
     const { log } = part;
-    const { leaderEpochs, aborted, producers: snapshots } = readState(part, step.crc32c);
-    const producers = new ProducerState();
-    for (const snapshot of snapshots) producers.restore(snapshot);
-    log.copy!.restoredState = { leaderEpochs, aborted, producers: [...producers.entries()] };
+    log.copy!.restoredState = readState(part, step.crc32c);
     // Another command may already have been told that the restore succeeded. A further batch could then be recovered without this state.
     if (await isStored(part, step)) continue;
     const isAppended = await store(BATCH_HEADER_BYTES, step, (room) => {

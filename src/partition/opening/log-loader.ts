@@ -13,7 +13,7 @@ import type { Storage } from "../../storage/storage.ts";
 import type { ReadLimits, RecordsSlice, Stream, StreamId } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { forEachHeader } from "../batch/stored-batches.ts";
-import { decodeCheckpoint } from "../checkpoint-format.ts";
+import { type CheckpointInput, decodeCheckpoint, viewCheckpoint } from "../checkpoint-format.ts";
 import type { Flows } from "../flows.ts";
 import { cutCheckpoint } from "../forking.ts";
 import { PartitionLog } from "../partition-log.ts";
@@ -96,8 +96,7 @@ export class LogLoader {
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
       if (this.#loadingCount > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#waiting.add(resume));
-      const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
-      const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
+      const checkpoint = bytes === undefined ? undefined : this.#decode(id, bytes, forkedEnd !== undefined);
       if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
       const findFirstKept = (offset: number): number => ranges.findRange(id, offset)?.baseOffset ?? ranges.getCommittedEnd(id);
       const { replayStart, sourceStart } = findReplayStart(checkpoint, logStartOffset, findFirstKept);
@@ -123,6 +122,11 @@ export class LogLoader {
     } finally {
       this.#loadingCount -= 1;
     }
+  }
+
+  #decode(id: StreamId, bytes: Uint8Array, isOfSource: boolean): CheckpointInput {
+    const { crc32c } = this.#options;
+    return isOfSource ? cutCheckpoint(decodeCheckpoint(bytes, crc32c), this.#findSharedEnd(id)) : viewCheckpoint(bytes, crc32c);
   }
 
   /** Returns the offset up to which the checkpoint of a fork's source is valid for the fork. */

@@ -131,7 +131,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     minutes: 2,
     harm: "batches are taken in any order",
     file: "src/partition/producer-state.ts",
-    find: "    if (isFromClient && !isInSequence(predecessor, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;\n",
+    find: "    if (isFromClient && !this.#isInSequence(predecessor, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;\n",
     replace: "",
   },
   {

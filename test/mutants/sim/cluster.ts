@@ -273,7 +273,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster-far-moves",
     harm: "checkpoints are rare, and the new owner of a partition reads a thousand batches from the bucket before it serves",
     file: "src/partition/checkpoint-schedule.ts",
-    find: "      sizeBytes <= this.#bytes * CHECKPOINT_SHARE ||\n",
+    find: "sizeBytes <= this.#bytes * CHECKPOINT_SHARE || ",
     replace: "",
     also: [{ find: "const isWanted = force ||", replace: "const isWanted = (force && sizeBytes < 0) ||" }],
   },

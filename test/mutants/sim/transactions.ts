@@ -102,7 +102,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "a partition takes batches of an epoch that has ended",
     file: "src/partition/producer-state.ts",
-    find: "    if (epoch < (entry?.epoch ?? NO_EPOCH)) return STALE_EPOCH;",
+    find: "    if (epoch < knownEpoch) return STALE_EPOCH;",
     replace: "",
   },
   {
@@ -110,7 +110,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "neither partition nor coordinator minds that a producer was fenced",
     file: "src/partition/producer-state.ts",
-    find: "    if (epoch < (entry?.epoch ?? NO_EPOCH)) return STALE_EPOCH;",
+    find: "    if (epoch < knownEpoch) return STALE_EPOCH;",
     replace: "",
     also: [
       {
@@ -125,7 +125,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "a producer is told its epoch before the log has it",
     file: "src/transaction/transaction-shard.ts",
-    find: "    const failure = await this.#store(entry, decided.next);\n    return failure ?? {",
+    find: "    const failure = await this.#store(entry, decided.next);\n    this.#entries.pack(entry);\n    return failure ?? {",
     replace: "    void this.#store(entry, decided.next);\n    return {",
   },
   {
@@ -150,9 +150,9 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "a coordinator begins without the last record of its log",
     file: "src/transaction/transaction-shard.ts",
-    find: "    if (fields === undefined) this.#entries.delete(transactionalId);\n    else this.#entries.set(transactionalId, new TransactionEntry(transactionalId, fields));",
+    find: "          onTransaction: (id, fields) => this.#replay(id, fields),",
     replace:
-      "    const self = this as unknown as { held?: () => void };\n    const { held } = self;\n    self.held = () => {\n      if (fields === undefined) this.#entries.delete(transactionalId);\n      else this.#entries.set(transactionalId, new TransactionEntry(transactionalId, fields));\n    };\n    held?.();",
+      "          onTransaction: (id, fields) => {\n const self = this as unknown as { held?: () => void };\n const { held } = self;\n self.held = () => this.#replay(id, fields);\n held?.();\n },",
   },
   {
     name: "partitions-added-before-durable",

@@ -1,6 +1,6 @@
 /** Which committed ranges outlive retention: oldest first, whole ranges, nothing that is not in an object. */
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { findRetainedStart, Retention } from "../../../src/maintenance/retention.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
@@ -106,6 +106,19 @@ describe("the pass", () => {
     await clock.advance(60_000);
     await clock.endTurn();
     expect(startOf(0)).toBe(30);
+    retention.close();
+  });
+
+  test("keeps the producer state of records with old timestamps for as long as their producer may retry", async () => {
+    const { clock, metadata, startOf, retention } = setUp({}, [], [1_000, 1_000]);
+    const advance = spyOn(metadata, "advanceLogStarts");
+    const listReleases = () => advance.mock.calls.flatMap(([starts]) => starts.map(({ releaseBelow }) => releaseBelow));
+    await clock.advance(600_000);
+    await clock.endTurn();
+    expect([startOf(1), listReleases()]).toEqual([20, [0]]);
+    await clock.advance(60_000);
+    await clock.endTurn();
+    expect(listReleases()).toEqual([0, 20]);
     retention.close();
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { decodeCheckpoint, encodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
-import { listBatches, type ProducerEntry, ProducerState } from "../../../src/partition/producer-state.ts";
+import { ProducerState } from "../../../src/partition/producer-state.ts";
 import type { AbortedTransaction } from "../../../src/partition/transaction-state.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
@@ -30,10 +30,9 @@ function sample(): Uint8Array {
 function transactionalSample(): Uint8Array {
   const producers = new ProducerState();
   producers.record(7, 4, { firstSequence: 0, lastSequence: 9, lastOffset: 2 ** 33, maxTimestampMs: 1_700_000_000_000 }, 1_700_000_000_001);
-  const open = producers.get(7);
-  if (open === undefined) throw new Error("it was just recorded");
-  open.transactionFirstOffset = 2 ** 33 - 9;
-  producers.touch(2 ** 40, 3, 1_700_000_000_005, 1_700_000_000_006).coordinatorEpoch = 12;
+  producers.beginTransaction(7, 2 ** 33 - 9);
+  producers.touch(2 ** 40, 3, 1_700_000_000_005, 1_700_000_000_006);
+  producers.endTransaction(2 ** 40, 12);
   const aborted = [
     { producerId: 2 ** 40, firstOffset: 5, lastOffset: 2 ** 32 + 7, lastStableOffset: 2 ** 32 + 8 },
     { producerId: 9, firstOffset: 6, lastOffset: 2 ** 33 + 1, lastStableOffset: 2 ** 33 - 9 },
@@ -47,11 +46,6 @@ function transactionalSample(): Uint8Array {
 function randomAborted(random: SeededRandom): AbortedTransaction {
   const next = () => random.nextInt(2 ** 31) * 2 ** 21;
   return { producerId: next(), firstOffset: next(), lastOffset: next(), lastStableOffset: next() };
-}
-
-function describeEntry(entry: ProducerEntry) {
-  const { rows: _, ...rest } = entry;
-  return { ...rest, batches: listBatches(entry) };
 }
 
 describe("partition checkpoints", () => {
@@ -120,10 +114,10 @@ describe("partition checkpoints", () => {
       }
       const aborted: AbortedTransaction[] = [];
       if (round % 2 === 1) {
-        for (const entry of state.entries()) {
-          entry.coordinatorEpoch = random.nextInt(10) - 1;
-          entry.transactionFirstOffset = random.nextInt(2) === 0 ? -1 : random.nextInt(2 ** 31) * 2 ** 20;
-          entry.lastTimestampMs = random.nextInt(2 ** 31);
+        for (const { producerId, epoch, lastUsedMs } of [...state.entries()]) {
+          state.endTransaction(producerId, random.nextInt(10) - 1);
+          if (random.nextInt(2) === 1) state.beginTransaction(producerId, random.nextInt(2 ** 31) * 2 ** 20);
+          state.touch(producerId, epoch, random.nextInt(2 ** 31), lastUsedMs);
         }
         for (let left = random.nextInt(20); left > 0; left--) aborted.push(randomAborted(random));
       }
@@ -131,7 +125,7 @@ describe("partition checkpoints", () => {
       const decoded = decodeCheckpoint(written, tableCrc32c);
       const restored = new ProducerState();
       for (const producer of decoded.producers) restored.restore(producer);
-      expect([...restored.entries()].map(describeEntry)).toEqual([...state.entries()].map(describeEntry));
+      expect([...restored.entries()]).toEqual([...state.entries()]);
       expect(decoded.aborted).toEqual(aborted);
     }
   });

@@ -4,13 +4,13 @@ import { expect, test } from "bun:test";
 import { encodeCheckpoint, type PartitionCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { cutCheckpoint } from "../../../src/partition/forking.ts";
 import { PartitionLog } from "../../../src/partition/partition-log.ts";
-import { newProducerEntry } from "../../../src/partition/producer-state.ts";
 import { TRANSACTIONAL_BIT } from "../../../src/protocol/record-batch.ts";
 import type { CheckpointPlace, CommittedRangesPort } from "../../../src/storage/ports.ts";
 import { ApiHarnessOver } from "../support/api-harness.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeStorage } from "../support/fake-storage.ts";
 import { NO_PAGES } from "../support/no-pages.ts";
+import { newProducerEntry } from "../support/producer-snapshots.ts";
 import { makeBatch } from "../support/record-batches.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
 

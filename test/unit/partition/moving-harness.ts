@@ -25,6 +25,7 @@ import { BLANK_POSITION, formatWal } from "../../../src/storage/wal/open-wal.ts"
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
 import { drive, LISTENERS, openCluster } from "../controller/cluster-harness.ts";
 import { deviceBytes, openTestWal } from "../storage/wal/wal-harness.ts";
+import { makeClientState } from "../support/client-state.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { onBug } from "../support/on-bug.ts";
@@ -88,7 +89,7 @@ export class MovingBroker {
     const config = fakeConfig({ "node.id": String(parts.nodeId) });
     const topicRules = new TopicRulesCache(config);
     const shared = { storage, metadata, ownership, config, topicRules, clock, logger, onBug, crc32c: tableCrc32c };
-    this.partitions = new PartitionRegistry({ ...shared, ranges: metadata.committedRanges });
+    this.partitions = new PartitionRegistry({ ...shared, ranges: metadata.committedRanges, clientState: makeClientState(clock) });
     const background = { ranges: metadata.committedRanges, bandwidth: { wasFull: false }, random: cluster.random, metrics: NO_METRICS };
     this.background = new BackgroundOpening({ ...shared, ...background, partitions: this.partitions });
     this.handOver = new HandOver({ ...shared, partitions: this.partitions });

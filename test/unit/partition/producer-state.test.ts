@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { addToSequence } from "../../../src/partition/batch/batch-layout.ts";
-import { listBatches, ProducerState } from "../../../src/partition/producer-state.ts";
+import { ProducerState } from "../../../src/partition/producer-state.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
 const MAX_SEQUENCE = 0x7fffffff;
@@ -65,15 +65,13 @@ describe("idempotent producers", () => {
     append(exact, 5, 0, 0, 1, 1);
   });
 
-  test("idle producers expire, and the limit forgets the longest idle", () => {
-    const state = new ProducerState(16);
+  test("idle producers expire", () => {
+    const state = new ProducerState();
     for (let id = 0; id < 16; id++) state.record(id, 0, { firstSequence: 0, lastSequence: 0, lastOffset: id, maxTimestampMs: 0 }, id);
-    state.record(99, 0, { firstSequence: 0, lastSequence: 0, lastOffset: 99, maxTimestampMs: 0 }, 100);
-    expect(state.size).toBe(15);
-    expect(check(state, 0, 0, 5, 5).kind).toBe("next");
-    expect(check(state, 2, 0, 5, 5).kind).toBe("out-of-order");
-    expect(state.expire(100, 90)).toBe(9);
-    expect([...state.entries()].map((entry) => entry.producerId)).toEqual([11, 12, 13, 14, 15, 99]);
+    expect(state.expire(100, 90)).toBe(11);
+    expect(check(state, 10, 0, 5, 5).kind).toBe("next");
+    expect(check(state, 11, 0, 5, 5).kind).toBe("out-of-order");
+    expect([...state.entries()].map((entry) => entry.producerId)).toEqual([11, 12, 13, 14, 15]);
   });
 
   for (let seed = 1; seed <= 30; seed++) {
@@ -106,7 +104,7 @@ describe("idempotent producers", () => {
       }
       for (const entry of state.entries()) {
         const kept = model.get(entry.producerId)?.batches.slice(-5) ?? [];
-        expect(listBatches(entry).map((batch) => batch.firstSequence)).toEqual(kept.map((batch) => batch.first));
+        expect(entry.batches.map((batch) => batch.firstSequence)).toEqual(kept.map((batch) => batch.first));
       }
     });
   }

@@ -11,6 +11,7 @@ import type { Profiler } from "../../../src/base/work/profiler.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../../../src/coordinator/share-state-port.ts";
+import type { ClientStateLimits } from "../../../src/flow/client-state.ts";
 import { FetchInterval } from "../../../src/flow/fetch-interval.ts";
 import { GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../src/group/moves/group-moves.ts";
@@ -46,6 +47,7 @@ import { LocalMarkerWriter } from "../../../src/transaction/local-marker-writer.
 import { TransactionCoordinator } from "../../../src/transaction/transaction-coordinator.ts";
 import { ZoneTraffic } from "../../../src/zones/zone-traffic.ts";
 import { blockCodecs } from "../protocol/block-codecs.ts";
+import { makeClientState } from "./client-state.ts";
 import { FakeClusterAdmin } from "./fake-cluster-admin.ts";
 import { fakeConfig } from "./fake-config.ts";
 import { FakeMetadata } from "./fake-metadata.ts";
@@ -62,6 +64,7 @@ import { tableCrc32c } from "./table-crc32c.ts";
 
 /** What a harness takes from the test instead of making its own. */
 export interface HarnessParts {
+  readonly stateLimits?: Partial<ClientStateLimits>;
   readonly clock?: ManualClock;
   readonly ranges?: CommittedRangesPort;
   readonly fencing?: Fencing;
@@ -145,7 +148,9 @@ export class ApiHarnessOver<Held extends Storage> {
     const ranges = parts.ranges ?? NO_RANGES;
     const topicRules = new TopicRulesCache(config);
     const ownership = new Ownership({ metadata, nodeId: config.nodeId });
+    const clientState = makeClientState(clock, parts.stateLimits, logger);
     this.partitions = new PartitionRegistry({
+      clientState,
       storage,
       metadata,
       ownership,
@@ -160,6 +165,7 @@ export class ApiHarnessOver<Held extends Storage> {
     const zoneTraffic = new ZoneTraffic(config, { clock, metrics: NO_METRICS });
     zoneTraffic.follow(metadata);
     const shared = {
+      clientState,
       config,
       clock,
       random: new SeededRandom(7),

@@ -8,6 +8,7 @@ import { encodeTransaction } from "../../../src/transaction/transaction-records.
 import { TransactionShard } from "../../../src/transaction/transaction-shard.ts";
 import type { ProducerIdentity } from "../../../src/transaction/transaction-types.ts";
 import { CrashingLog, loadFully, NOTHING, type Remains, show } from "../coordinator/crashing-log.ts";
+import { makeClientState } from "../support/client-state.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { decompressForTest } from "../support/record-batches.ts";
 import { NO_METRICS } from "../support/recording-telemetry.ts";
@@ -27,6 +28,7 @@ export class World {
   takesMarkers: "all" | "first" | "none" = "all";
   /** Ends of transactions that partitions have taken. */
   readonly marked = new Set<string>();
+  readonly clientState = makeClientState(this.clock);
   #nextProducerId = 1;
 
   constructor(rewriteAboveBytes: number) {
@@ -57,6 +59,7 @@ export class World {
         crc32c: tableCrc32c,
         decompress: decompressForTest,
         rewrites: log.rewrites,
+        clientState: this.clientState,
         forcedAborts: new ForcedAborts(),
         maxBatchBytes: () => 1 << 20,
         serverVersion: () => 2,
@@ -105,6 +108,8 @@ export class World {
       const isEnding = fields.state === "PrepareCommit" || fields.state === "PrepareAbort";
       const { producerId, producerEpoch } = fields;
       const left = [...fields.partitions].filter(([key]) => !isEnding || !this.marked.has(`${producerId}/${producerEpoch}/${key}`));
+      // The partitions are a set. Their order depends on whether a rewrite has written them.
+      left.sort(([a], [b]) => (a < b ? -1 : 1));
       return [transactionalId, fields.state, show(encodeTransaction(transactionalId, { ...fields, partitions: new Map(left) }, 2))];
     });
   }

@@ -1,0 +1,88 @@
+/**
+ * Decides when the open partitions forget a producer. That happens after `producer.id.expiration.ms`, and earlier if a partition or the
+ * broker has too many. A forgotten producer can go on writing, but a retry of its last batches would be a duplicate.
+ *
+ * So a producer is kept for `RETRY_MINUTES` after its last write, unless the setting is shorter. That time is counted by timers, and
+ * starts over when the partition is opened. No wall clock and no record timestamp can shorten it. If the broker is full of such
+ * producers, Produce rejects new ones instead (decision 0072).
+ */
+
+import { forEachInSlices } from "../../base/collections/in-slices.ts";
+import type { PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
+import type { Config } from "../../config/config.ts";
+import type { StateBudget } from "../../flow/state/state-budget.ts";
+import { type StateOwner, UNKNOWN_OWNER } from "../../flow/state/state-owners.ts";
+import type { PartitionLog } from "../partition-log.ts";
+import { MAX_PRODUCERS_PER_PARTITION } from "../producer-state.ts";
+import type { ProducerMemory } from "./producer-table.ts";
+
+/** Twice the longest default delivery timeout. Java's producer retries for 2 minutes, and librdkafka for 5. */
+export const RETRY_MINUTES = 10;
+const MINUTE_MS = 60_000;
+/** Producers are forgotten in these steps, until there is room. So those that have been idle for longest go first. */
+const IDLE_MINUTES = [640, 320, 160, 80, 40, 20, RETRY_MINUTES];
+/** Room is made from this share of the limit on, so that an application with a steady rate of new producers is not rejected. */
+const CROWDED_SHARE = 7 / 8;
+/** The producers of an application stay if it has less than this share of what the largest application has. */
+const SPARED_SHARE = 1 / 4;
+
+/** Returns for how long the state of a producer's last batches must be kept, whatever clocks and timestamps say. */
+export function getRetryMs(config: Pick<Config, "getNumber">): number {
+  return config.getNumber("producer.id.expiration.ms") > RETRY_MINUTES * MINUTE_MS ? RETRY_MINUTES * MINUTE_MS : 0;
+}
+
+export interface IdleProducersOptions extends Pick<PeriodicOptions, "clock"> {
+  readonly config: Pick<Config, "getNumber">;
+  readonly budget: StateBudget;
+  readonly listOpen: () => Iterable<Pick<PartitionLog, "producerCount" | "expireProducers" | "forgetIdleProducers">>;
+}
+
+export class IdleProducers implements ProducerMemory {
+  readonly budget: StateBudget;
+  minute = 0;
+  readonly #options: IdleProducersOptions;
+
+  constructor(options: IdleProducersOptions, tasks: PeriodicTasks) {
+    this.#options = options;
+    this.budget = options.budget;
+    tasks.every(
+      () => options.config.getNumber("producer.id.expiration.check.interval.ms"),
+      () => this.#expire(),
+    );
+    tasks.every(MINUTE_MS, () => {
+      this.minute += 1;
+      return this.budget.items > MAX_PRODUCERS_PER_PARTITION || this.#isCrowded() ? this.#makeRoom() : undefined;
+    });
+  }
+
+  #isCrowded(): boolean {
+    const { bytes, limitBytes, isFull } = this.budget;
+    return isFull || bytes >= limitBytes * CROWDED_SHARE;
+  }
+
+  #expire(): Promise<void> {
+    const { clock, config, listOpen } = this.#options;
+    const expirationMs = config.getNumber("producer.id.expiration.ms");
+    const idleMinutes = getRetryMs(config) / MINUTE_MS;
+    const nowMs = clock.earliestWallMs();
+    const slices = new TimeSlices(clock, "the expiry of producers");
+    return forEachInSlices(slices, listOpen(), (log) => log.expireProducers(nowMs, expirationMs, idleMinutes));
+  }
+
+  async #makeRoom(): Promise<void> {
+    const { clock, listOpen } = this.#options;
+    const slices = new TimeSlices(clock, "the expiry of producers");
+    const { bytesByOwner } = this.budget;
+    const leastBytes = Math.max(...bytesByOwner) * SPARED_SHARE;
+    const isLarge = bytesByOwner.map((bytes, owner) => Number(owner === UNKNOWN_OWNER || bytes >= leastBytes));
+    const isOfLargeOwner = (owner: StateOwner): boolean => isLarge[owner] === 1;
+    for (const minutes of IDLE_MINUTES) {
+      const isCrowded = this.#isCrowded();
+      await forEachInSlices(slices, listOpen(), (log) => {
+        if (log.producerCount > MAX_PRODUCERS_PER_PARTITION) log.forgetIdleProducers(minutes, () => true);
+        else if (isCrowded) log.forgetIdleProducers(minutes, isOfLargeOwner);
+      });
+    }
+  }
+}

@@ -1,0 +1,392 @@
+/**
+ * The memory of a partition's producer entries: rows of 120 bytes in pages, and a hash index by producer id. An entry is no object, so
+ * the garbage collector does not visit it. `../producer-state.ts` has the rules. Nothing here is stored.
+ *
+ *    at  size  field
+ *     0     8  producer id
+ *     8     8  last used, wall ms
+ *    16     8  max timestamp of the newest batch or marker
+ *    24     8  first offset of the open transaction, or -1
+ *    32    24  the newest batch: last offset (8), max timestamp (8), first sequence (4), last sequence (4)
+ *    56     4  coordinator epoch
+ *    60     4  the next row with the same hash, or -1
+ *    64     2  producer epoch
+ *    66     2  the application that has created the entry
+ *    68     2  the `minute` of the last use
+ *    70     1  number of batches
+ *    71     1  1 if the older batches are in `#irregular`
+ *    72  4x12  the older batches, newest first: first sequence (4), and the distances to the next batch's last offset (4) and timestamp (4)
+ *
+ * An older batch ends at the sequence before that of the next batch. If that is not so, or if a distance needs more than 32 bits, the
+ * producer's older batches are objects. An example is a producer whose timestamps jump by a month.
+ *
+ * Rows are dense and in order of creation. A row number is valid until `retain`.
+ */
+
+import type { StateBudget } from "../../flow/state/state-budget.ts";
+import { type StateOwner, UNKNOWN_OWNER } from "../../flow/state/state-owners.ts";
+
+/** The number of batches that are remembered for each producer. It equals the most that an idempotent client keeps in flight. */
+export const DUPLICATE_WINDOW = 5;
+export const NO_ROW = -1;
+/** What the budget is charged for a row with its share of the index and of the last page, and for older batches that are objects. */
+export const PRODUCER_ENTRY_BYTES = 136;
+const IRREGULAR_BYTES = 320;
+
+const PRODUCER_ID = 0;
+const LAST_USED = 8;
+const LAST_TIMESTAMP = 16;
+const TRANSACTION_FIRST_OFFSET = 24;
+const LAST_OFFSET = 32;
+const MAX_TIMESTAMP = 40;
+const FIRST_SEQUENCE = 48;
+const LAST_SEQUENCE = 52;
+const COORDINATOR_EPOCH = 56;
+const NEXT_ROW = 60;
+const EPOCH = 64;
+const OWNER = 66;
+const MINUTE = 68;
+const COUNT = 70;
+const IS_IRREGULAR = 71;
+const OLDER = 72;
+const OLDER_BYTES = 12;
+const ROW_BYTES = OLDER + (DUPLICATE_WINDOW - 1) * OLDER_BYTES;
+const PAGE_SHIFT = 7;
+const PAGE_ROWS = 1 << PAGE_SHIFT;
+/** A table of up to this many rows has no index. Most partitions have few producers. */
+const SCANNED_ROWS = 8;
+const SEQUENCE_MASK = 0x7fffffff;
+
+export interface RememberedBatch {
+  readonly firstSequence: number;
+  readonly lastSequence: number;
+  readonly lastOffset: number;
+  readonly maxTimestampMs: number;
+}
+
+/** What the tables of a broker's serving partitions share (`idle-producers.ts`). */
+export interface ProducerMemory {
+  readonly budget: Pick<StateBudget, "add">;
+  /** Rises by one after at least a minute, whatever the wall clock does. */
+  readonly minute: number;
+}
+
+const UNCOUNTED: ProducerMemory = { budget: { add() {} }, minute: 0 };
+
+const startOf = (row: number): number => (row & (PAGE_ROWS - 1)) * ROW_BYTES;
+const toBytes = (page: DataView): Uint8Array => new Uint8Array(page.buffer);
+
+function hash(producerId: number, buckets: Int32Array): number {
+  return Math.imul(producerId ^ (producerId / 2 ** 32), 0x9e3779b1) >>> (Math.clz32(buckets.length) + 1);
+}
+
+export class ProducerTable {
+  #pages: DataView[] = [];
+  /** The first row of each hash. The length is a power of two, and at least the number of rows. */
+  #buckets: Int32Array | undefined;
+  /** Older batches by producer id, oldest first. */
+  #irregular: Map<number, readonly RememberedBatch[]> | undefined;
+  #memory = UNCOUNTED;
+  #size = 0;
+  #batchCount = 0;
+  /** An append asks for the same producer several times. */
+  #foundId = -1;
+  #foundRow = NO_ROW;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The number of batches in all rows. */
+  get batchCount(): number {
+    return this.#batchCount;
+  }
+
+  /** Moves the charge for all rows to `memory`, or to nobody. Each row counts as used now, because its stored time may be wrong. */
+  chargeTo(memory: ProducerMemory = UNCOUNTED): void {
+    for (let row = 0; row < this.#size; row++) this.#charge(row, -1);
+    this.#memory = memory;
+    for (let row = 0; row < this.#size; row++) {
+      this.#charge(row, 1);
+      this.#page(row).setUint16(startOf(row) + MINUTE, memory.minute, true);
+    }
+  }
+
+  #charge(row: number, sign: number): void {
+    const bytes = PRODUCER_ENTRY_BYTES + (this.#isIrregular(row) ? IRREGULAR_BYTES : 0);
+    this.#memory.budget.add(this.getOwner(row), sign, sign * bytes);
+  }
+
+  #page(row: number): DataView {
+    return this.#pages[row >> PAGE_SHIFT]!;
+  }
+
+  // --- rows ---
+
+  /** Returns the producer's row, or NO_ROW. */
+  find(producerId: number): number {
+    if (producerId === this.#foundId) return this.#foundRow;
+    const buckets = this.#buckets;
+    let row = buckets === undefined ? this.#size - 1 : buckets[hash(producerId, buckets)]!;
+    while (row !== NO_ROW && this.getProducerId(row) !== producerId)
+      row = buckets === undefined ? row - 1 : this.#page(row).getInt32(startOf(row) + NEXT_ROW, true);
+    this.#foundId = producerId;
+    this.#foundRow = row;
+    return row;
+  }
+
+  /** Adds a row without batches or a transaction. The producer must have none yet. */
+  add(producerId: number, epoch: number, owner: StateOwner = UNKNOWN_OWNER): number {
+    const row = this.#size++;
+    const at = startOf(row);
+    if (at === 0 || at === this.#page(row).byteLength) this.#resizeLastPage(row >> 3);
+    const page = this.#page(row);
+    page.setFloat64(at + PRODUCER_ID, producerId, true);
+    page.setFloat64(at + TRANSACTION_FIRST_OFFSET, -1, true);
+    page.setInt32(at + COORDINATOR_EPOCH, -1, true);
+    page.setInt16(at + EPOCH, epoch, true);
+    page.setUint16(at + OWNER, owner, true);
+    if (this.#size > (this.#buckets?.length ?? SCANNED_ROWS)) this.#rebuildIndex();
+    else this.#link(row);
+    this.#foundId = producerId;
+    this.#foundRow = row;
+    this.#charge(row, 1);
+    return row;
+  }
+
+  /** Gives the last page room for its rows, and for up to `spareRows` more. New rows are zero. */
+  #resizeLastPage(spareRows: number): void {
+    const last = this.#size - 1;
+    const usedBytes = startOf(last) + ROW_BYTES;
+    const bytes = new Uint8Array(Math.min(usedBytes + spareRows * ROW_BYTES, PAGE_ROWS * ROW_BYTES));
+    const former = this.#pages[last >> PAGE_SHIFT];
+    if (former !== undefined) bytes.set(toBytes(former).subarray(0, usedBytes));
+    this.#pages[last >> PAGE_SHIFT] = new DataView(bytes.buffer);
+  }
+
+  #link(row: number): void {
+    const buckets = this.#buckets;
+    if (buckets === undefined) return;
+    const bucket = hash(this.getProducerId(row), buckets);
+    this.#page(row).setInt32(startOf(row) + NEXT_ROW, buckets[bucket]!, true);
+    buckets[bucket] = row;
+  }
+
+  #rebuildIndex(): void {
+    const size = this.#size;
+    this.#buckets = size > SCANNED_ROWS ? new Int32Array(2 ** (32 - Math.clz32(size - 1))).fill(NO_ROW) : undefined;
+    for (let row = 0; row < size; row++) this.#link(row);
+  }
+
+  /** Removes the rows that `isKept` rejects, frees their memory, and returns their number. `isKept` may read only the row that it gets. */
+  retain(isKept: (row: number) => boolean): number {
+    const size = this.#size;
+    let kept = 0;
+    for (let row = 0; row < size; row++) {
+      if (isKept(row)) {
+        if (kept < row) this.#move(row, kept);
+        kept++;
+      } else {
+        this.clearBatches(row);
+        this.#charge(row, -1);
+      }
+    }
+    if (kept === size) return 0;
+    this.#size = kept;
+    this.#foundId = -1;
+    this.#foundRow = NO_ROW;
+    this.#pages = this.#pages.slice(0, Math.ceil(kept / PAGE_ROWS));
+    if (kept > 0) this.#resizeLastPage(0);
+    this.#rebuildIndex();
+    return size - kept;
+  }
+
+  #move(fromRow: number, toRow: number): void {
+    const source = this.#page(fromRow);
+    const target = this.#page(toRow);
+    const from = startOf(fromRow);
+    const to = startOf(toRow);
+    for (let at = 0; at < ROW_BYTES; at += 4) target.setInt32(to + at, source.getInt32(from + at, true), true);
+  }
+
+  /** Returns a copy for reading by row number. It is charged to nobody, and has no index. */
+  copy(): ProducerTable {
+    const copy = new ProducerTable();
+    copy.#pages = this.#pages.map((page) => new DataView(page.buffer.slice(0)));
+    copy.#irregular = this.#irregular && new Map(this.#irregular);
+    copy.#size = this.#size;
+    copy.#batchCount = this.#batchCount;
+    return copy;
+  }
+
+  // --- fields ---
+
+  getProducerId(row: number): number {
+    return this.#page(row).getFloat64(startOf(row) + PRODUCER_ID, true);
+  }
+
+  getOwner(row: number): StateOwner {
+    return this.#page(row).getUint16(startOf(row) + OWNER, true);
+  }
+
+  getEpoch(row: number): number {
+    return this.#page(row).getInt16(startOf(row) + EPOCH, true);
+  }
+
+  getLastUsedMs(row: number): number {
+    return this.#page(row).getFloat64(startOf(row) + LAST_USED, true);
+  }
+
+  getLastTimestampMs(row: number): number {
+    return this.#page(row).getFloat64(startOf(row) + LAST_TIMESTAMP, true);
+  }
+
+  /** Returns a lower bound for the minutes since the last use. It starts over after 45 days. */
+  getIdleMinutes(row: number): number {
+    return Math.max(0, ((this.#memory.minute - this.#page(row).getUint16(startOf(row) + MINUTE, true)) & 0xffff) - 1);
+  }
+
+  /** Notes a write. Another epoch clears the batches. */
+  noteUse(row: number, epoch: number, timestampMs: number, nowMs: number): void {
+    const page = this.#page(row);
+    const at = startOf(row);
+    if (page.getInt16(at + EPOCH, true) !== epoch) {
+      page.setInt16(at + EPOCH, epoch, true);
+      this.clearBatches(row);
+    }
+    page.setFloat64(at + LAST_USED, nowMs, true);
+    page.setFloat64(at + LAST_TIMESTAMP, timestampMs, true);
+    page.setUint16(at + MINUTE, this.#memory.minute, true);
+  }
+
+  getTransactionFirstOffset(row: number): number {
+    return this.#page(row).getFloat64(startOf(row) + TRANSACTION_FIRST_OFFSET, true);
+  }
+
+  setTransactionFirstOffset(row: number, offset: number): void {
+    this.#page(row).setFloat64(startOf(row) + TRANSACTION_FIRST_OFFSET, offset, true);
+  }
+
+  getCoordinatorEpoch(row: number): number {
+    return this.#page(row).getInt32(startOf(row) + COORDINATOR_EPOCH, true);
+  }
+
+  setCoordinatorEpoch(row: number, epoch: number): void {
+    this.#page(row).setInt32(startOf(row) + COORDINATOR_EPOCH, epoch, true);
+  }
+
+  // --- batches ---
+
+  countBatches(row: number): number {
+    return this.#page(row).getUint8(startOf(row) + COUNT);
+  }
+
+  /** The row must have a batch. */
+  getLastSequence(row: number): number {
+    return this.#page(row).getInt32(startOf(row) + LAST_SEQUENCE, true);
+  }
+
+  /** The row must have a batch. */
+  getLastOffset(row: number): number {
+    return this.#page(row).getFloat64(startOf(row) + LAST_OFFSET, true);
+  }
+
+  #isIrregular(row: number): boolean {
+    return this.#page(row).getUint8(startOf(row) + IS_IRREGULAR) !== 0;
+  }
+
+  /** Returns false only if no batch of the row begins at that sequence. Unlike `listBatches`, it allocates nothing. */
+  mayHaveBatch(row: number, firstSequence: number): boolean {
+    const page = this.#page(row);
+    const at = startOf(row);
+    const count = page.getUint8(at + COUNT);
+    if (count === 0) return false;
+    if (page.getInt32(at + FIRST_SEQUENCE, true) === firstSequence || page.getUint8(at + IS_IRREGULAR) !== 0) return true;
+    for (let index = 0; index < count - 1; index++)
+      if (page.getInt32(at + OLDER + index * OLDER_BYTES, true) === firstSequence) return true;
+    return false;
+  }
+
+  /** Lists the row's batches, oldest first. */
+  listBatches(row: number): RememberedBatch[] {
+    const page = this.#page(row);
+    const at = startOf(row);
+    const count = page.getUint8(at + COUNT);
+    if (count === 0) return [];
+    let batch: RememberedBatch = {
+      firstSequence: page.getInt32(at + FIRST_SEQUENCE, true),
+      lastSequence: page.getInt32(at + LAST_SEQUENCE, true),
+      lastOffset: page.getFloat64(at + LAST_OFFSET, true),
+      maxTimestampMs: page.getFloat64(at + MAX_TIMESTAMP, true),
+    };
+    if (this.#isIrregular(row)) return [...this.#irregular!.get(this.getProducerId(row))!, batch];
+    const batches = [batch];
+    for (let older = at + OLDER; batches.length < count; older += OLDER_BYTES) {
+      batch = {
+        firstSequence: page.getInt32(older, true),
+        lastSequence: (batch.firstSequence - 1) & SEQUENCE_MASK,
+        lastOffset: batch.lastOffset - page.getInt32(older + 4, true),
+        maxTimestampMs: batch.maxTimestampMs - page.getInt32(older + 8, true),
+      };
+      batches.push(batch);
+    }
+    return batches.reverse();
+  }
+
+  /** Remembers the batch as the row's newest. The sixth batch replaces the oldest. */
+  addBatch(row: number, batch: RememberedBatch): void {
+    if (this.#isIrregular(row) || !this.#tryPack(row, batch)) this.#repack(row, [...this.listBatches(row), batch].slice(-DUPLICATE_WINDOW));
+  }
+
+  /** Returns false, and changes nothing, if the row's newest batch cannot be expressed by its distances to this one. */
+  #tryPack(row: number, { firstSequence, lastSequence, lastOffset, maxTimestampMs }: RememberedBatch): boolean {
+    const page = this.#page(row);
+    const at = startOf(row);
+    const count = page.getUint8(at + COUNT);
+    if (count > 0) {
+      const offsets = lastOffset - page.getFloat64(at + LAST_OFFSET, true);
+      const timeMs = maxTimestampMs - page.getFloat64(at + MAX_TIMESTAMP, true);
+      const isNext = ((firstSequence - 1) & SEQUENCE_MASK) === page.getInt32(at + LAST_SEQUENCE, true);
+      if (!isNext || (offsets | 0) !== offsets || (timeMs | 0) !== timeMs) return false;
+      for (let to = at + ROW_BYTES - 4; to >= at + OLDER + OLDER_BYTES; to -= 4)
+        page.setInt32(to, page.getInt32(to - OLDER_BYTES, true), true);
+      page.setInt32(at + OLDER, page.getInt32(at + FIRST_SEQUENCE, true), true);
+      page.setInt32(at + OLDER + 4, offsets, true);
+      page.setInt32(at + OLDER + 8, timeMs, true);
+    }
+    page.setInt32(at + FIRST_SEQUENCE, firstSequence, true);
+    page.setInt32(at + LAST_SEQUENCE, lastSequence, true);
+    page.setFloat64(at + LAST_OFFSET, lastOffset, true);
+    page.setFloat64(at + MAX_TIMESTAMP, maxTimestampMs, true);
+    if (count < DUPLICATE_WINDOW) this.#setCount(row, count + 1);
+    return true;
+  }
+
+  #repack(row: number, batches: readonly RememberedBatch[]): void {
+    this.clearBatches(row);
+    if (batches.every((batch) => this.#tryPack(row, batch))) return;
+    this.clearBatches(row);
+    this.#tryPack(row, batches.at(-1)!);
+    this.#setCount(row, batches.length);
+    this.#irregular ??= new Map();
+    this.#irregular.set(this.getProducerId(row), batches.slice(0, -1));
+    this.#setIrregular(row, true);
+  }
+
+  clearBatches(row: number): void {
+    this.#setCount(row, 0);
+    if (!this.#isIrregular(row)) return;
+    this.#irregular!.delete(this.getProducerId(row));
+    this.#setIrregular(row, false);
+  }
+
+  #setCount(row: number, count: number): void {
+    this.#batchCount += count - this.countBatches(row);
+    this.#page(row).setUint8(startOf(row) + COUNT, count);
+  }
+
+  #setIrregular(row: number, isIrregular: boolean): void {
+    this.#page(row).setUint8(startOf(row) + IS_IRREGULAR, Number(isIrregular));
+    this.#memory.budget.add(this.getOwner(row), 0, isIrregular ? IRREGULAR_BYTES : -IRREGULAR_BYTES);
+  }
+}
