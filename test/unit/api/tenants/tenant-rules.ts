@@ -100,7 +100,7 @@ export const CALL_RULES = [
     {},
     { topic },
     { isFailing: true },
-    { trends: "all" },
+    { trends: "all" as const },
     { principal: "User:bank.app" },
   ]),
   ofCall("findings of clients", CLIENT_FINDINGS_CALL, "filtered", (topic) => [
