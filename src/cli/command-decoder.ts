@@ -9,7 +9,7 @@ import { writeLine } from "./terminal.ts";
 /** The decoder's process starts at the first call, and ends with the command. */
 export function openCommandDecoder(): SchemaDecoder {
   const ignore = (): void => {};
-  // The other events reach the user as the failure of a call.
+  // Only these two events are printed. The user learns of the others because a decoder call fails.
   const tell = (event: string, message: string, fields: LogFields = {}): void => {
     if (event !== "decoder.unconfined" && event !== "decoder.bug") return;
     writeLine(2, `weir: ${message} (${event})${fields.stack === undefined ? "" : ` ${JSON.stringify(fields.stack)}`}`);

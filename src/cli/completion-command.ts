@@ -18,7 +18,7 @@ export function listNodes(command: Command, path = ""): readonly Node[] {
   return [here, ...command.commands.flatMap((each) => listNodes(each, `${path} ${each.name()}`.trim()))];
 }
 
-/** Throws Trouble "usage". */
+/** Returns the completion script for a shell. Throws the Trouble "usage" for an unknown shell. */
 export function renderCompletion(program: Command, shell: string): string {
   const nodes = listNodes(program);
   if (shell === "bash") return renderBash(nodes);

@@ -5,7 +5,7 @@ import { eraseStatusLine } from "./status-line.ts";
 
 export const isInteractive = (): boolean => [0, 1, 2].every((descriptor) => isatty(descriptor));
 
-/** End of input counts as "no". */
+/** Asks a yes/no question on the terminal. End of input counts as "no". */
 export async function confirm(question: string): Promise<boolean> {
   eraseStatusLine();
   process.stderr.write(`${question} [y/N] `);

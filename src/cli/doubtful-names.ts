@@ -1,4 +1,7 @@
-/** Warns of names that are probably mistakes, before a command runs. They are used as given, because such a name can exist. */
+/**
+ * Warns of names of topics, groups and the like that are probably mistyped, before a command runs. The command still uses them as given,
+ * because such a name can exist.
+ */
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../base/text/name-doubt.ts";
 import { warn } from "./terminal.ts";
@@ -32,7 +35,7 @@ function warnOfDoubt(name: string, forList: string): void {
   if (doubt !== undefined) warn(`${spellName(name)} ${doubt.text}${doubt.kind === "list" ? `; ${forList}` : ""}`);
 }
 
-/** In an ACL, only a star that stands alone is a wildcard. */
+/** Warns of a `*` inside a name in an ACL. It is a wildcard only if it stands alone. */
 function warnOfStar(name: string, option: string, command: Command): void {
   const isPrefix = option.endsWith("-prefix") || command.getOptionValue("resourcePatternType") === "prefixed";
   if (!name.includes("*") || (!isPrefix && /^(User:)?\*$/.test(name))) return;
@@ -43,7 +46,10 @@ function warnOfStar(name: string, option: string, command: Command): void {
   warn(`the star in ${spellName(name)} is taken as part of the name${remedy}`);
 }
 
-/** For a shared topic, `pay.*` stands for all members of the tenant pay. */
+/**
+ * Returns whether a principal such as `pay.*` is valid here. On a topic that another tenant shares, it stands for all members of the tenant
+ * `pay`.
+ */
 function namesReaders(name: string, command: Command): boolean {
   const prefix = /^(?:User:)?([a-z0-9]+\.)\*$/.exec(name)?.[1];
   if (prefix === undefined) return false;

@@ -15,13 +15,16 @@ export interface Inheritance extends WorldInheritance {
   /** The same as `BrokerConfig.values`, with placeholders resolved. */
   readonly values: ReadonlyMap<string, SetValue>;
   readonly firstUsers: readonly FirstUser[];
-  /** As in `StartOptions` of a broker. */
+  /** The WALs of all brokers on this machine, which the broker gets in its `StartOptions`. */
   readonly machineWals?: MachineWals | undefined;
   /** The command line of the first process. */
   readonly origin: StartOptions;
 }
 
-/** `overrides` are those of this process's own command line. Throws a Trouble with exit code 2. */
+/**
+ * Builds a child process's configuration from the settings that its parent has passed. `overrides` come from the child's own command line.
+ * Throws a Trouble with exit code 2 if they are invalid.
+ */
 export function inherit(overrides: readonly string[]): { readonly config: BrokerConfig; readonly inheritance: Inheritance } {
   const inherited = readInheritance() as Inheritance;
   const config = buildConfig(inherited.values, overrides);
@@ -29,8 +32,9 @@ export function inherit(overrides: readonly string[]): { readonly config: Broker
 }
 
 /**
- * For a broker that is started long after the settings were read. Key stores are renewed meanwhile, sometimes with another password or
- * file name. If the inherited settings no longer open them, those settings alone are taken from the present configuration.
+ * Updates the key store settings for a broker that is started long after the configuration was read. Key stores may have been renewed
+ * meanwhile, with another password or file name. If the inherited settings no longer open them, only those settings are taken from the
+ * current configuration.
  */
 export function followKeyStores(inheritance: Inheritance): Inheritance {
   if (opensKeyStores(inheritance.values)) return inheritance;

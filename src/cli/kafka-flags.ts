@@ -7,7 +7,10 @@
 import { usage } from "../base/trouble.ts";
 import { DEFAULTS, type Flag, KAFKA_TOOLS, type KafkaTool, OPTIONS, type Piece } from "./kafka-tools.ts";
 
-/** `args` are those after the program's name. Throws Trouble "usage" for a flag that Weir does not support. */
+/**
+ * Rewrites the flags of Kafka's tools in a command line to Weir's. `args` are the words after the program's name. Throws the Trouble
+ * "usage" for a flag that Weir does not support.
+ */
 export function translateKafkaFlags(args: readonly string[]): readonly string[] {
   const [noun = "", ...rest] = args;
   const tool = Object.hasOwn(KAFKA_TOOLS, noun) ? KAFKA_TOOLS[noun] : undefined;

@@ -4,11 +4,11 @@
  */
 import { invalidValue, usage } from "../base/trouble.ts";
 
-/** Words of a rewritten command line. They are put in order of `at`: defaults, then options, then arguments by their position. */
+/** A part of the rewritten command line. The parts are sorted by `at`: defaults, then options, then positional arguments. */
 export interface Piece {
   readonly at: number;
   readonly words: readonly string[];
-  /** An option that has no effect with this flag. */
+  /** The name of an option that this part removes from the command line, because it has no effect with this flag. */
   readonly cancels?: string;
 }
 
@@ -18,7 +18,7 @@ interface ServedFlag {
   readonly takes: Takes;
   /** The subcommand that the flag asks for. */
   readonly subcommand?: string;
-  /** Throws Trouble "usage". */
+  /** Converts the flag and its value to words of Weir's command line. Throws the Trouble "usage" if the value is not supported. */
   readonly become: (value: string, subcommand: string | undefined) => readonly Piece[];
 }
 
@@ -114,7 +114,7 @@ const clientProperty = (options: Readonly<Record<string, string>>): Flag =>
 
 const HEADER_OPTIONS = ["--headers-delimiter", "--headers-separator", "--headers-key-separator"];
 
-/** Kafka reads the value as a regular expression. */
+/** Converts a property that Kafka reads as a regular expression to the plain text that it matches. Throws if it is a real pattern. */
 function toLiteral(name: string, pattern: string): string {
   if (pattern.length === 1 || /^(?:\\[\Wt]|[^\\[(*+?|])*$/.test(pattern))
     return pattern.replace(/\\(.)/gs, (_, escaped: string) => (escaped === "t" ? "\t" : escaped));
@@ -178,7 +178,7 @@ const formatterProperty = withValue((text) => {
 const DECODERS = new Map(Object.entries({ Short: "int16", Integer: "int32", Long: "int64", Double: "double" }));
 const deserializer = (decoderOption: string): Flag =>
   withValue((name) => {
-    // Kafka writes a UUID as text.
+    // Strings need no decoder. Neither do UUIDs, because Kafka's serializer writes them as text.
     if (/(String|UUID)Deserializer$/.test(name)) return [];
     const decoder = DECODERS.get(/(\w+)Deserializer$/.exec(name)?.[1] ?? "");
     if (decoder !== undefined) return [option(decoderOption, decoder)];

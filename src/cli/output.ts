@@ -3,7 +3,7 @@ import { escapeControls, invalidValue, mistake, type Trouble } from "../base/tro
 
 export type OutputForm = "table" | "json";
 
-/** `condition` says when the operator should accept the loss. */
+/** Returns the error for a command that needs --accept-data-loss. `condition` says when the operator should accept the loss. */
 export function lossNotAccepted(condition: string): Trouble {
   return mistake("data-loss-not-accepted", "nothing was changed", `if ${condition}, repeat the command with --accept-data-loss`);
 }
@@ -12,7 +12,7 @@ export function noSuchPartition(partition: number, topic: string, count: number)
   return invalidValue("--partition", String(partition), `topic ${topic} has partitions 0 to ${count - 1}`);
 }
 
-/** Throws Trouble "usage". */
+/** Parses the value of `--output`. Throws the Trouble "usage" if it is invalid. */
 export function parseOutput(text: string): OutputForm {
   if (text === "table" || text === "json") return text;
   throw invalidValue("--output", text, "use table or json");
@@ -20,7 +20,10 @@ export function parseOutput(text: string): OutputForm {
 
 export type Cell = string | number | bigint | boolean | null | undefined;
 
-/** Clients choose the names of groups and members. Those names must not forge a row or control the terminal. */
+/**
+ * Formats a table cell. Control characters are escaped, because clients choose names such as group ids, which must not forge a row or
+ * control the terminal.
+ */
 function show(cell: Cell): string {
   if (cell === null || cell === undefined || cell === "") return "-";
   return escapeControls(String(cell));
@@ -66,17 +69,20 @@ export function renderJson(value: unknown): string {
   return `${JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? (Number.isSafeInteger(Number(each)) ? Number(each) : String(each)) : each))}\n`;
 }
 
-/** Escapes all text that a command writes. Tabs and line feeds stay, and JSON keeps its value. */
+/** Escapes the control characters in a command's output, except tabs and line feeds. JSON keeps its value. */
 export function escapeOutput(text: string): string {
   return escapeHighControls(text).replace(/[^\P{Cc}\t\n]/gu, escapeControls);
 }
 
-/** Prints each string on its own line. A name within a string cannot start another line. */
+/** Puts each string on its own line. Control characters are escaped, so that a name within a string cannot start another line. */
 export function renderLines(lines: readonly string[]): string {
   return lines.map((line) => `${escapeControls(line)}\n`).join("");
 }
 
-/** JSON allows these control characters in strings, and some terminals obey them. The value stays the same. */
+/**
+ * Escapes the control characters U+007F to U+009F. JSON allows them in strings, and some terminals obey them. The JSON value stays the
+ * same.
+ */
 export function escapeHighControls(json: string): string {
   return json.replace(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }

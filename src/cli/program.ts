@@ -179,7 +179,10 @@ function addGeneral(program: Command, finish: Finish): void {
   program.helpCommand("help [command]", "show help for a command");
 }
 
-/** `finish` gets the exit code of the command that ran. `args`: the command line, whose secrets errors must not repeat. */
+/**
+ * Builds the tree of subcommands. `finish` gets the exit code of the command that ran. `args` is the command line, which is needed to hide
+ * its secrets in error messages.
+ */
 export function buildProgram(finish: (exitCode: number) => void, args: readonly string[] = []): Command {
   const program = new Command("weir")
     .description("A Kafka-compatible streaming server in one executable. Its data lives in an object store.")
@@ -218,21 +221,22 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
   return program;
 }
 
-/** The runtime and the script, before the arguments. */
+/** The number of entries of `argv` before the arguments. They are the runtime and the script. */
 const PROGRAM_WORDS = 2;
 
 /** Runs one command and ends the process with its exit code. */
 export async function runCommandLine(argv: readonly string[]): Promise<void> {
-  // While the top-level `await` is pending and nothing holds the event loop, the runtime spins instead of sleeping. That happens whenever a
-  // command has no socket open and waits for a timer, as between two attempts to reach the object store. This timer holds the event loop
-  // until `process.exit`.
+  // This timer keeps the event loop alive until `process.exit`. Without it, the runtime would spin instead of sleeping while the top-level
+  // `await` is pending. That happens when a command has no open socket and waits for a timer, for example between two attempts to reach the
+  // object store.
   new SystemClock({ holdsProcess: true }).schedule(Number.POSITIVE_INFINITY, () => {});
   let exitCode = 0;
   const program = buildProgram((code) => {
     exitCode = code;
   }, argv);
   try {
-    // This variable would turn certificate checks off. The configuration still warns of it.
+    // This variable is hidden from the runtime, because it would turn TLS certificate checks off. Reading the configuration still warns of
+    // it.
     hideVariable(NO_CHECK_VARIABLE);
     refuseUnsafeRuntimeOptions(process.execArgv);
     await program.parseAsync([...argv.slice(0, PROGRAM_WORDS), ...translateKafkaFlags(argv.slice(PROGRAM_WORDS))]);

@@ -1,4 +1,7 @@
-/** Progress of long work, on stderr. Short work shows none. A terminal has one line that changes, and that the next output erases. */
+/**
+ * Shows the progress of long work on stderr. Short work shows none. On a terminal, a single status line is redrawn, and the next output
+ * erases it.
+ */
 import type { Clock } from "../base/clock.ts";
 import { drawStatusLine, eraseStatusLine, hasStatusLine } from "./status-line.ts";
 import { writeLine } from "./terminal.ts";
@@ -9,10 +12,10 @@ const TICK_MS = 1_000;
 /** The interval between progress lines for work that can take hours, whose stderr is often a log. */
 export const LOG_EVERY_MS = 5_000;
 
-/** It may be called for each record. A function is called only if its text is shown. */
+/** Reports progress. It is cheap enough to call for each record. If `text` is a function, it is called only when the text is shown. */
 export type ShowProgress = (text: string | (() => string)) => void;
 
-/** Without a terminal, `logEveryMs` is the minimum interval between two lines. By default nothing is written there. */
+/** Returns a function that shows progress. Without a terminal, it prints at most one line every `logEveryMs`, and by default none. */
 export function makeProgress(clock: Pick<Clock, "monotonicMs">, logEveryMs = Number.POSITIVE_INFINITY): ShowProgress {
   const isTerminal = hasStatusLine();
   let nextMs = clock.monotonicMs() + (isTerminal ? FIRST_DRAW_MS : logEveryMs);

@@ -4,7 +4,7 @@ import { hideSecrets } from "../base/hide-secrets.ts";
 import { decodeTextFile } from "../base/text/text-file.ts";
 import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
 
-/** Throws Trouble "config-file-unreadable" (exit code 2), which names the option. */
+/** Reads the properties file that `option` names. Throws the Trouble "config-file-unreadable" (exit code 2) if it cannot be read. */
 export function readPropertiesFile(option: string, path: string): { readonly path: string; readonly text: string } {
   try {
     return { path, text: decodeTextFile(readFileSync(path)) };

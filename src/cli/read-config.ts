@@ -27,7 +27,7 @@ export interface StartOptions {
   readonly firstUsers?: readonly string[];
   /** Process id of the supervisor of several brokers. */
   readonly parentId?: number;
-  /** This process ran a broker that has left after the cloud's termination notice. */
+  /** Whether this process ran a broker before, which left the cluster after the cloud's termination notice. */
   readonly isAfterNotice?: boolean;
   /** The settings come from the process that has started this one (`inheritance.ts`). */
   readonly inherits?: boolean;
@@ -43,13 +43,17 @@ export function readBrokerConfig(options: StartOptions): LoadedConfig {
   return loadConfig(readInput(options));
 }
 
-/** Builds a configuration from the settings of another one. It reads no file that they came from. Throws a Trouble with exit code 2. */
+/**
+ * Builds a configuration from the settings of another one, without reading their files again. Throws a Trouble with exit code 2 if it is
+ * invalid.
+ */
 export function buildConfig(values: BrokerConfig["values"], overrides: readonly string[]): BrokerConfig {
   return overrideConfig(values, { overrides, ...readMachine(), hostName: hostname() });
 }
 
 function readInput(options: StartOptions): ConfigInput {
-  // After `--override KEY VALUE`, the value would be mistaken for the file, whose name an error would show.
+  // The command line is checked before the file is read. In `--override KEY VALUE`, the value is mistaken for the file's name, and the
+  // error about that file would reveal it.
   readCommandLine(options);
   return {
     ...(options.configFile === undefined ? {} : { file: readPropertiesFile("--config", options.configFile) }),
@@ -74,7 +78,7 @@ export function listMachineWarnings(config: BrokerConfig, count: number): readon
   return [...(fewer === undefined ? [] : [{ message: fewer, names: ["brokers"] }]), ...listUndividedLimits(config, count)];
 }
 
-/** `brokers` is the result of `listBrokers`. */
+/** Lists the WAL devices and files of this machine: those that its brokers use, and the spare ones. `brokers` comes from `listBrokers`. */
 export function listMachineWals(config: BrokerConfig, brokers: readonly BrokerShare[]): MachineWals {
   const toPlace = (wal: string): string => getWalKind(parseWal(wal, "the configuration")).describe(resolve);
   if (brokers.length === 0) return { used: [getWalKind(config.wal).describe(resolve)], spare: [] };
@@ -91,7 +95,10 @@ function readMachine(): Machine {
   return { cores: readCoreLimit(tryReadFile, availableParallelism()), memoryLimitBytes: readMemoryLimitBytes(tryReadFile) };
 }
 
-/** The command that restores this cluster. It has no overrides that it does not need, because they may hold secrets and it is logged. */
+/**
+ * Returns the `weir restore` command for this cluster. It repeats only the override of `object.store`, because the command is logged and
+ * other overrides may hold secrets.
+ */
 export function describeRestore({ configFile, overrides }: StartOptions): string {
   const file = configFile === undefined ? [] : [`--config ${toShellWord(configFile)}`];
   const store = overrides

@@ -1,4 +1,4 @@
-/** Replaces `broker.rack=auto` in the settings that `weir start` and `weir doctor` have read. */
+/** Replaces `broker.rack=auto` by this machine's zone, in the settings that `weir start` and `weir doctor` have read. */
 import { SystemClock } from "../base/system/system-clock.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { AUTO_RACK, findRack } from "../cloud/auto-rack.ts";
@@ -9,7 +9,7 @@ import { buildConfig } from "./read-config.ts";
 
 const KEY = "broker.rack";
 
-/** Makes no request for any other rack. Rejects as `findRack`. */
+/** Asks the cloud for the zone if `broker.rack` is "auto", and otherwise does nothing. Rejects with the Trouble "cloud-no-zone". */
 export async function resolveRack(loaded: LoadedConfig): Promise<LoadedConfig> {
   const { config, warnings } = loaded;
   if (config.rack !== AUTO_RACK) return loaded;

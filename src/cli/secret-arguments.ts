@@ -1,4 +1,7 @@
-/** Hides secrets in usage errors, which quote arguments. A secret with a space, or without its "=", becomes an argument of its own. */
+/**
+ * Hides secrets in usage errors, which quote arguments. If a secret contains a space, or its setting lacks the "=", a part of it becomes a
+ * separate argument that an error may quote.
+ */
 import { hideSecrets } from "../base/hide-secrets.ts";
 
 const TAKES_SETTING = /^--(override|command-property|add-scram)(=|$)/;

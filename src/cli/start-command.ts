@@ -66,7 +66,8 @@ export async function runStart(options: StartOptions): Promise<number> {
     if (!(error instanceof Trouble)) throw error;
     status.follow(() => ({ phase: "starting", status: `the start has failed: see ${error.code} in the journal` }));
     if (!error.mayBeLate) throw error;
-    // After exit code 2 no supervisor would try again.
+    // The cause may go away by itself, such as a file that appears later. So the exit code is 1, because after exit code 2 no supervisor
+    // would try again.
     writeLine(2, renderTrouble(error), "error");
     return 1;
   }
@@ -195,7 +196,10 @@ async function readStart(options: StartOptions): Promise<Omit<LoadedConfig, "use
   };
 }
 
-/** On a cloud that would throttle the brokers' requests for notices, `overrides` direct those requests to the supervisor. */
+/**
+ * On Azure, which would throttle the requests of several brokers, the supervisor serves the cloud's termination notices to them. The
+ * returned `overrides` point the brokers at it.
+ */
 function shareNotices(config: Config, logger: StructuredLogger): { readonly overrides: readonly string[]; close(): void } {
   const clock = new SystemClock();
   const cloud = tryFindCloud(config, { readTextFile: tryReadFile, connect: connectMetadataService, clock });
@@ -247,7 +251,7 @@ async function superviseBrokers(
     describeTrouble: renderTrouble,
     stopWithinMs: status.drainMs,
   });
-  // A supervisor that stops because of one broker's mistake must not report a start.
+  // If the supervisor is stopping, for example because one broker is misconfigured, systemd must not be told that the service has started.
   const report = (): void => status.follow(() => ({ ...states.getState(), ...(supervisor.isStopping && { phase: "stopping" as const }) }));
   let isStopping = false;
   onStopSignal(clock, () => {
@@ -265,9 +269,11 @@ async function superviseBrokers(
 }
 
 /**
- * Handles SIGTERM and SIGINT. Before anything is served, the process just exits. Later, the first signal starts a drain, and the second
- * ends the process at once, as a power cut would. Nothing acknowledged depends on a drain. One of several brokers only drains, because a
- * terminal signals both it and its supervisor, which forwards the signal. The supervisor ends the broker at once if that is wanted.
+ * Handles SIGTERM and SIGINT. Before the broker serves, the process just exits. Later, the first signal starts a graceful shutdown, and the
+ * second ends the process at once, as a power cut would. No acknowledged record depends on a graceful shutdown.
+ *
+ * One of several brokers on a machine ignores further signals. A terminal signals both it and its supervisor, which forwards the signal. If
+ * the user wants an immediate end, the supervisor ends the broker.
  */
 class SignalWatch {
   isDraining = false;

@@ -1,7 +1,7 @@
 /**
- * What a command prints is its result, so it is written completely or the command fails. Only a reader that has closed its pipe ends the
- * output quietly. After the first failure nothing more is written, and `program.ts` reports it when the command ends.
- * Control characters in a string are escaped, whoever has chosen them. Bytes are written as they are.
+ * Writes a command's result to stdout. The output is written completely, or the command fails. Only a reader that has closed its pipe ends
+ * the output quietly. After the first failure nothing more is written, and `program.ts` reports the failure when the command ends. Control
+ * characters in a string are always escaped. Bytes are written as they are.
  */
 import { fstatSync, readFileSync, readlinkSync, writeSync } from "node:fs";
 import { codeOf, messageOf, nonRetryable, type Trouble } from "../base/trouble.ts";
@@ -44,7 +44,8 @@ export function printAll(data: string | Uint8Array): Promise<boolean> {
     isPipe = status.isFIFO() || status.isSocket();
     if (isPipe) process.stdout.on("error", noteFailure);
   }
-  // The runtime's stream never calls back if a file takes only a part of a write, as on a disk that becomes full.
+  // Only a pipe is written asynchronously. For a file, the runtime's stream never calls back after a partial write, as on a disk that
+  // becomes full.
   if (!isPipe || failure !== undefined || data.length === 0) return Promise.resolve(printNow(data));
   return new Promise((resolve) => {
     process.stdout.write(toBytes(data), (error) => {

@@ -1,4 +1,7 @@
-/** SIGTERM and SIGINT. Wrappers such as npm pass on a signal that the whole process group has received, so one request can arrive several times. */
+/**
+ * Handles SIGTERM and SIGINT. One request to stop can arrive several times, because wrappers such as npm forward a signal that the whole
+ * process group has received.
+ */
 import type { Clock } from "../base/clock.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 
@@ -22,7 +25,7 @@ export function onStopSignal(
   }
 }
 
-/** The result says whether the command was asked to stop. A second request ends the process at once. */
+/** Returns a function that says whether a signal has asked the command to stop. A second request ends the process at once. */
 export function watchForStop(clock: Pick<Clock, "monotonicMs">): () => boolean {
   let isStopping = false;
   onStopSignal(clock, () => {

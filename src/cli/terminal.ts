@@ -13,13 +13,14 @@ const WRITE_TRIES = 100;
 let isStdoutLog = false;
 
 /**
- * Call it in a command that runs a broker. Its stdout is a log, and a line that is lost there neither stops it nor changes its exit code.
+ * Declares that stdout is a log, as in a command that runs a broker. A line that is lost there then neither stops the process nor changes
+ * its exit code.
  */
 export function useStdoutAsLog(): void {
   isStdoutLog = true;
 }
 
-/** `level` matters only to the journal of systemd. */
+/** Writes a line to stdout (1) or stderr (2). `level` only sets the line's priority in the systemd journal. */
 export function writeLine(descriptor: 1 | 2, line: string, level: LogLevel = "info"): void {
   const bytes = Buffer.from(withPriority(descriptor, escapeOutput(line.endsWith("\n") ? line : `${line}\n`), level));
   if (descriptor === 1 && !isStdoutLog) {

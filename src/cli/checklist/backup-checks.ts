@@ -1,4 +1,4 @@
-/** The rows of the checklist about the backup. No broker knows of a backup, so the command gets its URL. */
+/** The rows of `weir cluster checklist` about the backup. Brokers do not know where the backup is, so the user passes its URL. */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.ts";
@@ -12,7 +12,7 @@ const OTHER_BUCKET = "keep the backup in a bucket of its own";
 const CREATE = "run `weir backup create` on a schedule (docs/production.md#7-back-up)";
 const REPAIR = "stop whatever deletes or changes its objects, and run `weir backup create --repair`";
 
-/** `backup` is undefined without `--backup`. */
+/** Returns the rows about the backup's location and age. `backup` is undefined if `--backup` was not given. */
 export function checkBackup(facts: ClusterFacts, backup: BackupFacts | undefined): readonly Check[] {
   if (backup === undefined) return [PLACE, AGE].map((check) => unknown(check, "no backup was named", "add --backup URL"));
   const store = findClusterStore(facts);
@@ -23,8 +23,8 @@ export function checkBackup(facts: ClusterFacts, backup: BackupFacts | undefined
 const nameBucket = ({ uri }: StorePlace): string => uri.split("/", 3).join("/");
 
 /**
- * One bucket can have several host names, and an access point gives it another name. So names can prove that two buckets are the same, but
- * not that they differ.
+ * Checks that the backup is in another bucket than the cluster. One bucket can have several host names, and an access point gives it
+ * another name. So equal names prove that the buckets are the same, but different names prove nothing.
  */
 function checkPlace({ place, hasCluster }: BackupFacts, store: Read<StorePlace>): Check {
   if (place.keptIn !== "region") return failed(PLACE, `${place.name} is not a bucket`, OTHER_BUCKET);
@@ -50,7 +50,8 @@ function checkAge({ place, newest }: BackupFacts, clusterId: Read<string>, store
   if (ageMs > OLDEST_POINT_MS) return failed(AGE, detail, CREATE);
   if (newest.hasDamagedSuccessor) return failed(AGE, "the manifest of the newest point is damaged", REPAIR);
   if (bucketNames === undefined) return checkObjects(newest, detail);
-  // A copy of the bucket has the same cluster id. A folder has other names on other machines, so it is not compared.
+  // A copy of the cluster's bucket has the same cluster id, so the bucket that the backup was made from is compared too. A folder has other
+  // names on other machines, so it is not compared.
   if (store instanceof Unread) return unread(AGE, store);
   if (store.keptIn === "directory" || bucketNames.includes(store.name)) return checkObjects(newest, detail);
   return failed(AGE, `point ${number} is of ${bucketNames[0]}, and object.store is ${store.name}`, ownUrl);

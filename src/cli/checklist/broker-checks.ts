@@ -10,7 +10,8 @@ import { type BrokerRule, describeByBroker, type Fault, ifRead, judgeEachBroker,
 /** The minimum number of machines with brokers. After the loss of one of three, each WAL still has its replica in another zone. */
 export const LEAST_BROKERS = 3;
 /**
- * The minimum limit of open files. A thousand applications open about 6,000 connections. The usual defaults of 1,024 and 4,096 are too few.
+ * The lowest limit of open files that passes the check. A thousand applications open about 6,000 connections, so the usual defaults of
+ * 1,024 and 4,096 are too low.
  */
 export const LEAST_OPEN_FILES = 16_384;
 
@@ -41,7 +42,7 @@ function checkCount(check: string, reports: readonly BrokerReportFields[]): Chec
   const where = machines.length < count ? ` on ${counted(machines.length, "machine")}` : "";
   const detail = count === 1 ? "1 broker serves" : `${count} brokers serve${where}`;
   if (machines.length < LEAST_BROKERS) return failed(check, detail, `run brokers on at least ${LEAST_BROKERS} machines`);
-  // If the machines are not reported, only different zones show that they differ.
+  // If the brokers do not report their machine ids, only different zones prove that they run on different machines.
   const hasZones = new Set(serving.flatMap(({ rack }) => rack || [])).size >= LEAST_BROKERS;
   const isKnown = hasZones || machines.filter(([first]) => first!.machineId).length >= LEAST_BROKERS;
   return isKnown ? ok(check, detail) : unknown(check, `${detail}, and may share machines`, null);
@@ -60,7 +61,10 @@ function checkZones(check: string, reports: readonly BrokerReportFields[]): Chec
   return zones.length >= LEAST_BROKERS ? ok(check, detail) : failed(check, detail, `run brokers in ${LEAST_BROKERS} zones`);
 }
 
-/** A cluster with many applications always has a finding about one of them, so that is only a warning. */
+/**
+ * Checks the cluster's health. A finding about a client application is only a warning, because a cluster with many applications always has
+ * one.
+ */
 function checkHealth(check: string, { health: judgement }: ClusterFacts): Check {
   if (judgement instanceof Unread) return unread(check, judgement);
   const { health, attention, findings } = judgement;
@@ -102,7 +106,7 @@ function findWalFault({ survives, caveat, degraded, needsMemory }: BrokerReportF
   if (degraded) return `the WAL is degraded, because ${degraded}`;
   if (survives === "nothing") return "the WAL is in memory";
   if (needsMemory && caveat) return caveat;
-  // For example, no broker can tell a regional disk from a local one.
+  // With a caveat, the result is unknown. For example, a broker cannot tell a regional disk from a local one.
   if (caveat) return new Unread(`its WAL survives "${survives.replace("-", " ")}", with a caveat: ${caveat}`);
   if (survives === "zone" || survives === "all-machines") return undefined;
   return `the WAL does not survive the loss of its ${survives === "process" ? "machine" : "zone"}`;

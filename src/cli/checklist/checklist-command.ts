@@ -1,6 +1,6 @@
 /**
- * `weir cluster checklist`: the items of docs/production.md that a running cluster and its backup can show. No other command applies these
- * rules, because a cluster for tests or for a laptop rightly breaks them.
+ * `weir cluster checklist` checks those items of docs/production.md that can be read from a running cluster and its backup. No other
+ * command applies these rules, because a cluster for tests or on a laptop need not follow them.
  */
 import type { Check } from "../doctor/doctor-rows.ts";
 import { withBackup } from "../offline/backup-session.ts";
@@ -24,7 +24,10 @@ export function judgeChecklist(cluster: ClusterFacts, backup: BackupFacts | unde
   return [...checkBrokers(cluster), ...checkSecurity(cluster), ...checkBackup(cluster, backup)];
 }
 
-/** An unknown row gives exit code 1 too, so that a script cannot pass a cluster that was not checked. */
+/**
+ * Returns the summary line and the exit code. The verdict "unknown" gives exit code 1 too, so that a script cannot pass a cluster that was
+ * not checked.
+ */
 export function summarize(rows: readonly Check[]): { readonly line: string; readonly exitCode: number } {
   const [failed, unknown] = (["failed", "unknown"] as const).map((wanted) => rows.filter(({ verdict }) => verdict === wanted).length);
   if (failed === 0 && unknown === 0) return { line: "No check has failed, and none is unknown.", exitCode: 0 };
@@ -34,7 +37,7 @@ export function summarize(rows: readonly Check[]): { readonly line: string; read
 /** Resolves with the exit code. Rejects with a Trouble if no broker accepts the connection and the login. */
 export async function runChecklist({ client, output, print }: BrokerSession, options: ChecklistOptions): Promise<number> {
   const { backup: url, profile, timeout } = options;
-  // A URL that cannot name a backup is rejected before any broker is asked.
+  // `withBackup` comes first, so that an invalid backup URL is rejected before any broker is asked.
   const rows =
     url === undefined
       ? judgeChecklist(await readClusterFacts(client, timeout), undefined)

@@ -22,7 +22,7 @@ export class Unread {
 
 export type Read<Value> = Value | Unread;
 
-/** A value is null if the broker hides it. */
+/** Maps the name of each broker setting to its value, or to null if the broker hides the value. */
 export type Settings = ReadonlyMap<string, string | null>;
 
 export interface BrokerFacts {
@@ -39,13 +39,13 @@ export interface BackupFacts {
   readonly place: StorePlace;
   /** Whether the backup's bucket lists the cluster's own objects. */
   readonly hasCluster: Read<boolean>;
-  /** Null if the place holds no backup, or the backup has no point. */
+  /** The newest backup point. It is null if there is no backup at the URL, or if the backup has no point. */
   readonly newest: Read<NewestPoint | null>;
 }
 
 export interface NewestPoint {
   readonly number: number;
-  /** Negative if the point is ahead of the clock. */
+  /** The age of the backup point. It is negative if the point's time is in the future. */
   readonly ageMs: number;
   readonly clusterId: string;
   /** The names of the bucket that the point was made from. Undefined if a release before 0.4.0 made the point. */
@@ -63,7 +63,7 @@ export interface ClusterFacts {
   readonly brokers: Read<readonly BrokerFacts[]>;
   readonly health: Read<Judgement & Pick<ClusterState, "findings">>;
   readonly format: Read<FormatReport>;
-  /** The entries that allow something to `User:ANONYMOUS` or `User:*`. */
+  /** The ACLs that allow something to `User:ANONYMOUS` or `User:*`. */
   readonly publicAcls: Read<readonly Acl[]>;
 }
 
@@ -71,12 +71,15 @@ export const ANONYMOUS = "User:ANONYMOUS";
 
 const GAP_CODES = ["figures-partial", "findings-partial", "tables-unchecked"];
 
-/** `weir cluster` says "healthy" also if some brokers have not responded in time. This returns its note about them. */
+/**
+ * Returns the note that the health report is incomplete, or undefined if it is complete. `weir cluster` says "healthy" even if some brokers
+ * have not responded in time.
+ */
 export function findHealthGap({ attention }: Judgement): string | undefined {
   return attention.find(({ code }) => GAP_CODES.includes(code))?.message;
 }
 
-/** Returns the values of `names`, in the same order. */
+/** Returns the values of the broker settings `names`, in the same order. Returns `Unread` if one is missing or hidden. */
 export function pickSettings<const Names extends readonly string[]>(
   { settings }: Pick<BrokerFacts, "settings">,
   ...names: Names
@@ -100,7 +103,10 @@ export function findClusterStore({ brokers }: Pick<ClusterFacts, "brokers">): Re
   return known ?? new Unread(`the cluster's object.store is not known: ${stores.find((store) => store instanceof Unread)?.reason}`);
 }
 
-/** A broker of a later release may have a value that this one rejects. The reason does not quote the value. */
+/**
+ * Parses a broker's setting, and returns `Unread` if that fails. A broker of a later release may have a value that this release rejects.
+ * The reason does not quote the value.
+ */
 export function tryParse<Value>(name: string, parse: () => Value): Read<Value> {
   try {
     return parse();

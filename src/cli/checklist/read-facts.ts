@@ -1,6 +1,6 @@
 /**
- * Reads the facts of the checklist, with requests that brokers of release 0.3.0 answer too. It changes nothing. A part that is denied, late
- * or unsupported becomes an `Unread` with the cause, and the other parts are still read.
+ * Reads the facts for `weir cluster checklist`, and changes nothing. It uses only requests that brokers of release 0.3.0 support too. A
+ * fact whose request is denied, late or unsupported becomes an `Unread` with the cause. The other facts are still read.
  */
 import { Backup } from "../../backup/backup.ts";
 import { samplePoint } from "../../backup/sample-point.ts";
@@ -50,7 +50,7 @@ const ANY_ALLOW = {
 
 /** Rejects with a Trouble if no broker accepts the connection and the login. */
 export async function readClusterFacts(client: KafkaClient, timeoutMs: number): Promise<ClusterFacts> {
-  // This client retries, but the clients of the report run do not.
+  // The first connection is made with the command's own client, because it retries. The clients of `ReportRun` do not.
   const { place } = await client.retrying(() => client.any());
   using run = new ReportRun(client.options, timeoutMs);
   const connect = (): KafkaClient => run.makeClient([place]);
@@ -66,7 +66,10 @@ export async function readClusterFacts(client: KafkaClient, timeoutMs: number): 
   return { clusterId: described instanceof Unread ? described : described.clusterId, brokers, health, format, publicAcls };
 }
 
-/** `part` must be unique in the run. `permission` is the one that it needs on the cluster. */
+/**
+ * Awaits `work`, and turns its failure into an `Unread`. `part` names the fact, and must be unique in the run. `permission` is the ACL
+ * operation on the cluster that the request needs.
+ */
 async function collect<Value>(run: ReportRun, part: string, work: Promise<Value>, permission?: string): Promise<Read<Value>> {
   return (await run.collect(part, work, permission)) ?? new Unread(run.missing.find((each) => each.part === part)?.cause ?? "no response");
 }
@@ -78,7 +81,10 @@ async function describeCluster(client: KafkaClient) {
   return answer;
 }
 
-/** A broker has 1.5 s for its stats. On a busy machine the handshake and the login can take that long, so a later try uses the open connection. */
+/**
+ * Reads the cluster's health, and tries again while it is incomplete. Each broker has 1.5 s to send its statistics. On a busy machine the
+ * handshake and the login can take that long, but a later attempt reuses the open connection.
+ */
 async function readHealth(client: KafkaClient) {
   for (let attempt = 1; ; attempt++) {
     const { judgement, findings } = await readAttention(client, await askBrokersById(client, { isSurveyed: true }));
@@ -92,7 +98,10 @@ async function readFormat(client: KafkaClient) {
   return format;
 }
 
-/** DescribeCluster omits a broker that lacks the listener of this connection. So only the reports list all brokers. */
+/**
+ * Reads the facts of every broker. The list comes from Weir's own broker reports, because DescribeCluster omits a broker that lacks the
+ * listener of this connection.
+ */
 async function readBrokers(
   run: ReportRun,
   client: KafkaClient,
@@ -133,7 +142,7 @@ async function readSettings(connection: ClientConnection, id: number): Promise<S
   return new Map(answer!.configs.map(({ name, value, isSensitive }) => [name, isSensitive ? null : (value ?? "")]));
 }
 
-/** `url` is the backup's, and `session` is open on it. */
+/** Reads the newest backup point, and whether the backup shares the cluster's bucket. The session must be open on the backup at `url`. */
 export async function readBackupFacts(
   { url, profile }: Pick<BackupPlace, "url" | "profile">,
   { world, place, openBackup, open, blame }: BackupSession,
@@ -160,7 +169,8 @@ export async function readBackupFacts(
     const facts = { number: point.number, ageMs, clusterId: backup.clusterId, bucketNames: point.source.bucket?.names };
     return { ...facts, objects: point.objects, hasDamagedSuccessor, sample: await inTime(samplePoint(backup, point, world)) };
   };
-  // A listing shows the cluster's id in the keys, and the backup's user may not read outside its prefix.
+  // The backup's bucket is searched for keys with the cluster's id. A listing is used, because the backup's credentials may not be allowed
+  // to read objects outside the backup's prefix.
   const lookForCluster = async (): Promise<Read<boolean>> => {
     const [{ clusterId }, store] = [cluster, findClusterStore(cluster)];
     if (store instanceof Unread) return store;

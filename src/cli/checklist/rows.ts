@@ -2,7 +2,7 @@
 import { type Check, ok, unknown } from "../doctor/doctor-rows.ts";
 import { type BrokerFacts, type ClusterFacts, type Read, Unread } from "./facts.ts";
 
-/** A string says what is wrong. Undefined means that nothing is wrong. */
+/** The result of checking one broker: a string that says what is wrong, undefined if nothing is wrong, or `Unread` if that is unknown. */
 export type Fault = Read<string | undefined>;
 
 export interface BrokerRule {
@@ -40,7 +40,7 @@ export function ifRead<Value>(fact: Read<Value>, judge: (value: Value) => Fault)
   return fact instanceof Unread ? fact : judge(fact);
 }
 
-/** A confirmed fault takes precedence over one that could not be ruled out. */
+/** Combines several results into one. A confirmed fault takes precedence over a fact that could not be read. */
 export function findWorst(faults: readonly Fault[]): Fault {
   const texts = faults.filter((fault) => typeof fault === "string");
   return texts.length > 0 ? texts.join(", and ") : faults.find((fault) => fault !== undefined);

@@ -1,4 +1,7 @@
-/** The rows of the checklist about who can connect and what they may do. Only the machine itself reaches a listener on loopback. */
+/**
+ * The rows of the checklist about who can connect and what they may do. Listeners on loopback pass, because no other machine can reach
+ * them.
+ */
 import type { ListenerConfig } from "../../config/config.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "../../config/listeners.ts";
 import { HTTP_LISTENER_SETTINGS } from "../../config/security/http-listeners.ts";
@@ -37,7 +40,8 @@ function findListeners(broker: BrokerFacts): Read<readonly ListenerConfig[]> {
   const values = pickSettings(broker, "listeners", "listener.security.protocol.map", "controller.listener.names");
   if (values instanceof Unread) return values;
   const [listeners, protocolMap, controllers] = values;
-  // The parser rejects 0.0.0.0 as an advertised address. Only loopback matters here, so every interface is written as an empty host.
+  // The parser would advertise 0.0.0.0 and then reject it. So an address for all interfaces is replaced by an empty host. Here it only
+  // matters whether a host is loopback.
   const opened = listeners.replace(/:\/\/(?:0\.0\.0\.0|\[?::\]?)(?=:\d+\s*(?:,|$))/g, "://");
   const input = { listeners: opened, advertised: null, protocolMap, controllerNames: splitList(controllers), sourceOf: () => "the broker" };
   return tryParse("listeners", () => parseListeners(input).listeners);
@@ -68,7 +72,7 @@ const CLIENT_LOGIN: BrokerRule = {
     }),
 };
 
-/** The listener's own setting overrides the general one. */
+/** Returns the `ssl.client.auth` of a listener. The listener's own setting overrides the general one. */
 function findClientAuth(broker: BrokerFacts, listener: string): Read<string> {
   const { startSettings } = broker;
   if (startSettings instanceof Unread) return startSettings;
@@ -93,7 +97,10 @@ const HTTP_TLS: BrokerRule = {
     ),
 };
 
-/** With `auto`, a listener that other machines reach always needs a login. With `open`, even one on loopback may be behind a proxy. */
+/**
+ * Only `console.access=open` fails, even on loopback, because a proxy may expose that listener. With `auto`, a listener that other machines
+ * reach always needs a login.
+ */
 const HTTP_LOGIN: BrokerRule = {
   check: "http login",
   passed: "neither the console nor the schema registry is open to the network",
@@ -111,7 +118,7 @@ const CERTIFICATES: BrokerRule = {
   findFault: (broker) => (hasNoCertificate(broker) ? undefined : findWorst([findExpiryFault(broker), findRenewalFault(broker)])),
 };
 
-/** A broker without certificates has no metrics about certificates. The rows about TLS judge its listeners. */
+/** Returns whether the broker has no TLS listener, and so no metrics about certificates. Other rows report the lack of TLS. */
 function hasNoCertificate(broker: BrokerFacts): boolean {
   const [kafka, http] = [findListeners(broker), pickSettings(broker, ...HTTP_SETTINGS)];
   if (kafka instanceof Unread || http instanceof Unread) return false;
@@ -119,8 +126,8 @@ function hasNoCertificate(broker: BrokerFacts): boolean {
 }
 
 /**
- * Applies the rule of the alert WeirCertificateExpires. Releases up to 0.4.0 do not report when a renewal is due, so only the days count
- * there.
+ * Applies the rule of the alert WeirCertificateExpires. Releases up to 0.4.0 do not report when a renewal is due, so for them only the days
+ * until expiry count.
  */
 function findExpiryFault(broker: BrokerFacts): Fault {
   return ifRead(findSamples(broker, "weir_certificate_expiry_seconds"), (seconds) => {
@@ -153,7 +160,10 @@ const AUTHORIZER: BrokerRule = {
     ]),
 };
 
-/** All users may share a topic or a prefix on purpose. */
+/**
+ * Returns whether a public ACL allows too much. An ACL for `User:*` on a single resource or prefix passes, because it may be shared on
+ * purpose.
+ */
 const isTooWide = ({ principal, resourceType, resourceName }: Acl): boolean =>
   principal !== EVERY_USER || resourceType === AclResource.CLUSTER || resourceName === WILDCARD;
 

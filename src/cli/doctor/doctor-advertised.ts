@@ -12,7 +12,7 @@ const REACH_REMEDY = "check advertised.listeners, name resolution and firewalls,
 interface Expected {
   /** Undefined if the cluster id cannot be read from the bucket. */
   readonly clusterId: string | undefined;
-  /** A missing response is a failure only while the broker runs. */
+  /** Whether the broker is running. Only then does an address that does not respond fail the check. */
   readonly isRunning: boolean;
 }
 

@@ -48,7 +48,10 @@ const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
 const AFTER_WRITE = { ...STORE_DEADLINE, waitsForKey: true } as const;
 
-/** `isRunning` says that a process holds the device, so nothing is measured on it. `clusterId` is the bucket's, if that can be read. */
+/**
+ * Checks the WAL device and measures its latency. `clusterId` is the id of the cluster in the bucket, if that can be read. In the result,
+ * `isRunning` means that a broker holds the device, so nothing was measured.
+ */
 export async function checkDevice(
   config: Config,
   world: World,
@@ -95,7 +98,7 @@ export async function checkDevice(
   }
 }
 
-/** A broker allocates the whole file when it starts. */
+/** Throws if the file system has less than `sizeBytes` free. A broker allocates the whole WAL file when it starts. */
 export async function refuseFullDisk(place: string, path: string, sizeBytes: number): Promise<void> {
   const { blocks, bsize, bfree, bavail } = await statfs(dirname(path));
   const freeBytes = bsize * (process.geteuid?.() === 0 ? bfree : bavail);
@@ -111,11 +114,14 @@ function judgeDevice(path: string, detail: string): Check {
   return warning("device", `${detail}; it is in memory (${memory}), so a reboot or a power cut empties it`, "put the WAL on a disk");
 }
 
-/** Names the kind of writes in the detail text of a measurement. */
+/** Describes the measured writes for a row's detail text, such as "durable writes" or "writes to memory". */
 export const nameWrites = (path: string, what: string): string =>
   findMemoryAt(path) === undefined ? `durable ${what}` : `${what} to memory`;
 
-/** Rejects where a broker's start would fail. It then closes the device, unless the device hangs. */
+/**
+ * Returns the kind of content on the WAL device. Rejects if a broker would not start with that content, and then closes the device unless
+ * it hangs.
+ */
 async function judgeContent(place: string, device: WalDevice, kind: "file" | "block", world: World, clusterId?: string): Promise<string> {
   const { capacityBytes, description } = device;
   const read: WalDevice["read"] = (offset, length) => inTime(device.read(offset, length), world, "a read");
@@ -150,7 +156,7 @@ export async function checkFileSystem({ wal }: Config, world: World): Promise<re
   return [warning("file system", detail, "put the WAL on a local file system, or use wal=block:DEVICE")];
 }
 
-/** `path` is the device's path. This function closes the device. */
+/** Measures the write latency and the IOPS of an open WAL device at `path`, and then closes the device. */
 async function measureOpen(place: string, path: string, device: WalDevice, config: Config, world: World): Promise<readonly Check[]> {
   const queue = readDeviceQueue(path);
   const cache = queue === undefined ? "" : `, ${describeQueue(queue)}`;
@@ -165,7 +171,7 @@ async function measureOpen(place: string, path: string, device: WalDevice, confi
   return rows;
 }
 
-/** Rejects with a Trouble when the device hangs. `what` begins its message. */
+/** Awaits a device operation, and rejects with a Trouble if it takes longer than `HUNG_MS`. `what` names the operation in the message. */
 export function inTime<Value>(operation: Promise<Value>, { clock }: World, what: string): Promise<Value> {
   return withDeadline(clock, HUNG_MS, operation, () => {
     const message = `the device hangs: ${what} has not finished for ${HUNG_MS / 1000} s`;
@@ -211,7 +217,7 @@ export async function checkStore(
   try {
     const found = await findClusterId({ store, random, crc32c });
     scoped = new ScopedStore(store, found.clusterId);
-    // A store that cannot list has a row of its own.
+    // A failed listing is ignored here, because the row "permission list" reports it.
     const remains = found.exists ? [] : await listClusterRemains(store).catch(() => []);
     if (remains.length > 0) rows.push(failedBy("bucket", remainsTrouble(store, remains), ""));
     else rows.push(ok("bucket", `${store.description}: ${found.exists ? `cluster ${found.clusterId}` : "no cluster yet"}`));
@@ -248,7 +254,10 @@ export async function checkConditionalWrites(check: string, store: ObjectStore, 
   }
 }
 
-/** A skew above two seconds is a warning, and above a minute a failure. The function is exported for these thresholds. */
+/**
+ * Compares this machine's clock with the object store's. A skew above two seconds is a warning, and above a minute a failure. The function
+ * is exported so that these thresholds can be tested.
+ */
 export function checkClock({ clockSkewMs, serverUrl }: Pick<ObjectStore, "clockSkewMs" | "serverUrl">): Check {
   if (clockSkewMs === undefined && serverUrl !== undefined)
     return unknown("clock", "the store's responses have no Date", "check that this machine runs an NTP client");
@@ -300,7 +309,9 @@ export async function checkPermissions(
 /** Key names in byte order. A store that sorts by folder, alphabetically or numerically would list them differently. */
 const ORDERED_NAMES = ["10", "9", "B", "a-b", "a/b", "b"];
 
-/** Weir lists objects from a start key, so listings must be sorted. It also deletes objects in batches. */
+/**
+ * Checks that listings are in byte order, and that bulk deletion works. Weir lists objects from a start key, and deletes them in batches.
+ */
 async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, vendor }: StorePlace): Promise<readonly Check[]> {
   const folder = `probe/doctor-${nonce}/`;
   const keys = ORDERED_NAMES.map((name) => folder + name);

@@ -1,4 +1,4 @@
-/** Whether a store with S3's API verifies the checksum of a write. Some accept the header and ignore it. */
+/** `weir doctor`: whether an S3-compatible store verifies the checksum of a write. Some accept the header and ignore it. */
 import { Trouble } from "../../base/trouble.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -7,7 +7,10 @@ import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 const CHECK = "checksums";
 const CALL = { deadlineMs: 10_000, isSingleAttempt: true, waitsForKey: true } as const;
 
-/** Returns no row for a vendor's own service. The caller has shown that a write with the right checksum succeeds. */
+/**
+ * Writes an object with a wrong checksum, and expects a rejection. The caller must have shown that a correct write succeeds. Returns no row
+ * for a vendor's own service.
+ */
 export async function checkChecksum(
   { server, checksum }: Pick<StorePlace, "server" | "checksum">,
   store: ObjectStore,

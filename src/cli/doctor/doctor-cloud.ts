@@ -11,7 +11,10 @@ const CHECK = "cloud notices";
 /** The timeout for the metadata service. Only Azure's first response may take longer. */
 const WITHIN_MS = 5_000;
 
-/** Returns no row without a cloud. A broker works without notices, so the check fails only if the configuration names the cloud. */
+/**
+ * Checks that termination notices can be read. Returns no row outside a cloud. A broker works without notices, so an error is only a
+ * warning unless the setting `cloud` names the cloud.
+ */
 export async function checkCloud(config: Pick<Config, "get">, world: Pick<World, "findCloud" | "clock">): Promise<readonly Check[]> {
   const cloud = world.findCloud();
   if (cloud === undefined) return [];

@@ -15,7 +15,10 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
-/** `image` is undefined if there is no cluster yet. There is no row for a device-only WAL at the newest format. */
+/**
+ * Checks that the cluster's format level allows a remote WAL replica. `image` is the cluster metadata, or undefined if there is no cluster
+ * yet. Returns no row if the format allows a replica and the WAL has none.
+ */
 export function checkFormat(
   { walRemote }: Pick<Config, "walRemote">,
   image: Pick<ClusterImage, "slot" | "formatLevel"> | undefined,
@@ -30,20 +33,23 @@ export function checkFormat(
   return [failed(check, detail, `run every broker with this release and its former wal, and then run \`${raise}\``)];
 }
 
-/** Returns no row if the format allows the buckets of `wal` and `zone.buckets`. */
+/** Returns a failed row if the cluster's format level is too old for the buckets in `wal` and `zone.buckets`, and otherwise no row. */
 export function checkBucketFormat(config: Config, image: ClusterImage | undefined): readonly Check[] {
   const trouble = image === undefined || image.slot === 0 ? undefined : findBucketFormatTrouble(config, image);
   return trouble === undefined ? [] : [failedBy("cluster format", trouble, "")];
 }
 
-/** Whether the settings of this broker, of the cluster or of a topic ask for relaying. */
+/** Returns whether relaying of records between zones is turned on for this broker, for the cluster or for any topic. */
 export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage | undefined): boolean {
   const byDefault = image?.getConfigs(ConfigResourceType.BROKER, "").get("zone.relay") ?? config.get("zone.relay");
   const ofTopics = Array.from(image?.topics() ?? [], ({ configs }) => configs.get("weir.zone.relay") ?? "none");
   return [byDefault, ...ofTopics].some((mode) => parseTopicValue("weir.zone.relay", mode) !== "none");
 }
 
-/** Checks the rack for `auto:` and `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */
+/**
+ * Checks that `broker.rack` lets an `auto:` or `peer:` WAL place its replica on a broker in another zone. `doctor-zones.ts` checks the rack
+ * against `zone.buckets`.
+ */
 export function checkRack(
   { walRemote, rack }: Pick<Config, "walRemote" | "rack">,
   image: { brokers(): Iterable<BrokerView> } | undefined,
@@ -60,7 +66,7 @@ export function checkRack(
   return [others.length === 0 ? ok(check, detail) : warning(check, detail, "start a broker in another zone, or correct broker.rack")];
 }
 
-/** Returns no row if `cluster.id` is not set. */
+/** Checks the setting `cluster.id` against the id that is recorded in the bucket. Returns no row if it is not set. */
 export async function checkAskedId(config: Config, store: ObjectStore, world: World): Promise<readonly Check[]> {
   const [check, text] = ["cluster.id", getAskedId(config)];
   if (text === undefined) return [];

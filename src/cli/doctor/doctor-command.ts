@@ -117,7 +117,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   return rows.some(({ verdict }) => verdict === "failed") ? 1 : 0;
 }
 
-/** `nodeId` is the id of the broker's registration, if that is known. */
+/** Runs the device and network checks for one broker of this machine. The result's `nodeId` is that broker's node id, if it is known. */
 async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: StoreFindings, world: World, addon: Addon) {
   const reached = new LiveConfig(config);
   await chooseAdvertisedHost(reached, world.routes, serverUrl);
@@ -136,7 +136,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: S
     ...(await checkFileSystem(config, world)),
   ];
   const isVolatile = !hasDevice && config.walRemote === undefined;
-  // With an in-memory store, this process does not see the broker's store.
+  // An in-memory store is private to the broker's process, so the cluster id that this process has found is meaningless.
   const clusterId = config.objectStore.keptIn === "memory" ? undefined : folder;
   const ofNetwork = [
     ...(isRunning || isVolatile ? [] : checkPorts(config, world.transport)),
@@ -157,7 +157,10 @@ function isShared(config: BrokerConfig): boolean {
   return config.get("cluster.brokers") === "many";
 }
 
-/** A remote WAL replica implies several machines. Without one, only the running brokers show whether there are several. */
+/**
+ * Returns whether the cluster runs on several machines. A remote WAL replica implies that. Without one, the machine ids of the running
+ * brokers decide.
+ */
 function spansMachines(config: BrokerConfig, image: ClusterImage | undefined, world: World): boolean {
   if (config.walRemote !== undefined) return true;
   if (image === undefined || !isShared(config)) return false;
@@ -168,11 +171,17 @@ function spansMachines(config: BrokerConfig, image: ClusterImage | undefined, wo
 interface StoreFindings {
   readonly rows: readonly Check[];
   readonly serverUrl?: string | undefined;
-  /** The id of the cluster, or one for a new cluster. Unlike `clusterId`, it needs no read of the metadata log. */
+  /**
+   * The name of the cluster's folder in the bucket. It is the cluster id, or a new id if there is no cluster yet. Unlike `clusterId`, it
+   * needs no read of the metadata log.
+   */
   readonly folder?: string | undefined;
-  /** Undefined if the bucket does not respond. */
+  /**
+   * The cluster id. It is set only for a cluster that several brokers may share, and only if its metadata log could be read or does not
+   * exist yet.
+   */
   readonly clusterId?: string;
-  /** Set only for an existing cluster that several brokers may share. */
+  /** The cluster metadata. It is set only for an existing cluster that several brokers may share. */
   readonly image?: ClusterImage | undefined;
 }
 
@@ -201,7 +210,7 @@ async function tryCluster(config: BrokerConfig, store: ObjectStore, world: World
   }
 }
 
-/** The configuration of each broker that `weir start` would run. The number is undefined if there is only one. */
+/** Returns the node id and the configuration of each broker that `weir start` would run. The id is undefined for a single broker. */
 function listConfigs(config: BrokerConfig, owners: DeviceOwners): readonly (readonly [number | undefined, BrokerConfig])[] {
   const brokers = listBrokers(config, owners);
   return brokers.length === 0

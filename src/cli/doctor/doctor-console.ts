@@ -5,7 +5,7 @@ import { listHttpListeners } from "../../config/security/http-listeners.ts";
 import { isLoopbackHost } from "../../config/values.ts";
 import { type Check, ok, warning } from "./doctor-rows.ts";
 
-/** Returns a row for each HTTP listener. `httpPort` is the one that the running broker has taken. */
+/** Returns a row for each HTTP listener. `httpPort` is the port on which the running broker actually listens. */
 export function checkConsole(config: Config, httpPort?: number): readonly Check[] {
   return listHttpListeners(config).map(({ name, host, port }) => {
     const [row, detail] = [

@@ -31,14 +31,14 @@ interface Bucket {
 interface Outcome {
   /** The error with which a broker's call would have failed. */
   failure?: string | undefined;
-  /** Why the request was rejected. It was then sent through the SDK. */
+  /** Why a request of Weir's own client failed, before it was repeated through the SDK. */
   rejection?: string | undefined;
   /** Weir's own client is not used at all, for example behind a proxy. */
   isUnused?: boolean;
 }
 
 const CALL = { deadlineMs: 5_000 } as const;
-/** The size of the probe object. A body of this size needs many packets and TLS records. */
+/** The size of the probe object. It is large enough to need many packets and TLS records. */
 const PROBE_BYTES = 512 * 1024;
 
 /** Returns a row for each S3 bucket. A bucket that fails with both clients has none, because other rows name the cause. */
@@ -84,7 +84,10 @@ async function checkBucket(bucket: Bucket, config: BucketsConfig, world: ProbeWo
   return ok(check, "creates and reads work through Weir's own S3 client and through the AWS SDK");
 }
 
-/** Without `clusterId`, the bucket has only tables. They need no conditional writes. */
+/**
+ * Probes a bucket through the SDK or through Weir's own client. `clusterId` is undefined for a bucket that holds only tables, which need no
+ * conditional writes.
+ */
 async function probePath(place: StorePlace, sdkOnly: boolean, clusterId: string | undefined, world: ProbeWorld): Promise<Outcome> {
   const { clock, random, crc32c, logger, metrics, s3Access = {} } = world;
   const outcome: Outcome = {};
@@ -107,7 +110,7 @@ async function probePath(place: StorePlace, sdkOnly: boolean, clusterId: string 
   return outcome;
 }
 
-/** Creates an object, and reads it whole and in part. Rejects with a Trouble. */
+/** Creates an object, reads it whole and in part, and returns whether the same bytes came back. Rejects with a Trouble. */
 async function keepsBytes(store: ObjectStore, { random }: ProbeWorld): Promise<boolean> {
   const [key, bytes] = [makeProbeKey(random), random.fillBytes(new Uint8Array(PROBE_BYTES))];
   const range = { start: 1, end: PROBE_BYTES / 2 };
@@ -122,7 +125,7 @@ async function keepsBytes(store: ObjectStore, { random }: ProbeWorld): Promise<b
   }
 }
 
-/** The advice contains the new URL only if no part of that URL may be a secret. */
+/** Returns the advice to add `sdkOnly=true`. It shows the new URL only if no part of that URL may be a secret. */
 function adviseSdkOnly({ setting, url }: Bucket, config: BucketsConfig): string {
   const option = `${SDK_ONLY}=true`;
   const ready = addOption(removeOption(url, SDK_ONLY), option);

@@ -9,8 +9,8 @@ import { type Check, unknown } from "./doctor-rows.ts";
 type PlacesConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | "table" | "getStatic">;
 
 /**
- * The rows of the cluster's bucket have no prefix. That bucket holds WAL objects with every kind of remote replica, because a mirror falls
- * back on it.
+ * Returns the rows about the vendor-specific settings of all configured buckets. Only the rows of the cluster's bucket have no prefix in
+ * their names. That bucket may hold WAL objects with every kind of remote WAL replica, because a replica falls back on it.
  */
 export async function checkFindings(
   config: PlacesConfig,

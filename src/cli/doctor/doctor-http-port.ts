@@ -1,4 +1,7 @@
-/** `weir doctor`: the HTTP listener of a running broker. Another program may have the default port (`config/http-fallback.ts`). */
+/**
+ * `weir doctor`: finds the HTTP port of a running broker. The broker takes another port if the default is in use
+ * (`config/http-fallback.ts`).
+ */
 import type { World } from "../../broker/world.ts";
 import { ClientConnection } from "../../client/client-connection.ts";
 import { askBroker } from "../../client/own-calls.ts";
@@ -15,7 +18,7 @@ export async function findRunningHttpListener(config: Config, world: World): Pro
   let connection: ClientConnection | undefined;
   try {
     connection = await ClientConnection.open(kafka, { ...world, ...TIMEOUTS, clientId: "weir-doctor", softwareVersion: world.version });
-    // The list of tables names the listener of their catalog, which is the HTTP listener.
+    // The response that lists Iceberg tables has the port of their catalog, which is the port of the HTTP listener.
     const door = (await askBroker(connection, TABLES_CALL, { topics: [], hasDetail: false }))?.door;
     return door ? { ...listener, port: door.listener.port } : undefined;
   } catch {

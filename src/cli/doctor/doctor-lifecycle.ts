@@ -1,9 +1,10 @@
 /**
- * `weir doctor` and a bucket's own rules. A lifecycle rule that expires or archives objects below our prefix removes records, and the fence
- * objects below `wal/` that keep a fenced broker from acknowledging. Versioning keeps every WAL object and parcel that a broker has deleted.
+ * `weir doctor`: checks a bucket's lifecycle rules and versioning. A rule that expires or archives objects below Weir's prefix removes
+ * records. It also removes the fence objects below `wal/`, which keep a fenced broker from acknowledging writes. Versioning keeps every WAL
+ * object and relay object that a broker has deleted.
  *
- * A broker never reads these rules, so it needs no permission for that. Where doctor has none either, the verdict is "unknown", which fails
- * nothing.
+ * A broker never reads these settings, so it needs no permission for that. If `weir doctor` lacks the permission too, the verdict is
+ * "unknown", which does not fail the command.
  */
 import { messageOf } from "../../base/trouble.ts";
 import type { Config, ZoneBucket } from "../../config/config.ts";
@@ -29,7 +30,10 @@ export function judgeLifecycle(rules: readonly LifecycleRule[], prefix: string, 
   );
 }
 
-/** `what` are the short-lived objects that the bucket holds. `rules` is undefined if they cannot be read. */
+/**
+ * Warns if bucket versioning keeps deleted objects for more than a day. `what` names the short-lived objects in the bucket, such as "WAL
+ * objects". `rules` are the lifecycle rules, or undefined if they cannot be read.
+ */
 export function judgeVersioning(isVersioned: boolean, rules: readonly LifecycleRule[] | undefined, prefix: string, what: string): Check {
   if (!isVersioned) return ok("versioning", `deleted ${what} are not kept`);
   const ours = folderOf(prefix);
@@ -44,7 +48,10 @@ export function judgeVersioning(isVersioned: boolean, rules: readonly LifecycleR
   );
 }
 
-/** The cluster's bucket holds WAL objects with every kind of remote replica, because a mirror falls back on it. */
+/**
+ * Checks the rules of the cluster's bucket and of the WAL's own bucket. The cluster's bucket may hold WAL objects with every kind of remote
+ * WAL replica, because a replica falls back on it.
+ */
 export async function checkBucketRules(
   { objectStore, walRemote }: Pick<Config, "objectStore" | "walRemote">,
   open: OpenRules,

@@ -16,7 +16,10 @@ const CALLERS: Readonly<Record<string, string>> = {
   "peer.listener": "other brokers",
 };
 
-/** `configs` has the configuration of each broker. There is no row if all listeners are on loopback. */
+/**
+ * Returns a row that lists the TCP ports to open in a firewall, or no row if all listeners are on loopback. `configs` has the configuration
+ * of each broker on this machine.
+ */
 export function namePortsToOpen(configs: readonly Config[]): readonly Check[] {
   const [first, last] = [configs[0]!, configs.at(-1)!];
   const lastPlaces = listPlaces(last);
@@ -29,9 +32,12 @@ export function namePortsToOpen(configs: readonly Config[]): readonly Check[] {
   return ranges.length === 0 ? [] : [ok("ports to open", `TCP ${ranges.join(", ")}`)];
 }
 
-/** The WAL files of a machine are in one folder. `checkDevice` has compared each single file with the free space. */
+/**
+ * Checks that the free space suffices for all new WAL files of this machine together. They are in one folder. `checkDevice` has only
+ * checked each file by itself.
+ */
 export async function checkRoomForWals(configs: readonly Config[], world: World, devices: readonly Check[]): Promise<readonly Check[]> {
-  // The file system may hang if the check of a device has failed.
+  // If the check of a device has failed, its file system may hang, so it is not touched again.
   if (devices.some(({ check, verdict }) => check === "device" && verdict === "failed")) return [];
   const missing = configs.map(({ wal }) => getWalKind(wal)).filter(({ filePath }) => filePath !== undefined && !existsSync(filePath));
   if (missing.length < 2) return [];

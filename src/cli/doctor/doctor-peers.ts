@@ -19,7 +19,7 @@ const HOST_REMEDY = "set advertised.host=route, or name an address that other ma
 
 const PROBLEMS: Readonly<Record<AddressState, string | undefined>> = {
   "same-node": undefined,
-  // A listener that requires a client certificate has been reached.
+  // This is no problem, because the listener was reached. It only requires a client certificate.
   "tls-rejected": undefined,
   "other-node": "responds as another broker",
   unidentified: "accepts connections, but does not respond as a broker",
@@ -64,9 +64,9 @@ async function findHostProblem(host: string, routes: Routes): Promise<string | u
 }
 
 /**
- * Returns rows for each running broker except those in `ownNodeIds`. A broker that responds on no port is only a warning, because the
- * metadata log does not notice a crash. A closed peer port of a live broker is a failure with a replicated WAL, whose failover and
- * replication depend on it.
+ * Checks the ports of each running broker except those in `ownNodeIds`. A broker that responds on no port is only a warning, because the
+ * metadata log still lists a crashed broker as running. A closed peer port of a live broker is a failure if the WAL is replicated, because
+ * failover and replication need that port.
  */
 export async function checkPeers(
   config: Config,

@@ -5,7 +5,8 @@ import type { Addon } from "../../native/addon.ts";
 import { type NativeWalDevice, type OpenNativeWalOptions, openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
 
 /**
- * The file gets a new name, so that no existing file is touched. It is unlinked at once, so that a killed command leaves nothing behind.
+ * Creates a scratch file beside the WAL file. It gets a random name, so that no existing file is touched. It is unlinked at once, so that a
+ * killed command leaves nothing behind.
  */
 export function openScratchFile(
   addon: Addon,

@@ -1,6 +1,6 @@
 /**
- * `weir doctor`: checks where the WAL is replicated to. That is its bucket, the buckets of `zone.buckets`, and with `peer:` the device,
- * which also stores the WAL replicas of other brokers. Probe objects are deleted.
+ * `weir doctor`: checks the places that hold WAL replicas. They are the WAL's bucket and the buckets of `zone.buckets`. With `peer:`, this
+ * broker's device is one too, because it stores the replicas of other brokers. Probe objects are deleted.
  */
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -28,7 +28,9 @@ const PUT_COUNT = 10;
 const PUT_BYTES = 64 * 1024;
 /** The PUT latency above which a zone bucket is no better than a general purpose bucket. */
 const SLOW_ZONE_PUT_MS = 20;
-/** The size below which a replica region counts as small. Such a region is full after a few seconds without uploads. */
+/**
+ * The size below which the device's region for one WAL replica causes a warning. Such a region is full after a few seconds without uploads.
+ */
 const SMALL_REGION_BYTES = 256 * 1024 ** 2;
 const TRANSFER_BYTES = 1024 ** 2;
 const TRANSFER_DEPTH = 4;
@@ -47,14 +49,16 @@ interface BucketRole {
 const WAL_BUCKET: BucketRole = {
   name: "WAL bucket",
   setting: "wal",
-  /** This is the longest time that a WAL in a bucket waits before it sends a PUT a second time. */
+  /**
+   * The PUT latency above which the bucket counts as slow. It is the longest time that the WAL waits before it sends a PUT a second time.
+   */
   slowPutMs: 250,
   slowRemedy: "an acknowledgement from this bucket waits for such a PUT; use a bucket in this region",
 };
 
 type BucketWorld = Pick<World, "openSideStore" | "clock" | "random">;
 
-/** Checks the bucket that acknowledgements wait for. For `peer:` and `express:` that is the cluster's, on which they fall back. */
+/** Checks the bucket that holds the WAL replica. For `peer:` and `express:` it checks the cluster's bucket, which is their fallback. */
 export async function checkSideBucket({ walRemote, objectStore }: Config, world: World, clusterId: string): Promise<readonly Check[]> {
   if (walRemote === undefined) return [];
   const store = walRemote.kind === "bucket" ? walRemote.store : CLUSTER_STORE;
@@ -62,8 +66,8 @@ export async function checkSideBucket({ walRemote, objectStore }: Config, world:
 }
 
 /**
- * Checks all zone buckets, because a broker may take over a WAL or read a parcel in any of them. They are checked sequentially, so that no
- * PUT waits for another.
+ * Checks all zone buckets, because a broker may have to recover a WAL or read relayed records from any of them. They are checked one after
+ * another, so that the measured PUTs do not delay each other.
  */
 export async function checkZoneBuckets(
   { zoneBuckets, objectStore }: Pick<Config, "zoneBuckets" | "objectStore">,
@@ -113,7 +117,8 @@ async function probeBucket(
       keys.push(key);
       tookMs.push(clock.monotonicMs() - startedMs);
     }
-    // Only the response to a `put` shows the encryption. The bucket need not allow one.
+    // This `put` is sent because only its response shows the bucket's encryption. Its failure is ignored, because the bucket need not allow
+    // it.
     await store.put(`${folder}0`, bytes, { ...STORE_DEADLINE, isSingleAttempt: true }).catch(ignoreTrouble);
     await store.get(`${folder}0`, undefined, STORE_DEADLINE);
     await countObjects(store, folder);
@@ -161,7 +166,10 @@ export function judgePutLatency(tookMs: readonly number[], { name, slowPutMs, sl
   return warning(`${name} latency`, detail, slowRemedy);
 }
 
-/** With `peer:`, the device also stores replicas of other WALs. There are no rows for a device that `checkDevice` reports as missing. */
+/**
+ * Checks the size and the throughput of a device that also stores other brokers' WAL replicas (`peer:`). Returns no rows if the device is
+ * missing, because `checkDevice` reports that.
+ */
 export async function checkHolderDevice(config: Config, world: World, addon: Addon, isRunning: boolean): Promise<readonly Check[]> {
   const { path, createSizeBytes = 0 } = getWalKind(config.wal);
   if (!usesPeers(config) || path === undefined) return [];
@@ -212,7 +220,7 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
   return judgeThroughput(rate, `in ${nameWrites(filePath, "writes")}`, walCount);
 }
 
-/** Returns bytes per second. Each worker has one transfer in flight. */
+/** Measures the throughput of `transfer` in bytes per second. Several workers run, each with one transfer in flight. */
 async function measureRate(transfer: (index: number, worker: number) => Promise<unknown>, world: World): Promise<number> {
   const { clock } = world;
   const startedMs = clock.monotonicMs();
@@ -226,7 +234,10 @@ async function measureRate(transfer: (index: number, worker: number) => Promise<
   return (count * TRANSFER_BYTES * 1000) / (clock.monotonicMs() - startedMs);
 }
 
-/** `bytesPerSecond` is that of the whole volume, which holds the WALs of `walCount` brokers. */
+/**
+ * Returns the row about a volume's throughput. `bytesPerSecond` is the rate of the whole volume, which holds the WALs of `walCount`
+ * brokers.
+ */
 export function judgeThroughput(bytesPerSecond: number, source: string, walCount = 1): Check {
   const [whole, half] = [bytesPerSecond, bytesPerSecond / 2].map((rate) => Math.round(rate / 1e6));
   const detail = `${whole} MB/s ${source}; with one replica of another WAL, that carries ${half} MB/s from producers${

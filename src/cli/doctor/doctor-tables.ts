@@ -1,4 +1,7 @@
-/** `weir doctor` and Iceberg tables: a `table.store` of its own, the role for readers, and an outside catalog. The probe object is deleted. */
+/**
+ * `weir doctor`: checks the Iceberg settings, which are a separate `table.store`, the role for table readers, and an external catalog. The
+ * probe object is deleted.
+ */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import type { OutsideCatalogConfig } from "../../config/tables/table-config.ts";
@@ -11,10 +14,13 @@ import { type Check, failedBy, ok } from "./doctor-rows.ts";
 
 type TableWorld = Pick<World, "openTableStore" | "sendHttp" | "s3Access" | "clock" | "random" | "jobs">;
 
-/** No table's folder has this name, and a table with it is only read. */
+/**
+ * The folder and table name that the probes use. No table's folder has this name. If a catalog has a table with it, that table is only
+ * read.
+ */
 const PROBE_NAME = "doctor_probe";
 
-/** The default store has no row, because the checks of `object.store` cover it. */
+/** Returns the rows about Iceberg tables. The default table store has no row, because the checks of `object.store` cover it. */
 export async function checkTables(config: Pick<Config, "table" | "getStatic">, world: TableWorld): Promise<readonly Check[]> {
   const { store, credentialsRole, catalog } = config.table;
   return [

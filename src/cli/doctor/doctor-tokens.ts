@@ -1,4 +1,4 @@
-/** `weir doctor`: whether the keys can be read that sign tokens for OAUTHBEARER. */
+/** `weir doctor`: whether the key set (JWKS) that verifies OAUTHBEARER tokens can be read. */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { readKeySet } from "../../security/sasl/signing-keys.ts";

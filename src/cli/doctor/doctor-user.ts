@@ -1,7 +1,9 @@
 /**
- * `weir doctor` checks as the broker would. Root passes every check of permissions, and the broker cannot write to folders that root has
- * created. So root becomes the broker's user first. The configuration of the packaged service also gets that service's variables and
- * groups. The caller's own variables are dropped, because root's credentials or proxy would hide that the service has none.
+ * Lets `weir doctor` run with the broker's user and environment. Root would pass every permission check, and would create folders that the
+ * broker cannot write to. So root first switches to the broker's user.
+ *
+ * For the configuration file of the packaged systemd service, the checks also get that service's variables and groups. The caller's own
+ * variables are dropped, because root's credentials or proxy would hide that the service has none.
  */
 import { CString, dlopen, FFIType, type Pointer, read } from "bun:ffi";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
@@ -16,7 +18,7 @@ import { parseEnvironmentFile, SERVICE } from "../service/packaged-service.ts";
 import { type ContextWorld, type ServiceContext, tryReadServiceContext } from "../service/service-context.ts";
 import { type Check, ok, warning } from "./doctor-rows.ts";
 
-/** This variable is set in the process that has the service's variables, and holds a `Handover` as JSON. */
+/** The environment variable that marks a process as restarted with the service's variables. It holds a `Handover` as JSON. */
 const LOADED_VARIABLE = "_WEIR_SERVICE_VARIABLES";
 /** The offset of `pw_gid` in struct passwd, which begins with the name. */
 const PASSWD_GROUP_OFFSET = 20;
@@ -27,7 +29,7 @@ const MOST_GROUPS = 65_536;
 const SYSTEMCTL_TIMEOUT_MS = 60_000;
 /** These variables affect only the output, so the caller's values are kept. */
 const OF_TERMINAL = /^(?:TERM|COLUMNS|NO_COLOR|FORCE_COLOR)$/;
-/** If one of these variables is dropped, the row names it. */
+/** Matches the caller's environment variables that the "environment" row names if the service does not have them. */
 const NOTEWORTHY = /^(?:(?:AWS|AZURE|GOOGLE|GCE|CLOUDSDK|ALIBABA|OSS|WEIR|KAFKA|KRB5|SSL_CERT|NODE_EXTRA)|\w+_proxy$)/i;
 
 type Groups = Pick<ServiceContext, "group" | "supplementaryGroups">;
@@ -49,7 +51,10 @@ const SYSTEM: ContextWorld = {
 
 const isRoot = (): boolean => process.geteuid?.() === 0;
 
-/** Call it with the result of `pinPath`, before the configuration is read. It may replace this process, because the runtime reads some variables only at its start. */
+/**
+ * If `configFile` is that of the packaged service, takes on the service's variables, folder and user. Call it with the result of `pinPath`,
+ * before the configuration is read. It may replace this process, because the runtime reads some variables only at its start.
+ */
 export function enterService(configFile: string | undefined): readonly Check[] {
   if (configFile !== SERVICE.configFile || !existsSync(SERVICE.folder)) return [];
   const rows: Check[] = [];
@@ -67,14 +72,15 @@ export function enterService(configFile: string | undefined): readonly Check[] {
   }
   if (!isRoot()) return rows;
   process.chdir(SERVICE.folder);
-  // systemd gives this folder to the unit's `User=`, also if a drop-in has changed that.
+  // The owner of this folder is the service's user. systemd assigns it to the unit's `User=`, even if a drop-in has changed that.
   return [...rows, ...becomeOwnerOf([SERVICE.folder], handover.groups)];
 }
 
 function chooseVariables(own: Environment): Environment {
   const context = tryReadServiceContext(SYSTEM);
   if (context === undefined) {
-    // In a container the caller has the broker's variables. Root's own credentials in ~/.aws are still not those of the broker.
+    // Without a systemd unit, as in a container, the caller already has the broker's variables. HOME is still changed, so that root's
+    // credentials in ~/.aws are not used.
     const home = statSync(SERVICE.folder).uid === 0 ? {} : { HOME: SERVICE.folder };
     return { ...own, ...home, ...parseEnvironmentFile(SYSTEM.readFile(SERVICE.environmentFile) ?? ""), [LOADED_VARIABLE]: "{}" };
   }
@@ -95,7 +101,10 @@ function describeVariables({ dropped }: Handover): readonly Check[] {
 export const pinPath = (configFile: string | undefined): string | undefined =>
   configFile !== undefined && isSameFile(configFile, SERVICE.configFile) ? SERVICE.configFile : configFile;
 
-/** Switches to the owner of the data, for any configuration but the packaged service's. Its broker is assumed to run as that user. */
+/**
+ * If the process runs as root, switches to the user who owns the data folder or the WAL file. The broker is assumed to run as that user.
+ * For the packaged service, `enterService` has switched already.
+ */
 export function becomeOwnerOfData({ objectStore, wal }: Config): readonly Check[] {
   const paths = [objectStore.keptIn === "directory" ? objectStore.logDir : undefined, getWalKind(wal).filePath];
   return isRoot() ? becomeOwnerOf(paths.filter((path) => path !== undefined)) : [];
@@ -120,12 +129,15 @@ function findExisting(path: string): string {
   return existsSync(path) || path === "/" ? path : findExisting(dirname(path));
 }
 
-/** Returns no row if root owns all of `paths`, or the folders in which they would be created. */
+/**
+ * Switches to the owner of the first of `paths` that root does not own, and returns a row that says so. A missing path counts as its
+ * nearest existing folder. Does nothing if root owns them all.
+ */
 function becomeOwnerOf(paths: readonly string[], groups?: Groups): readonly Check[] {
   const path = paths.map((each) => findExisting(resolve(each))).find((each) => statSync(each).uid !== 0);
   if (path === undefined) return [];
   const { uid, gid } = statSync(path);
-  // The addon is loaded through /proc/self, which belongs to root after the change.
+  // The addon is loaded now, because it is loaded through /proc/self, which belongs to root after the change of user.
   loadAddon();
   const libc = openLibc();
   const entry = libc.getpwuid(uid);

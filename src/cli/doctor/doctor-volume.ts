@@ -15,7 +15,7 @@ import { WAL_BLOCK_BYTES } from "../../storage/wal/wal-device.ts";
 import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "volume limits";
-/** The maximum duration of the measurement. It is long enough for five periods of a throttle. */
+/** The maximum duration of the measurement. It is long enough to see five periods of a volume that throttles periodically. */
 const LONGEST_MS = 600;
 const MOST_WRITES = 3_000;
 const TOLERATED_SHARE = 0.9;

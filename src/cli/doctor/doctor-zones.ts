@@ -17,13 +17,13 @@ type PlacedBucket = Pick<StorePlace, "name" | "zoneId"> & { readonly zone: strin
 
 interface Machine {
   readonly zoneId?: string;
-  /** Why the id is missing. */
+  /** The reason why the id of this machine's zone is unknown. */
   readonly doubt?: string;
 }
 
 interface OwnWal {
   readonly hasDevice: boolean;
-  /** What happens without a zone bucket. */
+  /** The text that says where the WAL is replicated if no zone bucket can be used. */
   readonly standIn: string;
 }
 
@@ -64,14 +64,17 @@ function judgeRack(rack: string | undefined, buckets: readonly PlacedBucket[], {
   const zones = buckets.map(({ zone }) => zone).join(", ");
   if (rack === undefined) return warning(RACK, "broker.rack is not set", `set it to this machine's zone; zone.buckets has ${zones}`);
   if (buckets.some(({ zone }) => zone === rack)) return ok(RACK, `broker.rack=${rack} is among the zones of zone.buckets`);
-  // Some regions have directory buckets in only two zones.
+  // A zone without a bucket can be correct, because some regions have directory buckets in only two zones.
   if (zoneId !== undefined && buckets.every((bucket) => bucket.zoneId !== undefined && bucket.zoneId !== zoneId))
     return ok(RACK, `broker.rack=${rack} is ${zoneId}, which has no bucket`);
   const remedy = "correct broker.rack, or add a bucket for this zone; with a wrong name, a bucket of this zone counts as one of another";
   return warning(RACK, `broker.rack=${rack} is not among the zones of zone.buckets (${zones})`, remedy);
 }
 
-/** A wrong id endangers records only with `express:`. For parcels it costs time. */
+/**
+ * Checks that the zone names in `zone.buckets` agree with the zone ids in the buckets' names. A mismatch fails only with `express:`, where
+ * it endangers records. For relayed records it only costs time.
+ */
 function judgeIds(rack: string | undefined, buckets: readonly PlacedBucket[], machine: Machine, isExpress: boolean): readonly Check[] {
   const known = buckets.filter(({ zoneId }) => zoneId !== undefined);
   if (known.length === 0) return [];
@@ -85,7 +88,10 @@ function judgeIds(rack: string | undefined, buckets: readonly PlacedBucket[], ma
   return [ok(IDS, `no two buckets are in one zone: ${known.map(({ zone, zoneId }) => `${zone}=${zoneId}`).join(", ")}`)];
 }
 
-/** The broker may switch to any of `sides`, so each must be in another zone. */
+/**
+ * Checks that the WAL survives the loss of this machine's zone. The broker may put its WAL replica in any bucket of `sides`, so each must
+ * be in another zone.
+ */
 function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, machine: Machine, { hasDevice, standIn }: OwnWal): Check {
   if (sides.length === 0 && rack === undefined)
     return warning(LOSS, `without broker.rack, any bucket may be in this zone, so ${standIn}`, "set broker.rack");
@@ -102,7 +108,7 @@ function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, 
   return ok(LOSS, `this machine is in ${machine.zoneId}, and its WAL goes to ${sides.map(({ zoneId }) => zoneId).join(" or ")}${caveat}`);
 }
 
-/** `wal` names one directory bucket. That may be a choice for a cluster in one zone, so it fails nothing. */
+/** Checks a `wal` setting that names one directory bucket. That may be deliberate for a cluster in one zone, so it is at most a warning. */
 function judgeNamedBucket({ name, zoneId }: StorePlace, machine: Machine, hasDevice: boolean): Check {
   const remedy = "to survive that, use wal=mirror:DEVICE,auto:, or express: with zone.buckets";
   if (!hasDevice) return warning(LOSS, `the WAL is only in ${name}, so acknowledged records are lost with its zone`, remedy);

@@ -1,4 +1,4 @@
-/** `weir health`: exits with 0 only if the broker serves. In the container it asks the status socket, and elsewhere /readyz. */
+/** `weir health` exits with 0 only if the broker is serving. In the container it asks the status socket, and elsewhere /readyz. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
@@ -9,7 +9,7 @@ import { warn, writeLine } from "../terminal.ts";
 
 export interface HealthFlags {
   readonly url?: string;
-  /** How long to wait, in milliseconds. */
+  /** How long to wait for the broker to become ready, in milliseconds. */
   readonly wait?: number;
 }
 
@@ -17,7 +17,7 @@ const DEFAULT_URL = "http://127.0.0.1:8080";
 const ASK_EVERY_MS = 200;
 const HTTP_WITHIN_MS = 10_000;
 
-/** Rejects with Trouble "not-serving". */
+/** Prints "ok" if the broker is serving. Otherwise rejects with the Trouble "not-serving". */
 export async function runHealth({ url, wait = 0 }: HealthFlags): Promise<void> {
   if (url !== undefined && !/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
     throw invalidValue("--url", hideSecrets(url), `write the address of http.listener, such as ${DEFAULT_URL}`);

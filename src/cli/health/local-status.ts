@@ -9,7 +9,10 @@ import { warn } from "../terminal.ts";
 export class StatusSource {
   get = (): LocalStatus => ({ problems: ["the broker is starting"] });
 
-  /** `isChild` says that this is one of several brokers. A broker that cannot open the socket starts anyway. */
+  /**
+   * Opens the status socket. `isChild` is true if this is one of several brokers on the machine, which each have their own socket. A broker
+   * that cannot open the socket starts anyway.
+   */
   async serve(isChild: boolean): Promise<void> {
     const first = findStatusPath(readProcessEnvironment());
     if (first === undefined) return;
@@ -28,7 +31,10 @@ export class StatusSource {
     });
   }
 
-  /** `processIds` has the brokers that run now, by node id. */
+  /**
+   * Makes the socket report the status of the supervisor of several brokers. `processIds` maps the node id of each running broker to its
+   * process id.
+   */
   followSupervisor(nodeIds: readonly number[], processIds: ReadonlyMap<number, number>, isStopping: () => boolean): void {
     this.get = () => ({
       problems: isStopping()

@@ -5,7 +5,7 @@ import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
 import { AFTER_LOST_WAL } from "./skipped-input.ts";
 
-/** Returns the exit code. Rejects with a Trouble. */
+/** Runs `weir wal abandon`, and returns the exit code. Rejects with a Trouble. */
 export async function runAbandon(walId: string, { isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
   let lostCount = 0;
   const accept = (loss: Loss): boolean => {

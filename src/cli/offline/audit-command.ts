@@ -1,4 +1,7 @@
-/** `weir audit`: one line for each finding, and a summary as the last line. Exit code 1 when there are findings. */
+/**
+ * `weir audit` compares the bucket with the metadata. It prints a line for each finding and then a summary, and exits with 1 if there are
+ * findings.
+ */
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type AuditSummary, auditBucket } from "../../audit/bucket-audit.ts";
 import { describeFinding, type Finding, type ObjectCount } from "../../audit/findings.ts";
@@ -19,9 +22,9 @@ import { withBucket } from "./bucket-session.ts";
 export interface AuditCommandOptions extends StartOptions {
   readonly isScrubbed: boolean;
   readonly countsLiveBytes: boolean;
-  /** The rate in bytes per second, as the user wrote it. */
+  /** The read rate of `--scrub` in bytes per second, as the user wrote it. */
   readonly rate: string;
-  /** The default is `weir-scrub-CLUSTER.json` in the current folder. */
+  /** The file in which `--scrub` saves its progress. The default is `weir-scrub-CLUSTER.json` in the current folder. */
   readonly stateFile: string | undefined;
   readonly output: OutputForm;
 }
@@ -112,7 +115,7 @@ function showCount({ objects, bytes }: Readonly<ObjectCount>, what = ""): string
   return `${objects}${what} (${renderBytes(bytes)})`;
 }
 
-/** Stores the position at which a scrub resumes. The file exists only while a round is incomplete. */
+/** Stores the position at which `--scrub` resumes. The file exists only while a pass over all objects is incomplete. */
 class StateFile {
   readonly path: string;
   readonly #clusterId: string;

@@ -25,18 +25,18 @@ import { readChosenTime } from "./point-choice.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
 
 /**
- * The maximum number of points that the listing checks if a maximum age is given. A check of the age runs often, and a store that deletes
- * nothing can have thousands of points that release 0.2.0 has abandoned.
+ * The maximum number of backup points that `weir backup list --max-age` checks. That command runs often. A store that deletes nothing can
+ * have thousands of points that release 0.2.0 has abandoned.
  */
 const CHECKS_WITH_MAX_AGE = 100;
 
 export interface Schedule {
   readonly keepMs: number | undefined;
-  /** Undefined creates a single point. */
+  /** The interval between backup points (`--every`). If it is undefined, a single point is created. */
   readonly everyMs: number | undefined;
-  /** Applies only to the first point that succeeds. */
+  /** Whether to copy missing or damaged objects again (`--repair`). It applies only until one backup point has succeeded. */
   readonly repairs: boolean;
-  /** Like `repairs`, it applies only to the first point that succeeds. */
+  /** The backup point after which the cluster moved to another bucket (`--moved-after`). It applies only until one point has succeeded. */
   readonly movedAfter: number | undefined;
 }
 
@@ -55,7 +55,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const source = { cluster, bucket: await readSourceBucket(bucket, listNames(objectStore)), movedAfter };
       const create = () => createPoint({ ...source, backup, uploadIntervalMs, keepMs, repairs }, world);
       const created = await create().catch(async (error: unknown) => {
-        // After several failures, further requests are held back, and fail with another code.
+        // The store's outage is checked too. After several failures, requests are no longer sent, and fail with another code than
+        // "store-full".
         const full = error instanceof Trouble ? [error, backup.store.outage].find((each) => each?.code === "store-full") : undefined;
         if (full !== undefined && keepMs !== undefined && (await makeRoom(backup, keepMs, world))) return create();
         throw full ?? error;
@@ -69,7 +70,7 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const { point, hasMoved: _, ...copied } = created;
       const done = pruned instanceof Trouble ? undefined : pruned;
       await printAll(where.output === "json" ? renderJson({ ...toJson(point), ...copied, pruned: done ?? null }) : describePruned(done));
-      // The exit code is 1, so that `--every` goes on adding points.
+      // This error has exit code 1 instead of 2, so that `--every` goes on adding backup points.
       if (pruned instanceof Trouble && pruned.code === "data-loss-not-accepted")
         throw nonRetryable(pruned.code, `the point was added, but ${pruned.message}`, pruned.remedy);
       const reason = pruned instanceof Trouble ? blame(pruned).message : describeRefused(pruned);
@@ -77,7 +78,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
         writeLine(2, `weir: warning: the point was added, but pruning is incomplete and will be repeated: ${reason}`);
     };
     if (everyMs === undefined) return addPoint().then(() => 0);
-    // A point may be interrupted at any moment. Without a listener, the first process of a container would ignore the signal.
+    // It is safe to exit at any moment while a backup point is created. The handler is needed because the first process of a container
+    // ignores signals that it does not handle.
     onStopSignal(world.clock, () => {
       eraseStatusLine();
       process.exit(0);
@@ -93,7 +95,10 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
   });
 }
 
-/** A directory is also identified by its inode, which a symbolic link, a mount or a rename does not change. */
+/**
+ * Returns the names by which a backup recognizes the cluster's bucket. A directory is also identified by its inode, which a symbolic link,
+ * a mount or a rename does not change.
+ */
 function listNames({ keptIn, name, uri, logDir }: StorePlace): SourceBucket["names"] {
   if (keptIn !== "directory") return [name];
   const found = statSync(logDir, { bigint: true, throwIfNoEntry: false });
@@ -101,7 +106,7 @@ function listNames({ keptIn, name, uri, logDir }: StorePlace): SourceBucket["nam
   return found === undefined || found.birthtimeNs === 0n ? [uri] : [uri, `inode ${found.ino} ${found.birthtimeNs}`];
 }
 
-/** Prunes a full store. Returns false if nothing was deleted. */
+/** Deletes old backup points because the backup's store is full. Returns false if nothing was deleted. */
 async function makeRoom(backup: Backup, keepMs: number, world: BackupWorld): Promise<boolean> {
   const pruned = await pruneBackup(
     backup,
@@ -115,7 +120,7 @@ async function makeRoom(backup: Backup, keepMs: number, world: BackupWorld): Pro
 
 export function runPrune(where: BackupPlace, keepMs: number, isLossAccepted: boolean): Promise<number> {
   return withBackup(where, async ({ world, openBackup }) => {
-    // A store that is opened for writing creates its folder, also at a mistyped path.
+    // The backup is opened read-only first, because opening it for writing would create a folder even at a mistyped path.
     await Backup.open(await openBackup(true), world);
     const backup = await Backup.open(await openBackup(false), world);
     const pruned = await pruneBackup(backup, { keepMs, nowMs: readBackupTime(backup, world), isUrgent: true, isLossAccepted }, world);

@@ -31,11 +31,11 @@ export interface BackupSession {
   /** Opens the backup's store. */
   readonly openBackup: (isReadOnly: boolean) => Promise<ObjectStore>;
   readonly open: OpenStore;
-  /** The errors of every store name `object.store`. This corrects those of the backup's store. */
+  /** Rewrites an error of the backup's store so that it names the backup. The errors of every store otherwise name `object.store`. */
   readonly blame: (trouble: Trouble) => Trouble;
 }
 
-/** Returns the result of `body`. Rejects with a Trouble. */
+/** Runs `body` with a session on the backup's store, and closes the stores afterwards. Rejects with a Trouble. */
 export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: (session: BackupSession) => Promise<T>): Promise<T> {
   const place = parseObjectStore(/^(?:\.{0,2}\/)/.test(url) ? `file:${url}` : url, "the command line", "URL");
   if (place.keptIn === "memory" || place.unfitForCluster !== undefined)
@@ -69,7 +69,10 @@ export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: 
   });
 }
 
-/** The two must not overlap. Objects of one would be unknown keys in the other, and one deletion would remove both. */
+/**
+ * Throws if the backup lies inside the cluster's store, or the reverse. The objects of one would be unknown keys in the other, and deleting
+ * one would remove both.
+ */
 export function refuseOverlap(backup: StorePlace, cluster: StorePlace): void {
   const isBelow = (inner: StorePlace, outer: StorePlace): boolean => `${inner.uri}/`.startsWith(`${outer.uri}/`);
   if (backup.server !== cluster.server || !(isBelow(backup, cluster) || isBelow(cluster, backup))) return;
@@ -80,7 +83,7 @@ export function refuseOverlap(backup: StorePlace, cluster: StorePlace): void {
   );
 }
 
-/** Parses `--at`, and says how a time without a date or a zone was read. */
+/** Parses `--at`. If the time has no date or no time zone, it prints a warning that says how it was understood. */
 export function choosePoint(text: string | undefined, nowMs: number): PointChoice {
   const choice = parseAt(text, nowMs);
   if ("timeMs" in choice && choice.warning !== undefined) writeLine(2, `weir: warning: ${choice.warning}`);
@@ -105,7 +108,7 @@ export function showTime(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }
 
-/** Returns an empty string if there are no such transactions. */
+/** Formats the committed transactions of which a backup point may have only some records. Returns "" if there are none. */
 export function describePartial(transactions: readonly PartialTransactions[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, fromMs, toMs, partitions }) => [
@@ -120,8 +123,8 @@ export function describePartial(transactions: readonly PartialTransactions[]): s
 }
 
 /**
- * The runtime lets garbage grow with the metadata image. The returned function collects it when the process is large, using at most a
- * twentieth of the time.
+ * Returns a function that forces a garbage collection when the process is large, using at most a twentieth of the time. Otherwise the
+ * runtime lets garbage grow in proportion to the cluster metadata in memory.
  */
 function makeCollector(clock: Clock): () => void {
   let nextMs = 0;

@@ -73,7 +73,10 @@ const toPlace = (url: string, { profile, buffer, output }: PlaceFlags) => ({
   output: parseOutput(output),
 });
 
-/** Elsewhere a bare number counts milliseconds. Here `--keep 86400` would then delete all points but the newest. */
+/**
+ * Returns a parser for a duration that must have a unit. Other options read a bare number as milliseconds, but `--keep 86400` would then
+ * delete all backup points except the newest.
+ */
 function parseWithUnit(name: string): (text: string) => number {
   return (text) => {
     if (/^\s*\d+\s*$/.test(text)) throw invalidValue(name, text, "add a unit, as in 15min, 12h or 30d");
@@ -209,7 +212,7 @@ async function restoreTopic(flags: RestoreFlags, topic: string, finish: Finish):
   if (from === undefined) throw usage("--topic needs a backup", "name it with --from");
   if (allGroups && withGroup.length > 0) throw usage("--all-groups and --with-group exclude each other", "give one of them");
   if (isOffsetsOnly && !allGroups && withGroup.length === 0) throw usage("--offsets-only needs groups", "add --with-group or --all-groups");
-  // The offsets of a later point would skip records that the restored topic gets next.
+  // `--at` is required, because the offsets of a later backup point would skip the next records that are produced to the restored topic.
   if (isOffsetsOnly && at === undefined)
     throw usage("--offsets-only needs the point from which the topic was restored", "give its number with --at");
   if (isOffsetsOnly && set.length > 0) throw usage("--offsets-only changes no setting", "leave out --set");

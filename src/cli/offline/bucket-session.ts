@@ -26,11 +26,11 @@ export type OpenStore = (place: StorePlace, parts: Pick<BodyParts, "isReadOnly" 
 
 interface Stores {
   readonly world: AuditWorld & { readonly blockCodecs: BlockCodecs };
-  /** The stores that it opens are closed at the end of the session. */
+  /** Opens an object store, which is closed at the end of the session. */
   readonly open: OpenStore;
 }
 
-/** Returns the result of `body`. Rejects with a Trouble. */
+/** Opens the cluster in the configured bucket read-only, and runs `body` with it. Rejects with a Trouble. */
 export function withBucket<T>(options: StartOptions, body: (session: BucketSession) => Promise<T>): Promise<T> {
   const { config } = readConfig(options);
   const { objectStore } = config;

@@ -51,7 +51,7 @@ export async function readDeviceOrder(text: string, world: World): Promise<Evacu
     const message = `${path} holds the WAL ${walId}, which broker ${claimedBy.nodeId} does not use any more`;
     const isNeeded = image.hasPartitionsOf(walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0;
     if (isNeeded) throw mistake("wal-replaced", message, "start that broker with this volume");
-    // An operator deletes the volume after this answer.
+    // Remaining records are rescued first, because an operator deletes the volume after reading "nothing depends on it".
     const isRescued = hasRemoteSide(read.header) && (await saveRemains(devicePlace, cluster, world));
     const saved = isRescued
       ? "; records that their partitions lack were saved below rescued/ in the bucket (docs/restore.md#rescued-records)"

@@ -36,7 +36,8 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
     throw usage("name one broker", "give either its node.id with --node, or its WAL with --device");
   const isChild = process.send !== undefined;
   if (isChild) {
-    // The signal also ends a process that is stopped or busy. The event covers a parent that has ended before this line.
+    // `dieWithParent` has the kernel send a signal, which also ends a stopped or busy process. The "disconnect" handler covers a parent
+    // that has already ended.
     dieWithParent(process.ppid);
     process.on("disconnect", () => process.exit(1));
   }
@@ -64,7 +65,7 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
   const order = await (isStandby ? awaitOrder(standby, logger, world.onBug) : readOrder());
   const { nodeId } = order;
   commonFields.broker = nodeId;
-  // The monotonic clock counts from the start of the process.
+  // `startMs` is the startup time of this process, from which the monotonic clock counts. It is 0 for a standby that was already waiting.
   const startMs = standby.hasFollowed ? 0 : world.clock.monotonicMs();
   try {
     const onSlot = (news: EvacuationNews): void => {

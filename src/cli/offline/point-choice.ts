@@ -3,18 +3,18 @@ import type { Backup } from "../../backup/backup.ts";
 import { invalidValue } from "../../base/trouble.ts";
 import { explainTime, parseTime } from "../remote/records/positions.ts";
 
-/** `timeMs` is undefined for the newest point. */
+/** A backup point, chosen by its number or by a time. `timeMs` is undefined for the newest point. */
 export type PointChoice = { readonly number: number } | { readonly timeMs: number | undefined; readonly warning?: string | undefined };
 
 const FORMS = "use a time of `weir backup list`, a point's number, a time of day such as 03:00, or a time ago such as -2h";
 
-/** Throws Trouble "usage". */
+/** Parses the value of `--at`. Throws the Trouble "usage" if it is invalid. */
 export function parseAt(text: string | undefined, nowMs: number): PointChoice {
   if (text === undefined || text === "latest") return { timeMs: undefined };
   // Longer numbers are dates or timestamps, such as 20270105.
   if (/^\d{1,7}$/.test(text)) return { number: Number(text) };
   if (/^-\d+$/.test(text)) throw invalidValue("--at", text, FORMS);
-  // The time of a point without its milliseconds still means that point.
+  // A time without milliseconds is extended to the end of its second, so that it still selects a backup point of that second.
   const restMs = /(?:^|[T ])\d\d?:\d\d:\d\d(?!\.)/i.test(text) ? 999 : 0;
   const timeMs = Number(parseTime("--at", text, nowMs, { remedy: FORMS }));
   return { timeMs: timeMs + restMs, warning: explainTime(text, new Date(timeMs).toISOString()) };

@@ -44,11 +44,11 @@ export function describeRecoverable({ walId, nodeId, side }: RecoverableWal): st
   return `WAL ${walId} of broker ${nodeId} is not lost: a running broker, or \`weir wal evacuate --node ${nodeId}\`, recovers it from ${side}`;
 }
 
-/** Returns an empty string if there are no such transactions. */
+/** Formats the transactions that are open where the lost records begin. Returns "" if there are none. */
 export function describeTransactions(transactions: readonly TransactionAtGap[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, producerEpoch, topic, partition, firstOffset, outcome }) => [
-    // Clients choose the id, and it may contain control characters.
+    // The transactional id is escaped, because clients choose it and it may contain control characters.
     transactionalId === null ? null : JSON.stringify(transactionalId).slice(1, -1),
     producerId,
     producerEpoch,

@@ -45,7 +45,7 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
       if (output === "table") writeLine(1, describePlan(backup.clusterId, plan, nowMs));
       return isLossAccepted;
     };
-    // A preview creates no folder, and treats a missing one as empty.
+    // Without --accept-data-loss the target is opened read-only, so that no folder is created. A missing folder then counts as empty.
     const target = await open(objectStore, { isReadOnly: !isLossAccepted }).catch((error: unknown) => {
       if (isLossAccepted || codeOf(error) !== "store-no-bucket") throw error;
       return new MemoryStore(world.clock);

@@ -1,6 +1,6 @@
 /**
- * Imports the schemas of a restored topic where its readers would not find them (decision 0055). It only adds versions. With any conflict it
- * adds none, and only the subjects that get one have the mode IMPORT meanwhile.
+ * Imports the schemas of a restored topic into the schema registry, if consumers would not find them there (decision 0055). It only adds
+ * schema versions, and adds none if there is any conflict. During the import, only the subjects that get a version have the mode IMPORT.
  */
 import type { NeededSchema, TopicSchemas } from "../../backup/restore/topic-schemas.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -17,9 +17,9 @@ import { getContext, qualify, splitSubject } from "../../schema/subject-names.ts
 
 export interface SchemaTarget {
   readonly registry: RegistryClient;
-  /** The stored name of the restored topic. */
+  /** The name of the restored topic, including any tenant prefix. */
   readonly topic: string;
-  /** If true, an earlier command may have left subjects in the mode IMPORT. */
+  /** Whether an earlier command has begun this restore. It may have left subjects in the mode IMPORT. */
   readonly isRepeated: boolean;
 }
 
@@ -41,7 +41,7 @@ const CONFLICTS_NAMED = 5;
 const NO_SETTINGS: Settings = { config: undefined, mode: undefined };
 const progress = (): void => {};
 
-/** A failure of the registry is a `problem`. */
+/** Imports the schemas that a restored topic needs. A failure of the registry is returned as `problem`, and not thrown. */
 export async function restoreSchemas(schemas: TopicSchemas, target: SchemaTarget): Promise<RestoredSchemas> {
   const result = await importNeeded(schemas, target).catch(keepTrouble);
   return result instanceof Trouble ? { imported: [], problem: result.message } : result;
@@ -60,7 +60,10 @@ async function importNeeded(schemas: TopicSchemas, target: SchemaTarget): Promis
   return { imported, problem: problem ?? describeWithheld(withheld, destination) };
 }
 
-/** Readers who are not members of a tenant find such a schema outside the tenants, as they did before. */
+/**
+ * Describes the schemas that were not imported for a tenant because its members could not read them. Other readers look for such a schema
+ * outside the tenants, as before, so it is a problem only if it is missing there.
+ */
 function describeWithheld(withheld: readonly NeededSchema[], { versions, tenants }: Destination): string | undefined {
   const isThere = ({ id, content }: Version): boolean =>
     versions.some((each) => each.id === id && each.schema === content.text && findTenant(each.subject, tenants) === undefined);
@@ -99,7 +102,8 @@ async function importAll(
   const conflicts = checked.flatMap(({ subject, version, id, reason }) =>
     reason === undefined ? [] : `version ${version} of ${subject} with id ${id}: ${reason}`,
   );
-  // A subject's mode IMPORT would override a registry that is read-only, or that a link or an import fills.
+  // The import is refused unless the effective mode is READWRITE. Setting a subject to IMPORT would otherwise override a registry that is
+  // read-only, or that a cluster link or another import is filling.
   for (const subject of new Set([...plan.additions.map((each) => each.subject), ...plan.modes.keys()])) {
     const own = isUnfinished(subject) ? undefined : settings.get(subject)?.mode;
     const mode = own ?? (await registry.readMode(getContextScope(subject), true));
@@ -111,7 +115,10 @@ async function importAll(
   return { imported: plan.additions.map(({ subject, version, id }) => ({ subject, version, id })), problem: undefined };
 }
 
-/** The versions that a reader may get for the id. A tenant's adopted subjects are in the default context. */
+/**
+ * Lists the schema versions in the target registry that a reader may get for this schema id. The tenant's other subjects count too, because
+ * those that it has adopted are in the default context.
+ */
 function listTwins(subject: string, id: number, { versions, tenants, tenant }: Destination): readonly StoredVersion[] {
   const isNear = (other: string): boolean =>
     getContext(other) === getContext(subject) || (tenant !== undefined && findTenant(other, tenants) === tenant);
@@ -151,7 +158,7 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
     const references = [...content.references];
     const { type: schemaType, text: schema, metadata, ruleSet } = content;
     const present = destination.versions.find((each) => each.subject === subject && each.version === version);
-    // A version that the target has is neither deleted nor brought back.
+    // If the target registry already has this version, its deleted state is kept.
     const added = {
       subject,
       version,
@@ -178,7 +185,8 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
     return added;
   };
   for (const [part, ofPart] of Map.groupBy(needed, (each) => each.part)) {
-    // The records of a fork name the subjects of its source. In the target, those names may belong to an unrelated topic.
+    // The records of a forked topic use the subjects of the fork's source topic. In the target, those subjects may belong to an unrelated
+    // topic, so they are renamed after the restored topic.
     const ofTopics = ofPart.filter(({ version }) => hasPartSuffix(version.subject));
     ofTopics.sort((left, right) => Number(left.isOwn) - Number(right.isOwn) || left.version.version - right.version.version);
     const keepsNumbers = new Set(ofTopics.map(({ version }) => version.subject)).size === 1;

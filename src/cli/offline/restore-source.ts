@@ -1,6 +1,6 @@
 /**
- * The value of `weir.restore`, which says what an unfinished restore of a topic reads. It is a stored format, although people read it too.
- * A restore continues only if the value is the same, so it must not be reworded.
+ * Builds the value of the topic setting `weir.restore`, which says from which backup point an unfinished restore reads. The text is stored,
+ * and a restore continues only if it is unchanged. So it must not be reworded.
  */
 import type { TopicSource } from "../../backup/restore/topic-reader.ts";
 import { showTime } from "./backup-session.ts";
@@ -9,7 +9,7 @@ export function describeSource({ backup, point, topic }: TopicSource): string {
   return `topic ${topic.name} in point ${point.number} of cluster ${backup.clusterId} as of ${showTime(point.timeMs)}`;
 }
 
-/** Returns 0, which is the number of no point, if there is no unfinished restore. */
+/** Extracts the number of the backup point from a value of `weir.restore`. Without a value it returns 0, which no point has. */
 export function getSourcePoint(source: string | undefined): number {
   return Number(/ point (\d+) /.exec(source ?? "")?.[1] ?? 0);
 }

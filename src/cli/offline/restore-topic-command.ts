@@ -33,15 +33,15 @@ export interface RestoreTopicArguments {
   readonly topic: string;
   readonly name: string;
   readonly at: string | undefined;
-  /** Each entry is "KEY=VALUE". */
+  /** The topic settings from `--set`, each as "KEY=VALUE". */
   readonly set: readonly string[];
-  /** Undefined selects all groups. */
+  /** The consumer groups whose offsets are restored. Undefined selects all groups. */
   readonly groups: readonly string[] | undefined;
   readonly isOffsetsOnly: boolean;
   readonly isSchemasOnly: boolean;
 }
 
-/** A margin on the retention time. Records that would expire within it after the restore are kept too. */
+/** If retention would delete restored records within this time, the topic gets `retention.ms=-1` unless the user has set that value. */
 const RETENTION_MARGIN_MS = 3_600_000;
 
 /** Returns the exit code. Rejects with a Trouble. */
@@ -118,7 +118,8 @@ function parseSetting(text: string): readonly [string, string] {
 }
 
 function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly, isSchemasOnly }: RestoreTopicArguments): void {
-  // The brokers refuse it too, but the remedy for a topic that exists would be to delete it.
+  // Internal topics are rejected here although the brokers would reject them too. Otherwise the error below would advise deleting the
+  // topic.
   if (isInternalTopicName(name) || name === SCHEMAS_TOPIC)
     throw mistake("invalid-topic", `topic ${name} belongs to the whole cluster`, "choose another name with --as, or restore the cluster");
   const isWhole = topicId !== undefined && source === undefined;
@@ -144,13 +145,13 @@ function findTopic(image: ClusterImage, { number, timeMs }: Point, name: string)
 interface RecordsStep {
   readonly partitions: readonly PlannedPartition[];
   readonly given: RestoredSettings;
-  /** It is notified of each batch. */
+  /** Collects the schemas that the topic needs. It is shown each restored batch. */
   readonly needs: TopicSchemas | undefined;
   /** Clients cannot use the topic until this call has finished. */
   readonly beforeFinish: () => Promise<void>;
 }
 
-/** Resolves with warnings. */
+/** Creates the topic and copies its records from the backup. Resolves with the warnings for the user. */
 async function restoreRecords(
   restore: TopicRestore,
   source: TopicSource,
@@ -160,7 +161,8 @@ async function restoreRecords(
   const { name } = restore;
   const inherited = [...topic.configs].filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
   const settings: Record<string, string> = { ...Object.fromEntries(inherited), ...given };
-  // A copy leaves the leader epoch below its own unused, as for the gap of a link's failover.
+  // The restored topic's leader epoch is the source's highest plus 2. One epoch stays unused, as for the offset gap after the failover of a
+  // cluster link.
   const leaderEpoch = topic.partitions.reduce((most, each) => Math.max(most, each.leaderEpoch), 0) + 2;
   const shape = { partitionCount: partitions.length, replicationFactor: topic.replicationFactor };
   const retention = await restore.begin({ source: describeSource(source), leaderEpoch, ...shape, settings });
@@ -214,7 +216,10 @@ function listSettingWarnings(topic: TopicState, name: string, { imported }: Rest
   return warnings;
 }
 
-/** An offset beyond the restored end becomes that end, because the next records get those offsets. */
+/**
+ * Commits the consumer groups' offsets for the restored topic. An offset beyond the restored end is lowered to that end, because new
+ * records will get those offsets.
+ */
 async function commitOffsets(restore: TopicRestore, offsets: readonly GroupOffset[], partitions: readonly PlannedPartition[]) {
   const groups: string[] = [];
   const failures: string[] = [];

@@ -7,7 +7,10 @@ const REMEDY = "To process that input again, set the groups back before they sta
 /** The warning for `weir restore` without a backup, and for `weir wal abandon`. */
 export const AFTER_LOST_WAL = `committed offsets may be ahead of lost output, also those of Kafka Connect, so applications may skip the input that it was made from. ${REMEDY}`;
 
-/** Returns an empty string if the point is proven to contain all output. */
+/**
+ * Warns that a backup point's committed offsets may be ahead of the applications' output. Returns "" if the point is proven to contain all
+ * output.
+ */
 export function describeSkippedInput({ unconfirmedBrokers: brokers }: PointFacts): string {
   if (brokers === undefined)
     return `release 0.2.0 has made this point, so committed offsets may be ahead of the output of their applications by one upload interval. ${REMEDY}\n`;

@@ -25,10 +25,11 @@ const MEBIBYTE = 1024 * KIBIBYTE;
 const GIBIBYTE = 1024 * MEBIBYTE;
 
 /**
- * The bytes that stay untouched at each end. A header, a file system or a partition table lies there, and `weir wal format` checks there.
+ * The number of bytes at each end of the device that the benchmark does not write. A WAL header, a file system signature or a partition
+ * table would be there, and `weir wal format` looks there.
  */
 const KEPT_BYTES = MEBIBYTE;
-/** The minimum size of the device or file. It has room for the largest write at the largest depth, some times over. */
+/** The minimum size of the device or file that is measured. */
 const LEAST_BYTES = 32 * MEBIBYTE;
 const LAYOUT_BYTES = MEBIBYTE;
 const MAX_DEPTH = 64;
@@ -43,7 +44,7 @@ export interface WalBenchArguments {
   readonly sizes: string;
   /** The numbers of writes in flight, such as "1,4". */
   readonly depths: string;
-  /** Length of each measurement. */
+  /** The duration of each measurement, as the user wrote it. */
   readonly seconds: string;
   /** The size of a file that is created. */
   readonly fileSize: string;
@@ -51,7 +52,7 @@ export interface WalBenchArguments {
   readonly force: boolean;
   /** Measures reads instead of writes. That is harmless, and works beside a running broker. */
   readonly readOnly: boolean;
-  /** The same as the broker's setting wal.write.method. */
+  /** How writes are submitted: "auto", "aio" or "threads", as in the broker setting `wal.write.method`. */
   readonly writeMethod: string;
   readonly output: OutputForm;
 }
@@ -67,9 +68,9 @@ export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "log
       readonly createSizeBytes?: number;
     },
   ): WalDevice;
-  /** Returns undefined for a file, and if the kernel does not report the queue. */
+  /** Returns the kernel's facts about the device's write cache and flushes. It is undefined for a file, and if the kernel reports none. */
   readQueue(path: string): DeviceQueue | undefined;
-  /** The same as `findMemoryAt`. */
+  /** Returns the kind of memory that backs the path, or undefined if the path is not in memory. */
   findMemory(path: string): string | undefined;
   /** Allocates page-aligned memory, like the broker's ring buffer. */
   allocateRing(bytes: number): Uint8Array;
@@ -161,7 +162,10 @@ function showBytes(bytes: number): string {
   return `${bytes} B`;
 }
 
-/** Opens the device for measuring. A refused device stays untouched, content that is given up is zeroed, and a new file is written once. */
+/**
+ * Opens the device for measuring. A device that is refused stays untouched. With --force, the first MiB of existing content is zeroed. A
+ * new file is written once in full.
+ */
 async function open(args: WalBenchArguments, plan: Plan, world: WalBenchWorld, say: (line: string) => void): Promise<WalDevice> {
   const { device: path, readOnly, force } = args;
   await world.awaitDevice(path);
@@ -206,7 +210,10 @@ function missing(message: string, remedy: string): Trouble {
   return mistake("wal-device-missing", message, remedy);
 }
 
-/** Writes a new file once. A file system is slower at the first write to a block than at later ones, and a WAL's writes are later ones. */
+/**
+ * Writes every block of a new file once before the measurement. A file system is slower at the first write to a block, and a WAL overwrites
+ * blocks that it has written before.
+ */
 async function layOut(device: WalDevice, world: WalBenchWorld, say: (line: string) => void): Promise<void> {
   say(`laying out a file of ${showBytes(device.capacityBytes)}`);
   const bytes = world.random.fillBytes(world.allocateRing(LAYOUT_BYTES));
@@ -240,7 +247,7 @@ async function measureAll(
   return rows;
 }
 
-/** Goes through the device sequentially and wraps around, as a WAL does. */
+/** Measures one write size at one depth. It goes through the device sequentially and wraps around, as a WAL does. */
 async function measure(
   operate: (offset: number) => Promise<void>,
   sizeBytes: number,

@@ -1,7 +1,7 @@
 /**
- * `weir wal format|inspect|verify DEVICE`: the commands for a WAL device before a broker uses it, and when something is wrong with it. Only
- * `format` writes. It takes parsed arguments and returns text and an exit code, which the caller prints. See also `storage/wal/` (header,
- * scan, verify). It reaches `native` through the functions that are passed in.
+ * `weir wal format|inspect|verify DEVICE`: the commands that prepare a WAL device and examine a faulty one. Only `format` writes. This file
+ * takes parsed arguments and returns text and an exit code, which the caller prints. It uses the native addon only through the functions
+ * that are passed in. The WAL's header and its verification are in `storage/wal/`.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -111,12 +111,17 @@ export async function formatIfBlank(device: string, force: boolean, world: WalCo
   await format({ subcommand: "format", device, force, ifBlank: true }, inspectPresent(device, world), world);
 }
 
-/** A device that cannot be read may still be formatted. */
+/**
+ * Returns whether the device holds known data of another program. A read error counts as no, so that such a device can still be formatted.
+ */
 async function holdsForeignData(device: WalDevice, { crc32c }: WalCommandWorld): Promise<boolean> {
   return (await readDeviceContent(device, "block", crc32c).catch(ignoreTrouble))?.kind === "foreign";
 }
 
-/** Opens the device without a lock. `header` is there only if the content is a WAL. Rejects if that header is damaged or newer. */
+/**
+ * Reads what a device holds, without locking it. `header` is set only if the content is a WAL. Rejects if that header is damaged or has a
+ * newer format.
+ */
 export async function examine(
   path: string,
   inspection: DeviceInspection,
@@ -132,7 +137,10 @@ export async function examine(
   }
 }
 
-/** Without a WAL header, the addon's guess counts too. It also names what has only a short magic, such as any boot sector. */
+/**
+ * Determines what a device holds. If Weir's own check finds neither a WAL nor a known signature, the addon's guess is used. The addon also
+ * recognizes content that has only a short magic number, such as a boot sector.
+ */
 async function readContent(device: WalDevice, inspection: DeviceInspection, crc32c: Crc32c): Promise<DeviceContent> {
   const content = await readDeviceContent(device, inspection.kind === "file" ? "file" : "block", crc32c);
   if (content.kind === "wal" || content.kind === "foreign" || inspection.content === "") return content;
@@ -144,7 +152,7 @@ function nameContent(content: DeviceContent): string {
   return content.kind === "foreign" ? content.name : { wal: "a WAL", blank: "blank", unknown: "data" }[content.kind];
 }
 
-/** Throws a Trouble unless nobody uses the device and it is blank. `subcommand` is what --force would do to it. */
+/** Throws a Trouble unless the device is unused and blank. `subcommand` is the verb with which the remedy says what --force would do. */
 export async function refuseUsed(
   path: string,
   inspection: DeviceInspection,

@@ -9,7 +9,8 @@ import type { WalHeader } from "../../storage/wal/wal-format.ts";
 type Row = Readonly<Record<string, string | number | null>>;
 
 /**
- * Returns nothing for a device without regions. The state of a copy is "open" also after a crash of its holder, which could not close it.
+ * Describes each region of the device that can hold another broker's WAL replica. Returns {} for a device without regions. A replica is
+ * "open" also after this device's broker has crashed, because nobody could close it.
  */
 export async function describeRegions(
   device: WalDevice,
@@ -30,7 +31,7 @@ export async function describeRegions(
   return { regionBytes: regionBlocks * WAL_BLOCK_BYTES, regions };
 }
 
-/** Returns a row for each region that is not free. */
+/** Verifies the WAL replicas of other brokers on this device, and returns a row for each region that is not free. */
 export async function verifyCopies(
   device: WalDevice,
   { regionBlocks }: WalHeader,

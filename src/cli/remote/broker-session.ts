@@ -43,16 +43,18 @@ export interface BrokerFlags {
 
 /**
  * How a subcommand uses a schema registry.
- * - by-option: `schema.registry.url` of the file does not count, because it may still name the registry that is being replaced.
- * - optional: settings for the registry that are not valid cause only a warning.
+ * - needed: invalid registry settings are an error.
+ * - by-option: only the command line option names the registry. `schema.registry.url` in the properties file is ignored, because it may
+ *   still name the registry that is being replaced.
+ * - optional: invalid registry settings cause only a warning.
  */
 export type RegistryUse = "needed" | "by-option" | "optional";
 
 export interface BrokerSession {
   readonly client: KafkaClient;
-  /** Undefined selects the brokers' own registry. */
+  /** An external schema registry. If it is undefined, the brokers' built-in registry is used. */
   readonly registry: HttpRegistry | undefined;
-  /** Absent if the subcommand reads no client properties itself. */
+  /** The client properties that the subcommand interprets itself, such as `linger.ms`. It is absent if there are none. */
   readonly properties?: OwnProperties | undefined;
   readonly output: OutputForm;
   /**
@@ -62,7 +64,10 @@ export interface BrokerSession {
   warn(text: string): void;
 }
 
-/** `option` is the option that named the file. Throws a Trouble. */
+/**
+ * Reads the client settings from the flags and the properties file. `option` is the option that named the file, for error messages. Throws
+ * a Trouble if they are invalid.
+ */
 export function readSettingsOf(
   flags: Omit<BrokerFlags, "output">,
   option: string,
@@ -90,7 +95,8 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
     if (use !== "optional" || !(error instanceof Trouble)) throw error;
     const settings = readSettingsOf(flags, "--command-config");
     const readHeaders = (): Promise<never> => Promise.reject(error);
-    // The brokers' registry may have other schemas with the same ids, so it is no substitute.
+    // Every use of the registry fails with this error. The brokers' built-in registry is no substitute, because it may have other schemas
+    // with the same ids.
     return { ...settings, registry: { urls: [], readHeaders, tls: undefined } };
   }
 }
@@ -117,7 +123,10 @@ export async function withBroker(
   }
 }
 
-/** Only a command that has failed asks whether its user is a member of a tenant. */
+/**
+ * Replaces the error's remedy if the user is a member of a tenant and that changes the advice. The membership is looked up only here, after
+ * a failure.
+ */
 export async function adviseMember(client: KafkaClient, error: Trouble): Promise<Trouble> {
   if (!dependsOnMembership(error.code)) return error;
   const ask = () => withDeadline(new SystemClock({ holdsProcess: true }), ASK_WITHIN_MS, findOwnTenant(client)).catch(ignoreTrouble);
@@ -143,7 +152,7 @@ export function makeClient({
     random: new SystemRandom(),
     softwareVersion: VERSION,
   };
-  // Responses arrive in request order, so this request needs its own connections.
+  // Reads the brokers' reports while another request is waiting. It needs its own connections, because responses arrive in request order.
   const readReports: ReadReports = async () => {
     const stop = new AbortController();
     const asking = askBrokersById(new KafkaClient({ ...options, signal: stop.signal }), {});

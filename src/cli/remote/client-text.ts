@@ -6,7 +6,7 @@ import { listSome } from "../../base/text/list-some.ts";
 import { escapeControls } from "../../base/trouble.ts";
 import type { NamedApplication } from "../../client/admin/findings/finding.ts";
 
-/** Directional marks, line separators and spaces without width. They could reorder a line, or make two names look the same. */
+/** Matches directional marks, line separators and zero-width spaces. They could reorder a line, or make two names look the same. */
 const INVISIBLE = /[\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff]/g;
 export const CELL_CHARACTERS = 48;
 export const NAME_CHARACTERS = 256;

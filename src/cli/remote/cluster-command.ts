@@ -19,7 +19,10 @@ import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderAttention } from "./render-attention.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
 
-/** At a broker that is cut off, both commands print what it knows, and then fail. Monitoring scripts rely on that exit code. */
+/**
+ * Runs `weir cluster`. If the broker reports that it is cut off, the command prints what that broker knows, and then fails. So does `weir
+ * cluster brokers`. Monitoring scripts rely on that exit code.
+ */
 export async function describeCluster(session: BrokerSession): Promise<void> {
   const { client, output, print } = session;
   const { cluster, connection } = await client.retrying(async () => {
@@ -66,7 +69,10 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
   connection.expectNotCutOff();
 }
 
-/** Returns undefined if the server is not a Weir with a console, or the brokers cannot be asked now. The command still succeeds. */
+/**
+ * Reads the cluster's health. Returns undefined if the server does not report it, as with Apache Kafka, or if the brokers cannot be asked
+ * now. The command still succeeds.
+ */
 async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | undefined> {
   try {
     return (await readAttention(client, await askBrokersById(client, { isSurveyed: true }))).judgement;
@@ -98,7 +104,8 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
     expectSuccess(answer, "the cluster cannot be described");
     const reported = BROKERS_CALL.answer.read(answer);
     const history = reported && (await readClusterEvents(client, { limit: 0 }));
-    // A broker that is cut off names no leaders, so they are requested only if a report lacks its count.
+    // Partition leaders are requested only if a broker's report lacks its partition count, because a broker that is cut off names no
+    // leaders.
     const hasCounts = reported?.every(({ partitions }) => partitions !== undefined) === true;
     return { cluster: answer, topics: hasCounts ? [] : await client.owners(null), failures: history?.failures ?? [], connection };
   });
@@ -125,7 +132,7 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
       hasFailed: hasFailed(report),
       host: place?.host ?? null,
       port: place?.port ?? null,
-      // Metadata leaves out the topics that this user may not describe.
+      // The broker's own count is preferred, because Metadata leaves out the topics that this user may not describe.
       partitions: partitions ?? leaders.filter((leaderId) => leaderId === report.id).length,
       wal: wal === "" ? null : wal,
       walId: walId === "" ? null : walId,
@@ -157,11 +164,12 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
         ...(isWide ? [busy] : []),
       ];
     });
-    // NOTE contains spaces, so scripts count VERSION and COMMIT from the end of the line. A new column needs a flag.
+    // The column NOTE contains spaces, so scripts count VERSION and COMMIT from the end of the line. So a new column may only appear behind
+    // a flag.
     const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
     await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy"] : [])], cells));
     const recent = judgeFailures(failures, reports);
-    // Scripts read every line of stdout as a broker.
+    // The failures go to stderr, because scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);
   }
   connection.expectNotCutOff();

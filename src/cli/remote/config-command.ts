@@ -88,7 +88,7 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
         ? await findLossOfDefaults(client, changes)
         : undefined;
   const tableLoss = kind === "topic" ? await findRetentionLoss(client, name, changes) : undefined;
-  // A change that the broker refuses deletes nothing.
+  // The change is validated before the user is warned of a loss, because a change that the broker rejects deletes nothing.
   if (isDryRun || (loss ?? tableLoss) !== undefined) await client.retrying(() => changeConfigs(client, resource, changes, true));
   checkRowLosses(session, [tableLoss], isDryRun || isLossAccepted);
   if (loss !== undefined) {
@@ -109,8 +109,8 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
 }
 
 /**
- * The change may have no effect yet, because a broker logger overrides `logger.level`, and release 0.2.0 ignores that setting. A broker that
- * does not respond is skipped.
+ * Warns of brokers on which a change of `logger.level` has no effect yet. A level that was set with `--broker-logger` overrides it, and
+ * release 0.2.0 ignores the change. A broker that does not respond is skipped.
  */
 async function warnOfLoggers({ client, warn }: BrokerSession, { resourceName }: Resource): Promise<void> {
   const nodeIds = resourceName === "" ? ((await client.listBrokers().catch(ignoreTrouble)) ?? []) : [resourceName];
@@ -137,14 +137,17 @@ function describeLoss(loss: RecordLoss | "unknown", where: string, isUndecided: 
   return parts.filter(Boolean).join(", and ");
 }
 
-/** As in Kafka, a broker stores any key for itself, and removes any key without a complaint. So a typing mistake would succeed. */
+/**
+ * Catches mistyped setting names before the request. As in Kafka, a broker accepts any name for a broker setting, and removes any unknown
+ * name without an error.
+ */
 async function checkKeys({ client, warn }: BrokerSession, resource: Resource, changes: SettingChanges): Promise<void> {
   const isBroker = resource.kind === "broker";
   const known = isBroker ? [...SETTINGS.keys()] : resource.kind === "topic" ? TOPIC_SETTINGS.map(({ name }) => name) : [];
   const toPlain = (key: string): string => key.replace(/^listener\.name\.[^.]+\.(?:[^.]+\.(?=sasl\.))?/, "");
   const doubted = changes.filter(([key, value]) => (isBroker || value === null) && !known.includes(toPlain(key)));
   if (doubted.length === 0) return;
-  // The broker can be of a later release, or Apache Kafka.
+  // The broker is asked for its own list of settings, because it may be a later release or Apache Kafka.
   const described = (await client.retrying(() => readConfigs(client, resource))).map(({ name }) => name);
   for (const [key] of doubted.filter(([each]) => !described.includes(each))) {
     const meant = findMistypedKey(key, [...known, ...described]);

@@ -30,7 +30,8 @@ function findEntry(statuses: readonly LocalStatus[], { bootstrap, tls, login }: 
   if (bootstrap !== DEFAULT_PLACES) return findAt(toInside) ?? findAt(({ advertised }) => advertised);
   const protocol = `${login === undefined ? "" : "SASL_"}${tls === undefined ? "PLAINTEXT" : "SSL"}`;
   const usable = all.filter(({ securityProtocol }) => securityProtocol === protocol);
-  // The brokers of other containers cannot be reached at a loopback address.
+  // In a cluster of several containers, a listener that does not advertise loopback is preferred, because it also reaches the other
+  // brokers.
   const between = statuses.some(({ isShared }) => isShared) ? usable.filter(({ advertised }) => !isLoopbackHost(advertised.host)) : [];
   return findAt(toInside, between) ?? between[0] ?? findAt(toInside, usable) ?? usable[0] ?? findAt(toInside) ?? all[0];
 }
@@ -46,7 +47,10 @@ export function routeInContainer(statuses: readonly LocalStatus[], client: Clien
   return client.bootstrap === DEFAULT_PLACES && isSame(place, DEFAULT_PLACES[0]!) ? toInside(entry) : place;
 }
 
-/** The brokers are asked again until all of them serve, because a command may wait for their start. */
+/**
+ * Wraps a transport so that it connects to the container's brokers at their inside addresses. Their status is read again for each
+ * connection until all of them serve, because a command may be waiting for their start.
+ */
 export function withContainerRoute(transport: Transport, client: Client, read: () => Promise<readonly LocalStatus[]>): Transport {
   let known: readonly LocalStatus[] | undefined;
   return {

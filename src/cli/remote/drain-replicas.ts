@@ -1,4 +1,7 @@
-/** The part of `weir cluster drain` that concerns the WAL replicas which the drained broker stores. Their owners move them. */
+/**
+ * The part of `weir cluster drain` that deals with the WAL replicas that the drained broker stores for other brokers. Each of those brokers
+ * moves its own replica.
+ */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askBroker } from "../../client/own-calls.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
@@ -6,7 +9,7 @@ import { counted } from "../output.ts";
 import { showWait } from "../progress.ts";
 
 export interface RemainingReplica {
-  /** The node id of the WAL's broker. */
+  /** The node id of the broker whose WAL the replica belongs to. */
   readonly broker: number;
   readonly reason: string;
 }
@@ -16,7 +19,10 @@ const WAIT_MS = 60_000;
 /** How long to wait while a replica has no place to move to. A place that has just failed is retried within 3 s. */
 const NO_PLACE_WAIT_MS = 4_000;
 
-/** Waits until the replicas have left a broker that is kept empty, unless they cannot. Returns those that are still there. */
+/**
+ * Waits until the WAL replicas have left a cordoned broker (`isKeptEmpty`), or cannot move. Returns those that are still there. Without a
+ * cordon it returns at once.
+ */
 export async function awaitReplicas(client: KafkaClient, nodeId: number, isKeptEmpty: boolean): Promise<readonly RemainingReplica[]> {
   const { clock } = client.options;
   const beganMs = clock.monotonicMs();

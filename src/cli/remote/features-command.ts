@@ -45,7 +45,10 @@ function listFeatures({ versions }: ClientConnection): readonly FeatureLevel[] {
   return [...readFeatureLevels(versions)].sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** In JSON the format is apart from the features, because a script that raises each of those must not make a rollback impossible. */
+/**
+ * Prints the feature levels and the cluster format. The JSON lists the format separately, so that a script that raises every feature does
+ * not also raise the format, which prevents a rollback.
+ */
 export async function describeFeatures({ client, output, print }: BrokerSession): Promise<void> {
   const { features, format } = await client.retrying(async () => {
     const connection = await client.any();
@@ -77,11 +80,11 @@ export async function changeFeatures(
     const answer = await connection.request(updateFeaturesApi, request, { min: FIRST_WITH_UPGRADE_TYPE });
     expectSuccess(answer, "no feature level was changed");
     const features = levels.map(({ name, level }) => ({ name, from: known.find((each) => each.name === name)?.level ?? null, level }));
-    // A success has a message if a level needs a higher format, or as a summary of the effects.
+    // Even a successful response may have an `errorMessage`. It says that a level needs a higher cluster format, or summarizes the effects.
     return { changed: features, note: answer.errorMessage || undefined, effects: FORMAT_EFFECTS.read(answer) };
   });
   const lines = changed.map(({ name, from, level }) => {
-    // ApiVersions does not list the format.
+    // The previous level is unknown for the cluster format, because ApiVersions does not list it.
     if (from === null) return isDryRun ? `${name} can go to ${level}\n` : `${name} is at ${level}\n`;
     if (from === level) return `${name} is at ${level} already\n`;
     return isDryRun ? `${name} can go from ${from} to ${level}\n` : `${name} went from ${from} to ${level}\n`;

@@ -25,7 +25,7 @@ export interface ForkArguments {
   readonly name: string;
   readonly at: string;
   readonly withGroup: readonly string[];
-  /** Each entry is "KEY=VALUE". */
+  /** The topic settings from `--config`, each as "KEY=VALUE". */
   readonly config: readonly string[];
   /** Whether the fork includes the records that log compaction has removed. */
   readonly isUncleaned: boolean;
@@ -43,7 +43,7 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
   }
   if (fork.tableWarning !== undefined) warn(fork.tableWarning);
   for (const warning of await findCopyWarnings(client, { source, name })) warn(warning);
-  // A user who may not describe settings gets the fork's end offsets instead.
+  // The fork offsets are unknown if the user may not describe topic settings. The new topic's end offsets are used instead.
   const forkedAt = fork.forkedAt ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
   const { completeFrom } = fork;
   for (const group of groups) await client.retrying(() => copyOffsets(client, group, source, name, forkedAt));
@@ -71,7 +71,10 @@ async function forkAsAsked(client: KafkaClient, { source, name, at, config, isUn
   return createFork(client, topic, { name, settings, at: point, isUncleaned });
 }
 
-/** An offset after the fork point is lowered to that point, because the records that the group has read beyond it are not in the fork. */
+/**
+ * Copies a group's committed offsets from the source topic to the fork. An offset after the fork point is lowered to that point, because
+ * the later records are not in the fork.
+ */
 async function copyOffsets(client: KafkaClient, groupId: string, source: string, name: string, forkedAt: Offsets): Promise<void> {
   const committed = (await readCommitted(client, groupId)).find((topic) => topic.name === source)?.partitions ?? [];
   const partitions = committed.flatMap(({ partitionIndex, committedOffset, metadata }) => {
@@ -100,8 +103,8 @@ async function copyOffsets(client: KafkaClient, groupId: string, source: string,
 }
 
 /**
- * Copies only the start offsets, so records above them that are finished in the source are delivered again from the fork. Returns false if
- * the group has none.
+ * Copies a share group's start offsets from the source topic to the fork. Records above a start offset that were already acknowledged in
+ * the source are delivered again from the fork. Returns false if the group has no start offsets.
  */
 async function copyShareStarts(client: KafkaClient, groupId: string, source: string, name: string, forkedAt: Offsets): Promise<boolean> {
   const starts = (await readShareStarts(client, groupId)).flatMap(({ topic, partition, start }) => {

@@ -21,7 +21,10 @@ import type { BrokerSession } from "./broker-session.ts";
 import { awaitReplicas, renderReplicas } from "./drain-replicas.ts";
 
 const POLL_MS = 200;
-/** The maximum number of polls after a move has ended. The broker that is asked may learn of the new leader a moment later. */
+/**
+ * How many more times the leaders are polled after a move has left the list of reassignments. The broker that is asked may learn of the new
+ * leader a moment later.
+ */
 const MAX_GONE_POLLS = 25;
 /** The maximum number of drain rounds. Topics may be created, and get partitions on the broker, while it is drained. */
 const MAX_DRAIN_ROUNDS = 10;
@@ -46,12 +49,12 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
   const remainingReplicas = await awaitReplicas(client, nodeId, isKeptEmpty);
   if (output === "json") return void (await print(renderJson({ drained: nodeId, moved, remainingReplicas })));
   await print(`broker ${nodeId} has no partitions; ${count(moved)} moved\n`);
-  // Scripts read that line as all of stdout.
+  // Further notes go to stderr, because scripts expect the line above to be all of stdout.
   const note = (await describeNeighbours(client, nodeId)) + renderReplicas(nodeId, remainingReplicas, isKeptEmpty);
   if (note !== "") writeLine(2, note);
 }
 
-/** Returns an empty text if the broker is alone on its machine, or if that is unknown. */
+/** Returns a note that the drain leaves out the other brokers on the same machine. It is "" if there are none, or if that is unknown. */
 async function describeNeighbours(client: KafkaClient, nodeId: number): Promise<string> {
   const reports = (await client.retrying(async () => askBroker(await client.any(), BROKERS_CALL, null))) ?? [];
   const onMachine = listOnMachine(reports, nodeId);
@@ -76,7 +79,10 @@ export async function drainMachine(session: BrokerSession, nodeId: number): Prom
   writeLine(2, nodeIds.map((holder, at) => renderReplicas(holder, remaining[at]!, true)).join(""));
 }
 
-/** Moves the partitions of these brokers to all others, and returns their number. All are cordoned before the first move. */
+/**
+ * Moves all partitions from the brokers `nodeIds` to the other brokers, and returns the number moved. With `isKeptEmpty`, all these brokers
+ * are cordoned before the first move.
+ */
 async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], isKeptEmpty: boolean): Promise<number> {
   const { client } = session;
   let moved = 0;
@@ -85,7 +91,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const plan = await prepareDrain(client, nodeIds[0]!, nodeIds.slice(1));
     if (plan === undefined) throw invalidValue("<id>", String(nodeIds[0]), "`weir cluster brokers` shows the brokers that are running");
     const { topics, moves } = plan;
-    // A WAL replica leaves a broker as soon as that is cordoned, and must not find a neighbour that is not.
+    // All brokers are cordoned at once. A WAL replica leaves a broker as soon as it is cordoned, and must not move to another broker of the
+    // same machine.
     if (isKeptEmpty && round === 0) await Promise.all(nodeIds.map((nodeId) => orderMark(client, { nodeId, isKeptEmpty })));
     if (moves.length > 0) {
       await moveAll(session, moves, true);
@@ -96,7 +103,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const hidden = await Promise.all(nodeIds.map((nodeId) => client.retrying(() => countRemaining(client, nodeId, topics))));
     const at = hidden.findIndex((each) => each > 0);
     if (at < 0) return moved;
-    // The hidden partitions may belong to a topic that was created a moment ago, which the next round sees.
+    // Partitions that this user cannot see are an error only in the second round in a row. They may belong to a topic that was created a
+    // moment ago.
     if (wereHidden) throw hiddenTrouble(nodeIds[at]!, hidden[at]!, moved);
     wereHidden = true;
   }
@@ -107,13 +115,16 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
   );
 }
 
-/** How many partitions the broker still has when it owns none of `visible`. Metadata leaves out the topics that this user may not describe. */
+/**
+ * Counts the partitions that a broker still leads after all partitions of the topics `visible` have moved away. Metadata leaves out the
+ * topics that this user may not describe, so there may be more.
+ */
 async function countRemaining(client: KafkaClient, nodeId: number, visible: readonly LedTopic[]): Promise<number> {
   const failure = `the partitions of broker ${nodeId} cannot be counted`;
   const reports = await askBroker(await client.any(), BROKERS_CALL, null, failure);
   const reported = reports?.find(({ id }) => id === nodeId)?.partitions;
   if (reported !== undefined) return reported;
-  // Earlier releases and Kafka report no count. Their log directories name all topics.
+  // Earlier releases and Apache Kafka report no partition count. DescribeLogDirs is used instead, because it names all topics.
   const dirs = await (await client.broker(nodeId)).request(describeLogDirsApi, newDescribeLogDirsRequest({ topics: null }));
   expectNone(dirs.errorCode, failure);
   const names = new Set(visible.map(({ name }) => name));

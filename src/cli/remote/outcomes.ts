@@ -20,7 +20,7 @@ export async function reportDeletions(
   return failures.size === 0 ? 0 : 1;
 }
 
-/** Names the losses of `client/admin/table-loss.ts`, and throws unless the user has accepted them. */
+/** Warns of each loss of Iceberg table rows (`client/admin/table-loss.ts`), and throws unless the user has accepted the losses. */
 export function checkRowLosses({ warn }: BrokerSession, losses: readonly (string | undefined)[], isAccepted = false): void {
   const found = losses.filter((loss) => loss !== undefined);
   for (const loss of found) warn(loss);

@@ -1,4 +1,4 @@
-/** What needs attention, as text for a terminal. All commands show their findings with it. */
+/** Renders findings (errors, warnings and notes) as text for a terminal. All commands use it. */
 import type { Attention } from "../../client/admin/attention.ts";
 import { listApplicationLines, SENTENCE_CHARACTERS, showText } from "./client-text.ts";
 
@@ -7,7 +7,7 @@ const LABEL_WIDTH = 9;
 
 export const renderTime = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+Z$/, "Z");
 
-/** The remedy and the applications are below each finding. Clients choose some of the words, so all are escaped. */
+/** Renders each finding, with its remedy and its applications below it. Clients choose some of the strings, so all are escaped. */
 export function renderAttention(attention: readonly Attention[], indent = ""): string {
   const line = (label: string, text: string): string => `${indent}${label.padEnd(LABEL_WIDTH)}${showText(text, SENTENCE_CHARACTERS)}\n`;
   return attention

@@ -2,7 +2,7 @@
 import { TREND_STEP_MS } from "../../base/rates/trend.ts";
 import { renderTable } from "../output.ts";
 
-/** The ages of each column's steps, in minutes. */
+/** The table's columns, each with the time span that it covers in minutes before now. */
 const SPANS = [
   { title: "60-30 min ago", from: 60, to: 30 },
   { title: "30-15 min ago", from: 30, to: 15 },
@@ -13,9 +13,9 @@ const STEPS_IN_MINUTE = 60_000 / TREND_STEP_MS;
 
 export interface TrendRow {
   readonly name: string;
-  /** The last value is that of the present step. */
+  /** One value for each interval of `TREND_STEP_MS`, oldest first. The last is that of the current interval. */
   readonly values: readonly (number | null)[];
-  /** Shows the known values of one column. */
+  /** Formats one cell from the non-null values in its column's time span. */
   readonly show: (values: readonly number[]) => string | null;
 }
 

@@ -52,7 +52,7 @@ function createFile(path: string, text: string): void {
   }
 }
 
-/** An item of a list stays on one line, so that `grep` finds whole rows. */
+/** Formats JSON with indentation. Each item of an array stays on one line, so that `grep` finds whole rows. */
 export function renderReadable(value: unknown, indent = ""): string {
   const toLine = (item: unknown): string => escapeHighControls(JSON.stringify(item));
   const line = toLine(value);

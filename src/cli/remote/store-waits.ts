@@ -1,4 +1,7 @@
-/** Tells the user why a request gets no response, if a broker reports trouble with the object store. A change waits for it, and does not fail. */
+/**
+ * Tells the user why a request gets no response, if a broker reports trouble with the object store. A request that changes the cluster
+ * waits for the store instead of failing.
+ */
 
 import type { Clock } from "../../base/clock.ts";
 import type { Condition } from "../../protocol/causes/conditions.ts";
@@ -12,7 +15,10 @@ export type ReadReports = () => Promise<Reports>;
 
 const ASK_EVERY_MS = 1_500;
 
-/** The result is called for each request, and its own result is disposed at the response. It warns at most once. */
+/**
+ * Returns a function to call when a request is sent. Its result must be disposed when the response arrives. While a request waits, the
+ * brokers' reports are polled, and at most one warning is printed.
+ */
 export function watchStoreWaits(clock: Pick<Clock, "schedule">, readReports: ReadReports, warn: (text: string) => void): () => Disposable {
   let [isAsking, hasWarned] = [false, false];
   return () => {
@@ -41,7 +47,7 @@ export function watchStoreWaits(clock: Pick<Clock, "schedule">, readReports: Rea
   };
 }
 
-/** The problems of all brokers come before the warnings. */
+/** Finds a broker's report of trouble with the object store. A problem on any broker takes precedence over a warning. */
 function findStoreCondition(reports: Reports): (Condition & { readonly broker: number }) | undefined {
   return (["problems", "warnings"] as const)
     .flatMap((kind) =>

@@ -54,10 +54,10 @@ export async function listTopics({ client, output, print }: BrokerSession, showI
 
 export interface CreateTopicArguments {
   readonly name: string;
-  /** Undefined selects the broker's default. */
+  /** The number of partitions. Undefined selects the broker's default. */
   readonly partitions: number | undefined;
   readonly replicationFactor: number | undefined;
-  /** Each entry is "KEY=VALUE". */
+  /** The topic's settings, each as "KEY=VALUE". */
   readonly configs: readonly string[];
   readonly ifNotExists: boolean;
   /** How long to wait for a broker that is still starting, in milliseconds. */
@@ -135,7 +135,8 @@ export async function describeTopics(session: BrokerSession, names: readonly str
   ]);
   const findingsByTopic = Map.groupBy(findings, ({ topic }) => topic);
   const getFindings = (topic: string) => findingsByTopic.get(topic) ?? [];
-  // A server that reports no applications, such as Apache Kafka, has no findings to miss. After exit code 1, there is a warning already.
+  // Unchecked findings are not mentioned if the server reports no applications, as with Apache Kafka. With exit code 1, a warning was
+  // printed already.
   if (exitCode === 0 && described.some(({ name }) => getWriters(name).writers !== null))
     for (const sentence of unchecked) session.warn(sentence);
   if (output === "json") {
@@ -191,7 +192,7 @@ export async function deleteTopics(
     if (open[0] !== undefined) throw troubles.get(open[0]);
   };
   await client.retrying(tryOpen).catch((error: unknown) => {
-    // After the first response, each remaining topic has a failure of its own.
+    // Once a broker has responded, `failures` has an entry for each topic that was not deleted, so the error need not be thrown.
     if (!(error instanceof Trouble) || failures.size === 0) throw error;
   });
   const getUndo = purge || deleted.length === 0 ? () => PURGED : await findUndo(client);
@@ -205,7 +206,7 @@ export async function deleteTopics(
 
 const PURGED: Undo = { undeleteMs: 0, obstacle: "A purge keeps nothing, and removes earlier deleted topics of that name too." };
 
-/** Writes to stderr, because scripts read stdout. */
+/** Says whether and for how long a topic's deletion can be undone. It writes to stderr, because scripts read stdout. */
 function reportUndo({ warn, output }: BrokerSession, name: string, undo: Undo | undefined): void {
   if (undo === undefined) warn(`it is not known whether topic ${name} can be undeleted; see \`weir topic list --deleted\``);
   else if (undo.undeleteMs === 0) warn(`the deletion of topic ${name} and its records cannot be undone. ${undo.obstacle}`);

@@ -12,9 +12,9 @@ import { parseTopicConfig } from "./topic-command.ts";
 
 export interface UndeleteFlags {
   readonly as?: string;
-  /** If absent, the newest deleted topic of that name is chosen. */
+  /** The id of the deleted topic. If it is absent, the newest deleted topic of that name is chosen. */
   readonly id?: string;
-  /** Each entry is "KEY=VALUE". */
+  /** The settings of the new topic, each as "KEY=VALUE". */
   readonly config: readonly string[];
 }
 

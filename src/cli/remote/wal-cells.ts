@@ -13,7 +13,7 @@ const MARK_NOTES: Readonly<Record<string, string>> = {
   unreachable: "unreachable: clients cannot reach it",
 };
 
-/** Servers of earlier releases report none of these fields. */
+/** Returns the cells for `WAL_COLUMNS`. The report's fields are optional, because earlier releases report none of them. */
 export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFields, "id" | "marks">): readonly Cell[] {
   const { id, sides = [], survives, caveat, degraded, reason, obstacle, takeover, waiting = [], marks = [] } = report;
   const notes = [

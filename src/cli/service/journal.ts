@@ -1,4 +1,7 @@
-/** The journal takes the priority of a line from a prefix such as "<4>", and removes that prefix. No other reader gets one. */
+/**
+ * Adds a priority prefix such as "<4>" to each line that goes to the systemd journal, which reads and removes it. Output to anything else
+ * gets no prefix.
+ */
 import { fstatSync } from "node:fs";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import type { LogLevel } from "../../telemetry/telemetry.ts";
@@ -13,7 +16,10 @@ export function withPriority(descriptor: 1 | 2, lines: string, level: LogLevel):
   return lines.replace(/[^\n]+/g, (line) => PREFIXES[level] + line);
 }
 
-/** The variable alone proves nothing, because a process inherits it also when its output is redirected. */
+/**
+ * Returns whether the file descriptor is connected to the journal. JOURNAL_STREAM alone proves nothing, because a process inherits it even
+ * when its output is redirected.
+ */
 function leadsToJournal(descriptor: number): boolean {
   const stream = readProcessEnvironment().JOURNAL_STREAM;
   if (stream === undefined) return false;

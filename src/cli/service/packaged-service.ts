@@ -7,7 +7,10 @@ export const SERVICE = {
   unsetVariables: ["BUN_BE_BUN", "BUN_OPTIONS", "NODE_OPTIONS"],
 } as const;
 
-/** Matches a comment, or a name with its quoted parts and its unquoted rest. A quote is special only before that rest. */
+/**
+ * Matches one entry of an environment file: a comment, or NAME= followed by quoted parts and an unquoted rest. Within that rest, quotes are
+ * ordinary characters.
+ */
 const ENTRY = /^[ \t]*(?:[#;].*|([^=\n]+)=((?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)[ \t]*((?:\\[\s\S]|[^\\\n])*))/gm;
 const QUOTED = /'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"/g;
 

@@ -2,7 +2,7 @@
 import { parseEnvironmentFile, SERVICE } from "./packaged-service.ts";
 
 export interface ContextWorld {
-  /** The standard output. Undefined: the program is missing, or has failed. */
+  /** Runs a program and returns its standard output. Returns undefined if the program is missing or fails. */
   tryRun(command: readonly string[]): string | undefined;
   /** Returns undefined if the file does not exist. Throws if it cannot be read. */
   readFile(path: string): string | undefined;
@@ -10,7 +10,7 @@ export interface ContextWorld {
 
 export interface ServiceContext {
   readonly variables: Readonly<Record<string, string>>;
-  /** `Group=`, by name or number. Undefined: the user's own. */
+  /** The unit's `Group=`, by name or number. It is undefined if the service runs with its user's own group. */
   readonly group: string | undefined;
   readonly supplementaryGroups: readonly string[];
 }
@@ -43,7 +43,7 @@ export function tryReadServiceContext(world: ContextWorld): ServiceContext | und
   };
 }
 
-/** `systemctl` quotes a word as "NAME=a b", or a value as NAME=$'a b'. */
+/** Splits the output of `systemctl` into words, and removes their quotes. It quotes a word as "NAME=a b", or a value as NAME=$'a b'. */
 function splitWords(text: string): string[] {
   const resolveEscape = (_: string, escaped: string): string =>
     escaped.length === 3 ? String.fromCharCode(Number.parseInt(escaped, 8)) : (ESCAPES[escaped] ?? escaped);

@@ -25,12 +25,12 @@ const START_EVENTS: ReadonlySet<string> = new Set<EventName>([
 export class StartStatus {
   /** Undefined if no watchdog monitors this process. */
   readonly watchdogMs: number | undefined;
-  /** The longest time that a stop takes. */
+  /** The longest time that a graceful shutdown may take (`drain.timeout.ms`). */
   drainMs = 0;
   readonly #reporter: ServiceReporter | undefined;
   #isStarting = true;
 
-  /** `isChild` says that this is one of several brokers, which reports to their supervisor. */
+  /** `isChild` is true if this is one of several brokers on the machine. It then reports to their supervisor instead of systemd. */
   constructor(isChild: boolean) {
     const environment = readProcessEnvironment();
     const socket = environment.NOTIFY_SOCKET;
@@ -49,7 +49,10 @@ export class StartStatus {
     this.#reporter?.follow(getState);
   }
 
-  /** The status has the reasons of /readyz. They do not delay the start, because some last until an operator acts. */
+  /**
+   * Reports the broker's state to systemd from now on. The status text has the problems that /readyz shows. They do not delay the report
+   * that the service has started, because some last until an operator acts.
+   */
   followBroker({ broker }: Life, isStopping: boolean): void {
     this.follow(() => {
       const reasons = broker.getReadinessProblems();

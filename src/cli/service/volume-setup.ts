@@ -1,7 +1,7 @@
 /**
- * `weir wal setup DEVICE...` prepares volumes for the packaged service. It formats them, gives them to the service's user with a udev rule,
- * and ties the unit to them with a drop-in. All checks come before the first change. A second run repeats only the reloads, so it also
- * completes a run that was cut short.
+ * `weir wal setup DEVICE...` prepares volumes for the packaged systemd service. It formats them, gives them to the service's user with a
+ * udev rule, and ties the unit to them with a drop-in. All checks come before the first change. A second run skips the steps that are done
+ * and repeats the reloads, so it also completes an interrupted run.
  */
 import { mistake, nonRetryable } from "../../base/trouble.ts";
 import { refuseOtherContent } from "../../storage/wal/content/device-content.ts";
@@ -33,13 +33,13 @@ interface Step {
   readonly act?: () => unknown;
 }
 
-/** The name sorts after all rules that create the device's names. */
+/** The path of the udev rule. Its name sorts after all rules that create the device's symbolic links. */
 export const RULE_PATH = "/etc/udev/rules.d/99-weir.rules";
 export const DROP_IN_PATH = `/etc/systemd/system/${SERVICE.unit}.d/device.conf`;
 const HEADER = "# Written by `weir wal setup`, which replaces this file.\n";
-/** None of these characters is special in a rule or in a unit. */
+/** Matches device paths that have no character with a special meaning in a udev rule or in a systemd unit. */
 const PLAIN_PATH = /^\/dev\/[\w#+.:=@/-]+$/;
-/** These names change when a volume is attached again. */
+/** Matches device names that change when a volume is attached again. */
 const PASSING_NAME = /^\/dev\/(?:block|disk\/by-diskseq)\//;
 
 /** Resolves with the exit code. Rejects with a Trouble. */
@@ -63,7 +63,7 @@ export async function setUpVolumes({ devices: named, force, dryRun }: SetupArgum
   const commands = [
     ["udevadm", "control", "--reload"],
     ["udevadm", "trigger", "--settle", ...devices],
-    // The drop-in names further units that want the service, and only enabling links them.
+    // The drop-in adds the devices to `WantedBy=`, which takes effect only when the service is enabled again.
     ...(/^UnitFileState=enabled$/m.test(state) ? [["systemctl", "reenable", SERVICE.unit]] : []),
     ["systemctl", "daemon-reload"],
   ];
@@ -95,7 +95,10 @@ async function mustRun(world: SetupWorld, command: readonly string[]): Promise<s
   throw nonRetryable("setup-failed", message, "the command needs a running systemd and udev, and can be repeated");
 }
 
-/** `namesByNode` has the devices that were planned before, by their names from the kernel. It gets this one too. */
+/**
+ * Checks a device, and returns the step that formats it or keeps its WAL. `namesByNode` maps the kernel name of each device so far to the
+ * name that the user gave, to detect a volume that is named twice. This device is added to it.
+ */
 async function planFormat(device: string, force: boolean, namesByNode: Map<string, string>, world: SetupWorld): Promise<Step> {
   await world.awaitDevice(device);
   const inspection = inspectPresent(device, world);
@@ -108,7 +111,8 @@ async function planFormat(device: string, force: boolean, namesByNode: Map<strin
   if (first !== device) throw mistake("setup-same-volume", `${first} and ${device} are the same volume`, "name each volume once");
   if (inspection.usedBy.length > 0) await refuseUsed(device, inspection, world, "formats");
   const { content, header } = await examine(device, inspection, world);
-  // udev knows more kinds of content. It also acts on what it finds, for example by assembling a RAID.
+  // udev's view is checked too, because it recognizes more kinds of content. It also acts on what it finds, for example by assembling a
+  // RAID.
   const name = getProperty("ID_FS_TYPE") ?? getProperty("ID_PART_TABLE_TYPE");
   if (content.kind === "foreign") refuseOtherContent(device, content);
   if (name !== undefined) refuseOtherContent(device, { kind: "foreign", name, hasHeader: header !== undefined });
@@ -130,7 +134,10 @@ function refusePassingName(device: string, links: readonly string[]): void {
   throw mistake("setup-unstable-name", `${device} is not a lasting name from udev, so it may be another volume after a reboot`, remedy);
 }
 
-/** A run replaces the volumes of the run before it. Whoever meant to add one would learn that only at the next start. */
+/**
+ * Returns a warning step for each volume of an earlier setup that this command does not name. Each run replaces the list of volumes, and a
+ * user who meant to add one would otherwise notice only at the next start.
+ */
 function planLosses(devices: readonly string[], world: SetupWorld): readonly Step[] {
   const former = [...(world.readFile(RULE_PATH) ?? "").matchAll(/SYMLINK=="([^"]+)"/g)].map(([, link]) => `/dev/${link}`);
   const lost = former.filter((device) => !devices.includes(device));
@@ -161,8 +168,9 @@ function renderRules(devices: readonly string[], user: string): string {
 }
 
 /**
- * One volume: the unit stops without it, and may open no other disk. Several volumes: the other brokers must go on when one is detached.
- * It may then return under another device number, which only the unit's own list of disk types allows.
+ * Returns the systemd drop-in for the volumes. With one volume, the unit stops when it is detached, and may open no other disk. With
+ * several, the other brokers must keep running when one is detached. That volume may return under another device number, so the unit keeps
+ * its own list of allowed disk types.
  */
 function renderDropIn(devices: readonly string[], units: readonly string[]): string {
   const allowed = devices.map((device) => `DeviceAllow=${device} rw\n`).join("");

@@ -63,7 +63,8 @@ export async function addAndReport(session: BrokerSession, acls: readonly Acl[])
 
 async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[]): Promise<void> {
   if (!acls.some(({ principal }) => isGroup(principal))) return;
-  // Kafka has no cluster format. The ACLs are already stored, so a failure of this request does not fail the command.
+  // Group ACLs need a recent cluster format, which Apache Kafka does not report. The ACLs are already stored, so a failure of this request
+  // does not fail the command.
   const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
   if (format && !allows({ formatLevel: format.level }, "groupAcls")) warn(GROUPS_IGNORED);
 }
@@ -169,9 +170,9 @@ function listFilters(words: AclWords, principals: readonly (string | null)[]): r
   const patternType = parsePatternType(words.resourcePatternType, Object.values(PatternType));
   const resources = listResources(words);
   const wanted = resources.length === 0 ? [{ resourceType: AclResource.ANY, resourceName: null }] : resources;
-  // `list` has no --operation.
+  // `operation` may be undefined, because `weir acl list` has no --operation.
   const operations = words.operation?.length ? words.operation.map(parseOperation) : [Operation.ANY];
-  // Without a name, the default of the option would hide the prefixes.
+  // If no resource is named, any pattern type matches. The default type "literal" would otherwise hide the prefixed ACLs.
   const isAnyPattern = resources.length === 0 && patternType !== PatternType.PREFIXED;
   const common = { patternType: isAnyPattern ? PatternType.ANY : patternType, host: null, permission: Permission.ANY };
   return wanted.flatMap((resource) =>

@@ -1,4 +1,4 @@
-/** A new password, from a file, a pipe or a terminal. No error repeats it. */
+/** Reads a new password from a file, a pipe or a terminal. No error message contains the password. */
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
@@ -7,7 +7,7 @@ import { decodeSecret, describeFileError } from "../../../config/sources/config-
 
 const LONGEST = 1000;
 
-/** `file` is undefined or "-" for stdin. Rejects with Trouble "usage". */
+/** Reads and validates a password. It comes from stdin if `file` is undefined or "-". Rejects with the Trouble "usage". */
 export async function readNewPassword(file: string | undefined): Promise<string> {
   const isStdin = file === undefined || file === "-";
   const password = !isStdin ? readFile(file) : process.stdin.isTTY ? await askTwice() : decodeSecret(await Bun.stdin.bytes());

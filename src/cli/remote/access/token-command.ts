@@ -19,7 +19,7 @@ import { newRenewDelegationTokenRequest, renewDelegationTokenApi } from "../../.
 import { renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
-/** Selects the broker's maximum period. */
+/** The value that asks for the broker's maximum lifetime or renewal period of a token. */
 const DEFAULT_PERIOD = -1n;
 const AT_ONCE = -1n;
 
@@ -71,7 +71,10 @@ export async function removeToken(session: BrokerSession, id: string): Promise<v
   await session.print(session.output === "json" ? renderJson({ removed: id }) : `removed: ${id}\n`);
 }
 
-/** The other subcommands take the id, because everybody on the machine can read a command line, and the HMAC is a password. */
+/**
+ * Finds a token, with its HMAC, by its id. The subcommands take the id instead of the HMAC, because the HMAC is a password and everybody on
+ * the machine can read a command line.
+ */
 async function findToken(session: BrokerSession, id: string): Promise<DescribedDelegationToken> {
   const token = (await describeTokens(session, null)).find(({ tokenId }) => tokenId === id);
   if (token === undefined) expectNone(ErrorCodes.DELEGATION_TOKEN_NOT_FOUND, `token ${id}`);

@@ -118,7 +118,10 @@ async function store(
   await print(output === "json" ? renderJson({ user: name, ...fields, credentials, password: shown }) : text);
 }
 
-/** A mechanism that is left out would go on accepting the old password, so those of `present` are always among them. */
+/**
+ * Chooses the SCRAM mechanisms and iterations for a new password. The user's existing mechanisms (`present`) are always included, because
+ * one that is left out would still accept the old password.
+ */
 function chooseCredentials({ mechanism, iterations }: PasswordRequest, present: ScramUser["credentials"]): ScramUser["credentials"] {
   if (iterations !== undefined && (iterations < MIN_ITERATIONS || iterations > MAX_ITERATIONS))
     throw invalidValue("--iterations", String(iterations), `use ${MIN_ITERATIONS} to ${MAX_ITERATIONS}`);
@@ -136,7 +139,7 @@ function parseMechanism(text: string): ScramMechanism {
   return found;
 }
 
-/** `weir acl` shows a user as User:NAME, and takes both forms. */
+/** Parses a user name. It also accepts User:NAME, because `weir acl` shows users in that form. */
 function parseName(given: string): string {
   const name = given.replace(/^User:/, "");
   if (name === "" || name === "*") throw invalidValue("<name>", given, "name one user");

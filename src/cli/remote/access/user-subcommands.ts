@@ -36,7 +36,7 @@ function withPasswordOptions(command: Command): Command {
     .option("--iterations <count>", "rounds of hashing, 4096 to 16384 (default: 4096, or as before)", parseCount("--iterations"))
     .allowExcessArguments()
     .hook("preAction", ({ args }) => {
-      // Commander's own error would repeat the word.
+      // Commander's own error for an excess argument would print it, and it may be a password.
       if (args.length > 1) throw usage("the command takes one name and no password", "use --password-file, or pipe the password into it");
     });
 }

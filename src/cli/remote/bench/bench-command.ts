@@ -1,4 +1,4 @@
-/** `weir bench`: the signals, the progress on stderr, the result on stdout, and the report. */
+/** Runs `weir bench`. It handles signals, prints the progress on stderr and the result on stdout, and writes the HTML report. */
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type { Trouble } from "../../../base/trouble.ts";
@@ -51,7 +51,7 @@ export async function runBench(
     onLoadEnd: () => watch.endLoad(),
     onReadingProgress: (progress) => writeLine(2, renderReadingProgress(progress)),
     onViolation: ({ message }) => writeLine(2, `violation: ${message}`),
-    // The report does not wait for the removal of the topic, which takes a minute if the cluster is down.
+    // The report is written before the topic is removed, because the removal takes a minute if the cluster is down.
     onEnd: async (checked) => {
       cluster = await watch.end(checked.startedAtMs);
       const result = addReportedLosses(checked, cluster.events);
@@ -90,7 +90,10 @@ function stopOnSignals(bench: Bench, clock: Clock): void {
   });
 }
 
-/** The bench is an ordinary client. A tenant's member sees short names, and no request is watched, which would cost time. */
+/**
+ * Builds the benchmark's dependencies. It acts as an ordinary client, so a member of a tenant sees topic names without the tenant's prefix.
+ * The command line's hooks that watch each request are removed, because they cost time.
+ */
 function makeWorld({ onRequest: _request, onRetrying: _retrying, onSilence: _silence, ...options }: KafkaClientOptions): BenchWorld {
   const processor = new SystemProcessor();
   const clientId = options.clientId === DEFAULT_CLIENT_ID ? CLIENT_ID : options.clientId;

@@ -28,7 +28,10 @@ const MAX_RECORD_BYTES = 8 * 1024 * 1024;
 const MAX_RATE = 100_000_000;
 const LEAST_DURATION_MS = 1_000;
 const STALL_MS = 500;
-/** The stall threshold with transactions. A record waits for the previous commit, for its own commit, and for the markers. */
+/**
+ * The default latency from which a stall is reported, with transactions. A record then waits for the previous transaction's commit, for its
+ * own, and for the transaction markers.
+ */
 const TRANSACTION_STALL_MS = 1_500;
 
 export interface BenchFlags extends BrokerFlags, Partial<Pick<BenchLoad, "rate" | "partitions" | "producers" | "groups" | "keys">> {
@@ -43,7 +46,10 @@ export interface BenchFlags extends BrokerFlags, Partial<Pick<BenchLoad, "rate" 
   readonly report?: string;
 }
 
-/** Other options of Weir take milliseconds, and other benchmarks take seconds. A small number can only be seconds. */
+/**
+ * Parses `--duration`. Other Weir options read a bare number as milliseconds, and other benchmarks as seconds. Here up to three digits mean
+ * seconds, and a larger number needs a unit.
+ */
 function parseRunDuration(text: string): number {
   if (/^\d{4,}$/.test(text.trim())) throw invalidValue("--duration", text, `add a unit, as in ${text.trim()}s or ${text.trim()}ms`);
   return parseDuration("--duration", LEAST_DURATION_MS)(/^\d+$/.test(text.trim()) ? `${text.trim()}s` : text);

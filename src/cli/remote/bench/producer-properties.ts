@@ -1,4 +1,6 @@
-/** The properties of a producer in `--command-config`. The load obeys each one, or the result names it. */
+/**
+ * Handles the producer properties in the `--command-config` of `weir bench`. Each is either applied, or listed as ignored in the result.
+ */
 import { hideSecrets } from "../../../base/hide-secrets.ts";
 import { usage } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
@@ -8,7 +10,10 @@ import type { OwnProperties } from "../../../client/settings/client-settings.ts"
 const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 const MAX_LINGER_MS = 60_000;
 
-/** For each property, whether the load does what its value asks for, and otherwise what the load does. */
+/**
+ * The producer properties that the benchmark cannot change. Each has a test of whether a value agrees with the benchmark, and a text that
+ * says what the benchmark does instead.
+ */
 const FIXED: Readonly<Record<string, readonly [agrees: (value: string, load: BenchLoad) => boolean, instead: string]>> = {
   acks: [(value) => value === "all" || value === "-1", "the bench uses acks=all"],
   "enable.idempotence": [(value) => value === "true", "the bench's producers are idempotent"],
@@ -20,14 +25,17 @@ const FIXED: Readonly<Record<string, readonly [agrees: (value: string, load: Ben
 
 export const PRODUCER_PROPERTIES = ["batch.size", "linger.ms", ...Object.keys(FIXED)];
 
-/** Throws Trouble "usage". The session has warned of `unusedKeys` already. */
+/**
+ * Applies `batch.size` and `linger.ms` to the load, and warns of properties that have no effect. The session has already warned of
+ * `unusedKeys`. Throws the Trouble "usage" for an invalid value.
+ */
 export function withProperties(load: BenchLoad, { values, unusedKeys }: OwnProperties, warn: (text: string) => void): BenchLoad {
   const parse = (key: string, unit: "bytes" | "ms", most: number): number | undefined => {
     const text = values.get(key);
     if (text === undefined) return undefined;
     const amount = parseAmount(text, unit);
     if ("value" in amount && amount.value >= 0 && amount.value <= most) return Number(amount.value);
-    // Java's producer accepts larger values, and librdkafka a fraction of a millisecond.
+    // A value that is too large or has a fraction is rounded to a valid one, because Java's producer or librdkafka would accept it.
     if (/^\d+(\.\d+)?$/.test(text)) {
       const nearest = Math.min(most, Math.ceil(Number(text)));
       if (nearest !== Number(text)) warn(`the bench uses ${key}=${nearest} instead of ${text}`);

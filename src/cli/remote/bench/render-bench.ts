@@ -100,7 +100,7 @@ export function renderResult(result: BenchResult, cluster: ClusterFacts): string
   ]);
 }
 
-/** The cluster's events are listed below the stall that they are close to in time. */
+/** Renders the table of stalls. Each cluster event is listed below the stall that is close to it in time. */
 function renderStalls({ stalls, stallCount, startedAtMs }: BenchResult, { events, eventCount }: ClusterFacts): string {
   const listEvents = (some: readonly RunEvent[], count = some.length): string[] =>
     [

@@ -4,7 +4,7 @@ import { invalidValue, messageOf, mistake, nonRetryable, type Trouble } from "..
 
 const REMEDY = "name a file in a folder that you can write to";
 
-/** Throws a Trouble with exit code 2. */
+/** Checks that the report file can be written, without changing it. Throws a Trouble with exit code 2 otherwise. */
 export function checkReportFile(path: string): void {
   if (path === "" || path.startsWith("-")) throw invalidValue("--report", path, "name a file, such as report.html");
   try {
@@ -20,7 +20,7 @@ export function checkReportFile(path: string): void {
   }
 }
 
-/** Returns the Trouble, because the result is still printed. */
+/** Writes the report. A failure is returned instead of thrown, so that the caller can still print the result. */
 export function writeReportFile(path: string, html: string): Trouble | undefined {
   try {
     writeFileSync(path, html);

@@ -1,4 +1,7 @@
-/** What a report says about the bench itself. Of the client's properties, it has only those of security and batches. */
+/**
+ * Describes a benchmark run for its report: version, machine, security and command line. Of the client's properties, it shows only those
+ * for security and batching.
+ */
 import { hideSecrets } from "../../../base/hide-secrets.ts";
 import { toShellWord } from "../../../base/text/shell-word.ts";
 import type { BenchLoad } from "../../../bench/bench-options.ts";
@@ -22,7 +25,7 @@ function showTime(ms: number): string {
   return `${ms / size}${unit}`;
 }
 
-/** The command includes the defaults, so that another release repeats the same load. */
+/** Returns the command line that repeats this run. It spells out the defaults, so that another release produces the same load. */
 function renderCommand(load: BenchLoad, { bootstrapServer, commandConfig, commandProperty }: BrokerFlags): string {
   const options: (readonly [string, string | number | undefined])[] = [
     ["bootstrap-server", bootstrapServer && hideSecrets(bootstrapServer)],
@@ -49,7 +52,7 @@ function renderCommand(load: BenchLoad, { bootstrapServer, commandConfig, comman
   return ["weir", "bench", ...words, ...(load.transactions ? ["--transactions"] : [])].join(" ");
 }
 
-/** `load` is the one that the options give. */
+/** Describes how the benchmark was run. `load` is the load as the command line options give it. */
 export function describeSetting(
   load: BenchLoad,
   flags: BrokerFlags,

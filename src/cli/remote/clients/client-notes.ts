@@ -1,4 +1,7 @@
-/** What `weir cluster` and `weir topic describe` say about applications. Those commands succeed also if the brokers report none. */
+/**
+ * What `weir cluster` and `weir topic describe` print about client applications. Those commands also succeed if the brokers do not report
+ * applications.
+ */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import type { Attention } from "../../../client/admin/attention.ts";
 import { type Application, isTool, listProblems } from "../../../client/admin/clients/add-applications.ts";
@@ -14,7 +17,9 @@ export interface TopicWriters {
   readonly writersMissingFrom: readonly number[];
 }
 
-/** `names` is empty for all topics. */
+/**
+ * Reads which applications write to the topics `names`, or to all topics if it is empty. Returns a function that looks them up by topic.
+ */
 export async function readWriters(client: KafkaClient, names: readonly string[]): Promise<(topic: string) => TopicWriters> {
   const found = await readApplications(client, { topic: names.length === 1 ? names[0] : undefined }).catch(ignoreTrouble);
   if (found?.isSupported !== true) return () => ({ writers: null, writersMissingFrom: [] });

@@ -15,7 +15,7 @@ const ANSWER_WITHIN_MS = 5_000;
 const LEADING_PROBLEMS = 10;
 
 export interface ClientsOptions {
-  /** "alice" or "User:alice". */
+  /** The user whose applications are shown, as "alice" or "User:alice". */
   readonly user?: string;
   readonly clientId?: string;
   readonly topic?: string;
@@ -28,7 +28,7 @@ export interface ClientsOptions {
 export async function listClients({ client, output, print, warn }: BrokerSession, options: ClientsOptions): Promise<number> {
   const { user, clientId, topic } = options;
   const principal = user === undefined || user.startsWith("User:") ? user : `User:${user}`;
-  // The trends of all applications would not fit into a response.
+  // Time series are requested only for a single client id, because those of all applications would not fit into a response.
   const trends = options.detail && clientId !== undefined ? "all" : undefined;
   const [{ isSupported, incompleteBrokers: _, isRestricted: __, ...found }, known] = await Promise.all([
     readApplications(client, { principal, clientId, topic, trends }, ANSWER_WITHIN_MS),

@@ -1,4 +1,4 @@
-/** Applications as text for a terminal. Clients choose most of the words, so each passes `showText`. */
+/** Renders client applications as text for a terminal. Clients choose most of the strings, so each is escaped with `showText`. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { type Application, type ApplicationError, listProblems } from "../../../client/admin/clients/add-applications.ts";
@@ -30,7 +30,7 @@ const showAll = (texts: readonly string[]): string => texts.map((text) => showTe
 export interface ListLayout {
   /** On a terminal the problems come first. Otherwise the table does, because scripts read it from the first line. */
   readonly leadsWithProblems: boolean;
-  /** The most findings, and the most applications with errors, that are shown. */
+  /** The maximum number of findings that are shown. The same limit applies to the applications with errors. */
   readonly mostProblems: number;
 }
 

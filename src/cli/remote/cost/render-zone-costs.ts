@@ -6,7 +6,7 @@ import type { Relaying, ZoneCosts } from "../../../client/admin/zones/zone-costs
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
-/** The minimum saving for which zone buckets are advised. They take more work to set up and to monitor. */
+/** The share of the WAL's cost that zone buckets must save before they are recommended. They take more work to set up and to monitor. */
 const LEAST_SAVING = 0.05;
 
 export function renderZoneCosts(costs: ZoneCosts): string {

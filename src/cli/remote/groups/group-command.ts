@@ -1,4 +1,7 @@
-/** `weir group list|describe|delete`: groups of every type, with the lag of each partition they have committed or are assigned. */
+/**
+ * `weir group list|describe|delete`, for groups of every type. Lag is shown for each partition that a group has committed offsets for or is
+ * assigned.
+ */
 
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { codeOf, escapeControls, keepTrouble, type Trouble } from "../../../base/trouble.ts";
@@ -37,7 +40,10 @@ import { toTransactionJson } from "./transaction-command.ts";
 const TRANSACTIONS_SHOWN = 3;
 const EVENTS_SHOWN = 5;
 
-/** Without `sort`, a table on a terminal is ordered by status. Other output is ordered by name, and its table has no errors, for scripts. */
+/**
+ * Prints all groups. By default, a table on a terminal is sorted by status and has a column of errors. Other output is for scripts, so it
+ * is sorted by name, and its table lacks that column.
+ */
 export async function listGroups(session: BrokerSession, sort?: "name" | "status"): Promise<number> {
   const { client, output, print } = session;
   const isByStatus = sort === undefined ? output === "table" && process.stdout.isTTY === true : sort === "status";
@@ -93,7 +99,7 @@ function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committed
   return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
-/** What each row of the table stands for. The JSON output has all of them. */
+/** Which table `weir group describe` prints. The JSON output has the data of all of them. */
 export type GroupTable = "partitions" | "members" | "history" | "subscriptions" | "trend";
 
 export async function describeGroup(session: BrokerSession, groupId: string, wanted: GroupTable = "partitions"): Promise<number> {
@@ -165,7 +171,10 @@ function showActivity(activity: GroupFacts, wanted: GroupTable): string | undefi
   return "The subscriptions are not known. The group is rebalancing, or its members are no consumers.\n";
 }
 
-/** A group ends when its offsets expire. Its history explains that. The command fails, so this goes to stderr. */
+/**
+ * Prints the findings and the history of a group that no longer exists, for example because its offsets have expired. They go to stderr,
+ * because the command fails.
+ */
 async function reportPast(session: BrokerSession, groupId: string, mostEvents: number | undefined): Promise<void> {
   const { findings, history } = await readGroupNotes({ ...session, warn: () => {} }, groupId);
   const text = joinParts([renderAttention(findings), renderHistory(history, mostEvents)]);
@@ -245,7 +254,7 @@ function showStreamsMembers(members: readonly MemberView[]): string {
 export async function deleteGroups(session: BrokerSession, groupIds: readonly string[]): Promise<number> {
   const { client } = session;
   const [deleted, failures] = [[] as string[], new Map<string, Trouble>()];
-  // Without any broker, the command fails once and not for each group.
+  // It connects first, so that without any broker the command fails once instead of once for each group.
   await client.retrying(() => client.any());
   for (const groupId of new Set(groupIds)) {
     try {

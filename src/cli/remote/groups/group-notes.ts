@@ -20,14 +20,14 @@ export interface GroupNotes {
   readonly history: GroupHistoryFields | null;
 }
 
-/** Warns of what cannot be read. */
+/** Reads a group's applications, findings and history. It warns of the parts that cannot be read, and does not fail. */
 export async function readGroupNotes({ client, warn }: BrokerSession, group: string): Promise<GroupNotes> {
   const [applications, { findings, unchecked }, history] = await Promise.all([
     readGroupApplications(client, group),
     readKnownFindings(client, { group }),
     readGroupHistory(client, group).catch((error: unknown) => warn(`the group's history cannot be read: ${keepTrouble(error).message}`)),
   ]);
-  // A server that reports no applications, such as Apache Kafka, has no findings to miss.
+  // There is no warning about unchecked findings if the server reports no applications, as with Apache Kafka, because it has no findings.
   if (applications !== undefined) for (const sentence of unchecked) warn(sentence);
   return { applications: applications ?? [], findings, history: history ?? null };
 }
@@ -36,7 +36,10 @@ export function toHistoryJson({ sinceMs, events }: GroupHistoryFields) {
   return { sinceMs, events: events.map((event) => ({ ...event, message: describeGroupEvent(event) })) };
 }
 
-/** The duration, the number of members, and who caused it. A member id often begins with the client id, so only its end is shown. */
+/**
+ * Returns the table cells of a rebalance: its duration, the number of members, and the member that caused it. A member id often begins with
+ * the client id, so only its end is shown.
+ */
 function listRebalanceCells(event: GroupEventFields): Cell[] {
   if (event.kind !== "rebalance") return [null, null, null, null, null];
   const { durationMs, memberCount, member } = event;

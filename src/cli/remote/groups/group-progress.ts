@@ -1,6 +1,7 @@
 /**
- * The offsets of `weir consume --group`. The command does not join the group, so the coordinator accepts its commits only while the group
- * has no members. A record is committed after stdout has taken it. So after a failure records can be printed again, and none is skipped.
+ * Reads and commits the offsets of `weir consume --group`. The command does not join the group, so the coordinator accepts its commits only
+ * while the group has no members. An offset is committed after stdout has accepted the record. So after a failure, records may be printed
+ * again, but none is skipped.
  */
 
 import { usage } from "../../../base/trouble.ts";
@@ -27,7 +28,7 @@ export class GroupProgress {
     this.#topic = topic;
   }
 
-  /** A signal has arrived. The caller ends after the commit of what it has printed. */
+  /** Whether a stop signal has arrived. The caller then commits the offsets of what it has printed, and ends. */
   get isStopping(): boolean {
     return this.#isStopping();
   }
@@ -64,7 +65,7 @@ export class GroupProgress {
     return resumed;
   }
 
-  /** `next` maps each partition to the offset after the last printed record. */
+  /** Commits the offsets that have changed. `next` maps each partition to the offset after the last printed record. */
   async commit(
     next: ReadonlyMap<number, bigint>,
     failure = `the last records were printed and not committed for group ${this.#group.group}`,

@@ -12,7 +12,7 @@ export interface OffsetFlags {
   readonly dryRun: boolean;
 }
 
-/** The change of a subcommand. `readPlace` parses the value of --to. */
+/** Builds the offset change that a subcommand asks for. `readPlace` parses the value of --to. */
 export type MakeChange = (readPlace: (text: string) => Place) => OffsetChange;
 
 export async function changeOffsets(session: BrokerSession, groupId: string, flags: OffsetFlags, makeChange: MakeChange): Promise<void> {

@@ -35,7 +35,10 @@ const MAX_SHOWN_CHARACTERS = 80;
 export const badLine = (path: string, line: number, problem: string, remedy: string): Trouble =>
   mistake("invalid-offsets-file", `line ${line} of ${path}: ${problem}`, remedy);
 
-/** `group` is the group that the command names. Throws a Trouble with exit code 2. */
+/**
+ * Reads a CSV file of offsets, or stdin for "-". `group` is the group that the command names, if any. Throws a Trouble with exit code 2 if
+ * the file is invalid.
+ */
 export function readOffsetsFile(path: string, group: string | undefined): OffsetsFile {
   let bytes: Uint8Array;
   try {
@@ -81,7 +84,10 @@ export function parseOffsetsFile(path: string, text: string, group: string | und
   return { path, rows: all.filter(isChosen), skipped: all.filter((row) => !isChosen(row)) };
 }
 
-/** Kafka's form for one group. It lacks the group's name, so it fits any group. No topic's name has a character that needs quotes. */
+/**
+ * Formats offsets in Kafka's CSV form for one group. The form has no group column, so the file can be used for any group. Topic names never
+ * need quotes.
+ */
 export function renderOffsetsFile(rows: readonly Pick<OffsetRow, "topic" | "partition" | "offset">[]): string {
   return rows.map(({ topic, partition, offset }) => `${topic},${partition},${offset}\n`).join("");
 }

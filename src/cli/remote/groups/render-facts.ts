@@ -12,7 +12,7 @@ const SHOWN = 3;
 
 const showName = (name: string): string => showText(name, NAME_CHARACTERS);
 
-/** Returns an empty string for a group to which nothing of this has happened. */
+/** Renders a group's recent errors and unusual events. Returns an empty string if there were none. */
 export function renderFacts(facts: GroupFacts, nowMs: number): string {
   const { errors, errorCount, subscriptions, createdTopics, rewinds, replacements } = facts;
   const showAgo = (atMs: number): string => `${showElapsed(Math.max(0, nowMs - atMs))} ago`;

@@ -21,7 +21,10 @@ type FittedRow = OffsetRow & { readonly to: bigint };
 const listGroups = (names: readonly string[]): string => listSome(names, 5, { and: ", and" });
 
 export interface FileResetOptions {
-  /** If the command names a group, its JSON has the form of any other reset. Otherwise the JSON has a list of groups. */
+  /**
+   * Whether the command names a group. Its JSON output then has the same form as that of any other reset. Otherwise it has a list of
+   * groups.
+   */
   readonly namesGroup: boolean;
   readonly mayCreate: boolean;
   readonly dryRun: boolean;
@@ -112,7 +115,10 @@ function renderPlan({ group: { group }, created, partitions }: GroupPlan, dryRun
   );
 }
 
-/** The same Trouble is thrown again, because the remedy for a member of a tenant depends on its class and on its missing permissions. */
+/**
+ * Returns an error handler that puts `context` before the message. It rethrows the same Trouble object, because the remedy for a member of
+ * a tenant depends on the error's class and on its list of missing permissions.
+ */
 const addContext =
   (context: string) =>
   (error: unknown): never => {

@@ -1,4 +1,6 @@
-/** `weir consume TOPIC --share-group GROUP`: a member of a share group. A record is acknowledged after stdout has taken it. */
+/**
+ * `weir consume TOPIC --share-group GROUP` consumes as a member of a share group. A record is acknowledged after stdout has accepted it.
+ */
 
 import { ShareConsumer } from "../../../client/share-consumer.ts";
 import { AcknowledgeType } from "../../../client/share-session.ts";

@@ -65,12 +65,12 @@ export async function listTransactions(session: BrokerSession, topic: string | u
   ]);
   await print(output === "json" ? renderJson(rows) : renderTable(header, cells));
   const owners = output === "json" ? "" : renderOwners(found, getApplications);
-  // Scripts read every line of stdout as a transaction.
+  // The applications go to stderr, because scripts read every line of stdout as a transaction.
   if (owners !== "") writeLine(2, `\n${owners}`);
   return older.size > 0 || offlineCount > 0 ? 1 : exitCode;
 }
 
-/** Returns when the transaction has ended in its partition. */
+/** Aborts the open transaction that begins at an offset, and waits until it has ended in that partition. */
 export async function abortOpenTransaction(session: BrokerSession, place: TransactionPlace, isDryRun: boolean): Promise<void> {
   const { client, output, print, warn } = session;
   const { topic, partition, offset } = place;

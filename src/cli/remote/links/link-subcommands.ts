@@ -110,7 +110,7 @@ function withChoiceOptions(command: Command): Command {
     .addOption(new Option("--all", "all topics of the link").default(false));
 }
 
-/** Throws Trouble "usage". */
+/** Returns the topic patterns that --topic or --all select. Throws the Trouble "usage" unless exactly one of the two is given. */
 function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
   if (all && topic.length > 0) throw usage("--all and --topic exclude each other", "use one of them");
   if (!all && topic.length === 0) throw usage("no topic is chosen", "use --topic PATTERN or --all");

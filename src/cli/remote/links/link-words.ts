@@ -5,7 +5,7 @@ import type { LinkProblem } from "../../../protocol/links/link-reports.ts";
 import { escapeHighControls, renderJson } from "../../output.ts";
 import { renderTrouble, writeLine } from "../../terminal.ts";
 
-/** The most lines for one kind of finding. JSON has all. */
+/** The maximum number of lines that are printed for one kind of finding. The JSON output has all findings. */
 const MAX_LINES = 50;
 
 /** Returns for example "0.4 s", "42 s", "5 min" or "2 h 10 min". */

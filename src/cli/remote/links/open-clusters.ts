@@ -14,13 +14,13 @@ import { type BrokerSession, makeClient, readSettingsOf } from "../broker-sessio
 
 export interface SourceRequest {
   readonly name: string;
-  /** A client's properties for the source. */
+  /** The path of a properties file for the client of the source cluster (`--from-config`). */
   readonly fromConfig: string | undefined;
 }
 
 const OPTION = "--from-config";
 
-/** The source is read as the link reads it. */
+/** Returns the client options that give the source's topics the same names as the link does, with a tenant's prefix if it has one. */
 function toSourceNames(status: LinkStatus) {
   const namePrefix = toLinkPrefix(status);
   return namePrefix === "" ? {} : { namePrefix, usesShortNames: true };

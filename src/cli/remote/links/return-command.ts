@@ -5,7 +5,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { renderFindings, renderLinkJson, renderNext } from "./link-words.ts";
 import { type SourceRequest, showProgress, withClusters } from "./open-clusters.ts";
 
-/** `topics` are patterns. */
+/** What to write back to the source cluster: the offsets of one group, or the topics that match the patterns in `topics`. */
 export type ReturnArguments = SourceRequest & ({ readonly group: string } | { readonly topics: readonly string[] });
 
 export async function returnToSource(session: BrokerSession, args: ReturnArguments): Promise<void> {

@@ -1,4 +1,4 @@
-/** `weir link status`, and its wait until every topic is following. */
+/** `weir link status`. With --wait it polls until every topic of the link has the state "following". */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls, nonRetryable } from "../../../base/trouble.ts";

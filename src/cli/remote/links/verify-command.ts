@@ -22,7 +22,7 @@ export async function verify(session: BrokerSession, args: VerifyArguments): Pro
   return reportVerification(session, result);
 }
 
-/** Rejects with a Trouble that names the first finding, unless the verification has passed. */
+/** Prints the result of the verification. Unless it has passed, rejects with a Trouble that names the first finding. */
 export async function reportVerification(session: BrokerSession, result: Verification): Promise<number> {
   await session.print(session.output === "json" ? renderLinkJson(result) : renderVerification(result));
   if (result.passed) return 0;

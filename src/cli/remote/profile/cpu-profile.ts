@@ -28,19 +28,20 @@ export interface CpuProfile {
 
 export interface FunctionShare {
   readonly name: string;
-  /** "src/server/connection.ts:120", or null for a function of the runtime or of the addon. */
+  /** The source location, such as "src/server/connection.ts:120". It is null for a function of the runtime or of the addon. */
   readonly place: string | null;
   /** The samples in which the function itself was running. */
   readonly selfSamples: number;
-  /** The samples in which it was on the stack. */
+  /** The number of samples in which the function was anywhere on the stack. */
   readonly totalSamples: number;
 }
 
 const IDLE: CallFrame = { functionName: "(idle)", scriptId: "0", url: "", lineNumber: -1, columnNumber: -1 };
 
 /**
- * The runtime takes no sample while no JavaScript runs, and viewers charge such a gap to the sample before it. With an interval of 1 ms,
- * a function that was sampled once before a quiet second would seem to take that second. An idle sample 1 ms later corrects that.
+ * Inserts an idle sample into each gap of a profile. The runtime takes no sample while no JavaScript runs, and viewers charge such a gap to
+ * the sample before it. With an interval of 1 ms, a function that was sampled once before an idle second would seem to take that second. An
+ * idle sample 1 ms later corrects that.
  */
 export function markIdleTime(profile: CpuProfile, intervalMicros: number): CpuProfile {
   const [root, ...others] = profile.nodes;
@@ -58,7 +59,7 @@ export function markIdleTime(profile: CpuProfile, intervalMicros: number): CpuPr
   return { ...profile, nodes: [{ ...root, children: [...(root.children ?? []), id] }, ...others, idle], samples, timeDeltas };
 }
 
-/** The function with the most samples of its own comes first. */
+/** Counts the samples of each function, and sorts the functions by their own samples, the highest first. */
 export function rankFunctions({ nodes, samples }: CpuProfile): FunctionShare[] {
   const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)));
   const shares = new Map<string, { name: string; place: string | null; selfSamples: number; totalSamples: number }>();

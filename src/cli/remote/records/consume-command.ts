@@ -1,7 +1,8 @@
 /**
- * `weir consume TOPIC`: records of assigned partitions to stdout. It ends at --max-messages, after --timeout-ms without a record, at the
- * ends that it has found at its start, or when nobody reads its output. Records of a partition come in order. Those of several are
- * interleaved. With --group it continues at the offsets of a group, and commits the records of each poll after it has printed them.
+ * `weir consume TOPIC` prints records to stdout. It ends at --max-messages, after --timeout-ms without a record, or when nobody reads its
+ * output. With --until-end, it also ends at the end offsets that it found at its start. The records of one partition come in order, and
+ * those of several are interleaved. With --group it continues at the group's offsets, and commits after it has printed the records of each
+ * poll.
  */
 
 import { countBigRecords } from "../../../base/collections/offset-gaps.ts";
@@ -32,11 +33,11 @@ export interface ConsumeArguments extends Rendering, ConsumeLimits {
   readonly from: string;
   /** Whether `--from` was given. Otherwise `from` is a default. */
   readonly hasFrom: boolean;
-  /** The group's offsets take precedence over `from`, and printed records are committed. */
+  /** The consumer group of `--group`. Its offsets take precedence over `from`, and the offsets of printed records are committed to it. */
   readonly group: string | undefined;
   readonly to: string | undefined;
   readonly last: number | undefined;
-  /** If false, the command waits for new records. */
+  /** Whether the command ends at the end offsets that it found at its start. Otherwise it waits for new records. */
   readonly untilEnd: boolean;
   /** Whether the isolation level is read_committed. */
   readonly isCommitted: boolean;
@@ -44,7 +45,7 @@ export interface ConsumeArguments extends Rendering, ConsumeLimits {
 
 /** The maximum time that a poll waits for records. */
 export const POLL_MS = 500;
-/** How long an open transaction blocks the read before a warning. Most transactions end sooner, and are not worth one. */
+/** How long an open transaction must block the read before a warning is printed. Most transactions end sooner. */
 const HELD_WARNING_MS = 3000;
 const ENDLESS = 2n ** 63n - 1n;
 
@@ -83,7 +84,7 @@ export async function findTopic(client: KafkaClient, name: string): Promise<Topi
   return topic;
 }
 
-/** A time that is later than all records resolves to the end offset. */
+/** Resolves --from and --to to an offset range for each partition. A time that is later than all records resolves to the end offset. */
 async function findRanges({ client, warn }: BrokerSession, args: ConsumeArguments): Promise<{ topic: TopicInfo; ranges: Ranges }> {
   const nowMs = client.options.clock.wallMs();
   const [from, to] = [parsePlace("--from", args.from, nowMs), args.to === undefined ? undefined : parsePlace("--to", args.to, nowMs)];
@@ -139,7 +140,7 @@ function isAfter(from: Place, to: Place): boolean {
 const listPlaces = (places: readonly string[]): string => listSome(places, 3, { and: ", and" });
 
 class RangeReader {
-  /** Maps each partition to the offset after the last poll, including the transaction markers in it. */
+  /** Maps each partition to the offset that follows everything polled so far, including transaction markers. */
   readonly reached = new Map<number, bigint>();
   /** Maps each partition to the offset that was next when the timeout ended the read. */
   timedOutAt: ReadonlyMap<number, bigint> = new Map();
@@ -184,7 +185,7 @@ class RangeReader {
       this.#readRecords += records.length;
       for (const [partition, offset] of consumer.positions) this.reached.set(partition, earlierOf(offset, ranges.get(partition)!.end));
       yield await this.#printer.select(records);
-      // Aborted records are progress too.
+      // The timeout restarts whenever the position advances, even if only aborted records were skipped.
       if (sumOf(consumer.positions.values()) > before) lastRecordMs = clock.monotonicMs();
       this.#showProgress(() => this.#describe(ranges, consumer.positions));
     }
@@ -210,7 +211,10 @@ class RangeReader {
     return `${read}, ${left.toLocaleString("en-US")} offsets left`;
   }
 
-  /** `isLast` says that the command ends now. */
+  /**
+   * Warns of partitions that an open transaction has blocked for `HELD_WARNING_MS`. With `isLast`, the command is about to end, so it warns
+   * at once.
+   */
   #warnOfWaits({ heldAt }: Consumer, isLast: boolean): void {
     const nowMs = this.#session.client.options.clock.monotonicMs();
     const due: string[] = [];

@@ -214,7 +214,7 @@ function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly Reco
   else if (flags.keySeparator !== undefined && format !== "key-value") warn("--key-separator has no effect without --format key-value");
 }
 
-/** Programs that read the output get the bytes of the records, unless they ask for JSON. */
+/** Chooses how records are printed. By default they are decoded only for a terminal or for CSV, so that programs get the raw bytes. */
 function readRendering(topic: string, flags: ConsumeFlags): Rendering {
   const { decode, schemaRegistry, keySeparator = "\t", nullMarker } = flags;
   const isTerminal = process.stdout.isTTY === true;
@@ -225,7 +225,8 @@ function readRendering(topic: string, flags: ConsumeFlags): Rendering {
       : decode === undefined && isForPeople
         ? "optional"
         : undefined;
-  // The value of such a record does not say which group or transaction it is about.
+  // Decoded records of internal topics are printed with their keys, because the value alone does not say which group or transaction it is
+  // about.
   const usual = decoding !== undefined && isInternalTopicName(topic) ? "key-value" : "value";
   return {
     topic,
@@ -289,7 +290,8 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
       checkFlags(flags, rendering.format, rendering.searches);
       const { partition: partitions, to, last, maxMessages, timeoutMs, shareGroup: group, acknowledge = "accept" } = flags;
       const isBounded = (to ?? last) !== undefined;
-      // From the latest record to the present end, a search could find nothing, and a group would only skip records.
+      // In these cases the default start is the beginning. Starting at "latest" with --until-end, a search would find nothing, and a group
+      // would only skip records.
       const isFromStart = isBounded || (flags.untilEnd && (rendering.searches.length > 0 || flags.group !== undefined));
       const common = { ...rendering, maxMessages, timeoutMs };
       const range = {

@@ -93,14 +93,17 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
     const headers = given.map(({ key, valueBase64 }) => ({ key, value: Uint8Array.fromBase64(valueBase64) }));
     const timestamp = BigInt(Math.floor(client.options.clock.wallMs()));
     if (!dryRun) await producer.send(partition, [{ key: Uint8Array.fromBase64(keyBase64), value: null, headers, timestamp }]);
-    // A later failure must not hide what was written.
+    // Each tombstone is reported at once, so that a later failure does not hide what was written.
     if (output === "table") await print(`${dryRun ? "would write" : "wrote"} a tombstone to partition ${partition} of topic ${name}\n`);
   }
   if (output === "json") await print(renderJson({ topic: name, tombstones, dryRun }));
   else if (tombstones.length === 0) await print(renderLines([`the key is deleted already in topic ${name}`]));
 }
 
-/** Fails a dry run where the broker would reject the real one. It passes if this user may not see the reason. */
+/**
+ * Throws if the broker would reject the change, because the topic belongs to the schema registry or to a cluster link. It is for dry runs.
+ * It does not throw if this user may not see those facts.
+ */
 async function rejectIfProtected(client: KafkaClient, name: string, change: "empty" | "write"): Promise<void> {
   const reject = (reason: string, remedy: string) =>
     nonRetryable("policy-violation", `topic ${name} ${reason}, so the broker would reject this`, remedy);
@@ -116,7 +119,10 @@ async function rejectIfProtected(client: KafkaClient, name: string, change: "emp
 
 type Select = (records: readonly ConsumedRecord[]) => Promise<readonly ConsumedRecord[]>;
 
-/** No decoder is guessed, because 42 as text and 42 as a number are different keys. */
+/**
+ * Returns a function that selects the records with the given key. The key's encoding is never guessed, because 42 as text and 42 as a
+ * number are different keys.
+ */
 function makeSelection(session: BrokerSession, topic: string, text: string, decoder: DeleteKeyOptions["keyDecoder"]): Select {
   if (decoder !== "schema") {
     const forms = listKeyForms(text, decoder);
@@ -139,14 +145,17 @@ function makeSelection(session: BrokerSession, topic: string, text: string, deco
   };
 }
 
-/** Null without DESCRIBE_CONFIGS, which the roles producer and consumer lack. */
+/** Reads one topic setting. Returns null if the user lacks DESCRIBE_CONFIGS, as with the roles producer and consumer. */
 async function readSetting(client: KafkaClient, topic: string, setting: string): Promise<string | null> {
   const reading = client.retrying(() => readConfigs(client, topicResource(topic)));
   const configs = await unlessTrouble(reading, "topic-authorization-failed");
   return configs?.find(({ name }) => name === setting)?.value ?? null;
 }
 
-/** Yields the committed records of all partitions, and then all records from an open transaction on. */
+/**
+ * Reads the whole topic in two passes. The first yields the committed records below each partition's last stable offset (`isStable`). The
+ * second yields all records from there to the end.
+ */
 async function* readAll(client: KafkaClient, topic: TopicInfo): AsyncGenerator<{ records: readonly ConsumedRecord[]; isStable: boolean }> {
   const { clock } = client.options;
   const locate = (place: bigint, isCommitted = false) =>

@@ -1,4 +1,7 @@
-/** The lines of `weir produce`, from text as editors and shells save it. Bytes that are not text pass unchanged. */
+/**
+ * Splits the input of `weir produce` into lines. It accepts text as editors and shells save it, with a byte order mark, CRLF or UTF-16.
+ * Bytes that are not text pass unchanged.
+ */
 import { isUtf8 } from "node:buffer";
 import { tryParseJson } from "../../../base/text/json.ts";
 import { messageOf, nonRetryable, usage } from "../../../base/trouble.ts";
@@ -16,7 +19,7 @@ const MAX_LINE_BYTES = 100 * 1024 * 1024;
 /** The most bytes at the start of the input that are examined to detect its encoding. */
 const HEAD_BYTES = 64 * 1024;
 
-/** A failure to read becomes Trouble "input-failed". */
+/** Yields the chunks of the input, and converts a read error to the Trouble "input-failed". */
 export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array> {
   try {
     yield* open();
@@ -53,8 +56,8 @@ export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<
 }
 
 /**
- * Instead of lines, yields all of the input, or the items of its JSON array as they are written. Throws Trouble "usage" before it yields
- * any.
+ * Yields the whole input as one record, or with `isArray` each item of its JSON array with its original text. If the input is invalid, it
+ * throws the Trouble "usage" before it yields anything.
  */
 export async function* readWhole(chunks: Chunks, isArray: boolean): AsyncGenerator<readonly Uint8Array[]> {
   const pieces: Uint8Array[] = [];
@@ -76,7 +79,10 @@ export async function* readWhole(chunks: Chunks, isArray: boolean): AsyncGenerat
   if (items.length > 0) yield items;
 }
 
-/** Removes a byte order mark, and converts UTF-16 to UTF-8. Throws Trouble "usage" after the last valid character of UTF-16. */
+/**
+ * Removes a byte order mark, and converts UTF-16 to UTF-8. For invalid UTF-16, it yields the valid part and then throws the Trouble
+ * "usage".
+ */
 export async function* toUtf8(chunks: Chunks): AsyncGenerator<Uint8Array> {
   let pending: Buffer = Buffer.alloc(0);
   let encoding: Encoding | undefined;
@@ -93,7 +99,7 @@ export async function* toUtf8(chunks: Chunks): AsyncGenerator<Uint8Array> {
       return;
     }
     const text = fromUnits(pending, encoding).replace(/[\ud800-\udbff]$/, "");
-    // UTF-32 begins as UTF-16 does, and has zeros.
+    // A NUL counts as invalid too. It reveals UTF-32, whose first bytes look like UTF-16.
     const badAt = text.search(/[\p{Cs}\0]/u);
     yield Buffer.from(badAt < 0 ? text : text.slice(0, badAt));
     pending = pending.subarray(2 * text.length);
@@ -112,13 +118,16 @@ function toUnits(text: string, encoding: Encoding): Buffer {
   return encoding === "utf-16be" ? units.swap16() : units;
 }
 
-/** It keeps halves of surrogate pairs, which a TextDecoder would hide. An odd byte at the end is left out. */
+/** Decodes UTF-16. It keeps unpaired surrogates, which a TextDecoder would replace. An odd byte at the end is left out. */
 function fromUnits(bytes: Buffer, encoding: Encoding): string {
   const units = Buffer.from(bytes.subarray(0, bytes.length - (bytes.length % 2)));
   return (encoding === "utf-16be" ? units.swap16() : units).toString("utf16le");
 }
 
-/** Binary records can begin as UTF-16 does, so the first line must also end as in UTF-16. Undefined: more bytes are needed. */
+/**
+ * Detects the input's encoding from its first bytes, or returns undefined if more bytes are needed. Binary records can begin like UTF-16,
+ * so the first line must also end with a UTF-16 line feed.
+ */
 function chooseEncoding(all: Buffer, isEnd: boolean): Encoding | undefined {
   const head = all.subarray(0, HEAD_BYTES);
   const isFinal = isEnd || head.length === HEAD_BYTES;

@@ -1,4 +1,4 @@
-/** The oldest and the newest keys of a topic, from which `weir produce` learns where its other producers put a key. */
+/** Samples the oldest and the newest keys of a topic. From them `weir produce` learns which partitioner the topic's other producers use. */
 
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
@@ -18,9 +18,9 @@ const FETCH_WAIT_MS = 500;
 /** The timeout of the sampling. A slow bucket must not delay a write. */
 const SAMPLE_WITHIN_MS = 3000;
 
-/** Returns undefined if the sampling has failed or timed out. */
+/** Returns sampled keys with their partitions, or undefined if the sampling has failed or timed out. */
 export function sampleKeys({ options }: KafkaClient, topic: string): Promise<readonly SampledKey[] | undefined> {
-  // A fetch that waits would delay the records behind it on the same connection.
+  // The sampling has its own connections, because a waiting fetch would delay the Produce requests behind it.
   const ended = new AbortController();
   const client = new KafkaClient({ ...options, signal: ended.signal });
   return withDeadline(options.clock, SAMPLE_WITHIN_MS, readSample(client, topic).catch(ignoreTrouble)).finally(() => ended.abort());

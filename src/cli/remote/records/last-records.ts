@@ -1,6 +1,7 @@
 /**
- * Finds the newest records of several partitions. Offsets do not count records: markers, aborted records, compaction and a filter leave
- * gaps. So it reads windows that end where the last ones began, until no partition can have a newer record than those that it has.
+ * Finds the newest records of several partitions, for `weir consume --last`. Subtracting from the end offset is not enough, because
+ * transaction markers, aborted records, compaction and filters leave gaps. So it reads ever larger offset ranges backwards, until no
+ * partition can have a newer record than those found.
  */
 
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
@@ -23,11 +24,14 @@ interface Tail {
   /** All records from this offset on have been read. */
   readFrom: bigint;
   windowOffsets: bigint;
-  /** The newest first. */
+  /** The records that were found in this partition so far, the newest first. */
   found: RecordPlace[];
 }
 
-/** Oldest first. Partitions are merged by time, and each keeps the order of its offsets. `read` gives each partition in order. */
+/**
+ * Returns the positions of the newest `count` records, oldest first. Partitions are merged by timestamp, and each keeps its offset order.
+ * `read` must yield each partition's records in offset order.
+ */
 export async function findLast(
   ranges: Ranges,
   count: number,
@@ -60,7 +64,7 @@ export async function findLast(
       }
     for (const tail of open) {
       for (const place of (seen.get(tail.partition) ?? []).reverse().slice(0, count - tail.found.length)) {
-        // A record counts as no newer than the one after it.
+        // A record's timestamp is capped at that of the next record in its partition, so that sorting by time keeps the offset order.
         const later = tail.found.at(-1)?.timestamp ?? place.timestamp;
         tail.found.push(later < place.timestamp ? { ...place, timestamp: later } : place);
       }
@@ -70,7 +74,10 @@ export async function findLast(
   }
 }
 
-/** A record is a view of its whole fetch. A few matches would keep all of a topic in memory. */
+/**
+ * Copies a record's bytes. A consumed record is a view of its whole Fetch response, so a few matches could otherwise keep a whole topic in
+ * memory.
+ */
 function copyRecord(record: ConsumedRecord): ConsumedRecord {
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const headers = record.headers.map(({ key, keyBytes, value }) => ({

@@ -16,7 +16,7 @@ export interface BadLine {
   readonly trouble: Trouble;
 }
 
-/** With a bad line, the records are those of the lines before it. */
+/** The records that were parsed from the input. If a line is invalid, `bad` names it, and `records` has only the lines before it. */
 export interface ReadRecords {
   readonly records: readonly LineRecord[];
   readonly bad?: BadLine;
@@ -31,7 +31,7 @@ export class LineSender {
   readonly #stored: string;
   readonly #noun: string;
 
-  /** `noun` is what the numbers in `line` count. */
+  /** `noun` is the word for an input item in error messages, "line" or "record". */
   constructor(producer: Pick<Producer, "send">, isAcknowledged: boolean, noun = "line") {
     this.#noun = noun;
     this.#producer = producer;
@@ -53,7 +53,7 @@ export class LineSender {
           await this.#producer.send(partition, batch);
         } catch (trouble) {
           if (!(trouble instanceof Trouble)) throw trouble;
-          // The topic's limit is for a batch, and each of its records may fit.
+          // A batch that is too large is split in half. The topic's size limit applies to a batch, so smaller ones may fit.
           if (isTooLarge(trouble) && batch.length > 1) {
             ahead.push(batch.slice(batch.length >> 1), batch.slice(0, batch.length >> 1));
             continue;

@@ -5,11 +5,11 @@ import { parseAmount } from "../../../base/units.ts";
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
 import { isTimeOfDay, tryParseTimeOfDay, tryRewriteDateOutput } from "./time-forms.ts";
 
-/** The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
+/** A position in a partition: an offset, or a timestamp as in ListOffsets. The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
 export type Place = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
 
 const TIME_FORMS = "a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS";
-/** `Date.parse` alone finds a time in almost any text. */
+/** Matches the accepted forms of a date and time. `Date.parse` alone would accept almost any text. */
 const TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?: ?[AP]M)? ?(Z|UTC|GMT|[ECMP][SD]T|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)?)?$/i;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
@@ -50,11 +50,11 @@ export function parseTime(
   return timeMs === undefined ? parseDated(option, tryRewriteDateOutput(option, text) ?? text, remedy) : BigInt(Math.max(0, timeMs));
 }
 
-/** A time without a zone is local, and a date alone is in UTC. */
+/** Parses a date, a date with a time, or @MILLISECONDS. A time without a zone is local, and a date alone is in UTC. */
 function parseDated(option: string, text: string, remedy: string): bigint {
   if (/^@\d{1,16}$/.test(text) && BigInt(text.slice(1)) <= LAST_TIME_MS) {
     const timeMs = BigInt(text.slice(1));
-    // `date +%s` prints ten digits.
+    // A value of ten digits is rejected, because it is probably in seconds, as `date +%s` prints them.
     if (String(timeMs).length !== 10) return timeMs;
     throw invalidValue(
       option,
@@ -78,12 +78,12 @@ function isInCalendar(date: string): boolean {
 
 export const showTime = (timeMs: bigint): string => new Date(Number(timeMs)).toISOString().replace(".000Z", "Z");
 
-/** The time that was understood. Undefined for an offset and for the ends of a log. */
+/** Formats the time that a position stands for. Returns undefined for an offset, and for the beginning or the end of a log. */
 export function showTimeOf(place: Place): string | undefined {
   return place.kind === "place" && place.timestamp >= 0n ? showTime(place.timestamp) : undefined;
 }
 
-/** A sentence for a time whose meaning depends on the zone of this machine. */
+/** Returns a sentence that says how a time without a time zone was read, or undefined if the text does not depend on the local zone. */
 export function explainZone(text: string): string | undefined {
   const [, date, zone] = TIME.exec(text.trim()) ?? [];
   if (date === undefined || date === text.trim() || zone !== undefined) return undefined;

@@ -35,11 +35,11 @@ export interface Rendering {
   /** Whether records of internal topics and those that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
   readonly decoding: "needed" | "optional" | undefined;
   readonly decoders: Decoders;
-  /** If undefined, only the ids in the records name schemas. */
+  /** Decodes records by the schemas of --key-schema and --value-schema. If it is undefined, only the schema ids in the records are used. */
   readonly decodeBySchema?: DecodeRecords | undefined;
-  /** A record must match all of them. */
+  /** The search conditions. A record must match all of them. */
   readonly searches: readonly RecordSearch[];
-  /** A search sees the JSON of records that name a schema, also if their bytes are printed. */
+  /** Whether a search looks at the decoded JSON of records that have a schema id, even if their raw bytes are printed. */
   readonly searchesDecoded: boolean;
   readonly isTerminal: boolean;
 }
@@ -73,7 +73,7 @@ export class RecordPrinter {
   #decodeBySchema: DecodeRecords | undefined;
   #head: string;
 
-  /** Throws Trouble "usage". */
+  /** Throws the Trouble "usage" if a search condition is invalid. */
   constructor(session: BrokerSession, args: Rendering) {
     this.#session = session;
     this.#args = args;
@@ -105,7 +105,9 @@ export class RecordPrinter {
     return matches;
   }
 
-  /** A search also matches the text that a chosen decoder prints. */
+  /**
+   * Tests a record against one filter. If the record does not match as it is, the text that the chosen decoder would print is tried too.
+   */
   #judge(filter: RecordFilter, record: ShownRecord, decoded: DecodedJson): Verdict {
     const verdict = judgeRecord(filter, record, decoded);
     const { decoders } = this.#args;
@@ -114,7 +116,7 @@ export class RecordPrinter {
     return judgeRecord(filter, record, { key: show("key"), value: show("value") }) === "match" ? "match" : verdict;
   }
 
-  /** Returns the result of `session.print`. Rejects with a Trouble. */
+  /** Prints records in the chosen format. Returns false if stdout accepts no more output. Rejects with a Trouble. */
   async print(records: readonly ShownRecord[]): Promise<boolean> {
     const { print } = this.#session;
     const { format, decoding } = this.#args;
@@ -208,7 +210,7 @@ export class RecordPrinter {
     return Buffer.concat(pieces);
   }
 
-  /** The result is undefined if no header has a decoder. */
+  /** Decodes a record's header values. Returns undefined if no header decoder was chosen. */
   #showHeaders(record: ShownRecord): Shown | undefined {
     const { headers: decoders } = this.#args.decoders;
     if (decoders.size === 0) return undefined;

@@ -1,4 +1,7 @@
-/** Chooses the partitioner of `weir produce`, and warns of records that will miss their keys or expire. Each warning is given once. */
+/**
+ * Chooses the partitioner of `weir produce`. It also warns, once each, of keys that may land in the wrong partition and of timestamps that
+ * retention would soon delete.
+ */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { type DescribedConfig, readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { findSplitKeys, judgeKeys, listKeyWarnings, type PartitionerName, type TopicKeys } from "../../../client/records/key-partitions.ts";
@@ -11,7 +14,7 @@ import type { LineRecord } from "./line-sender.ts";
 
 export interface Placement {
   readonly topic: string;
-  /** If undefined, a record goes to the partition of its key, or to any partition. */
+  /** The partition that all records go to. If it is undefined, a record goes to the partition of its key, or to any partition. */
   readonly partition: number | undefined;
   /** If undefined, the partitioner that placed the topic's existing keys is used. */
   readonly partitioner: PartitionerName | undefined;
@@ -66,7 +69,10 @@ export class ProduceChecks {
     this.#warn(await listTimeWarnings(topic, timestamps, client.options.clock.wallMs(), () => (this.#settings ??= this.#readSettings())));
   }
 
-  /** Call it after the last record. A partial export often has only the first partitions. */
+  /**
+   * Must be called after the last record. It warns that imported keys do not match the topic's partitioning, unless a record has named the
+   * last partition. That cannot be decided earlier, because the start of an export often has only the first partitions.
+   */
   finish(): void {
     if (this.#split !== undefined && !this.#namesLastPartition) this.#warn([this.#split]);
   }
@@ -76,7 +82,10 @@ export class ProduceChecks {
     return readConfigs(this.#session.client, topicResource(this.#placement.topic)).catch(ignoreTrouble);
   }
 
-  /** Checks the permission through Metadata. Trying the operation would put a denial into the audit log at each write. */
+  /**
+   * Returns whether the user may perform an operation on the topic. It asks through Metadata, because trying the operation would put a
+   * denial into the audit log at each `weir produce`.
+   */
   async #may(operation: Operation): Promise<boolean> {
     const { client } = this.#session;
     const topics = [newMetadataRequestTopic({ name: this.#placement.topic })];

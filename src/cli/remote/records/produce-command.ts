@@ -1,8 +1,9 @@
 /**
- * `weir produce TOPIC`: a record for each line of stdin. Lines are sent as they arrive. The lines of one read are sent in batches by
- * partition, and the next read waits for the acknowledgements, so memory is bounded by one read and a line. Exit code 0 means that every
- * line was acknowledged. An export in a file is checked first, so that a bad line or a missing partition stores nothing, and warnings come
- * before the writes.
+ * `weir produce TOPIC` writes a record for each line of stdin. Lines are sent as they arrive, in batches by partition. The next read from
+ * stdin waits for the acknowledgements, so memory is bounded by one read and a line. Exit code 0 means that every line was acknowledged.
+ *
+ * If stdin is a file in the JSON export format, the whole file is checked first. Then a bad line or a missing partition stores nothing, and
+ * warnings come before the writes.
  */
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { Producer } from "../../../client/producer.ts";
@@ -21,13 +22,16 @@ import { type InputArguments, ProduceInput } from "./produce-input.ts";
 import { StdinFile } from "./stdin-file.ts";
 
 export interface ProduceArguments extends InputArguments {
-  /** If undefined, a record goes to the partition of its key, or to any partition. */
+  /** The partition that all records go to. If it is undefined, a record goes to the partition of its key, or to any partition. */
   readonly partition: number | undefined;
   readonly partitioner: string | undefined;
   readonly acks: string;
   readonly compression: string;
   readonly isIdempotent: boolean;
-  /** A time, or milliseconds after each line is read. At most one of the two is set. */
+  /**
+   * When share groups may deliver the records: at the time `deliverAt`, or `delayMs` after each line is read. At most one of the two is
+   * set.
+   */
   readonly deliverAt?: string | undefined;
   readonly delayMs?: number | undefined;
 }
@@ -58,7 +62,10 @@ function parsePartitioner(text: string | undefined): PartitionerName | undefined
   return name;
 }
 
-/** The headers of a record, from its timestamp. Throws Trouble "usage". */
+/**
+ * Returns a function that builds the header `weir.deliver-at` from a record's timestamp. It builds none without a delivery option. Throws
+ * the Trouble "usage" if the options are invalid.
+ */
 export function parseDelivery(
   { deliverAt, delayMs }: Pick<ProduceArguments, "deliverAt" | "delayMs">,
   nowMs: number,
@@ -126,7 +133,7 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
     if (!args.isTyped) showProgress(() => `${sender.total.toLocaleString("en-US")} records written${showShare()}`);
   }
   checks.finish();
-  // An export that has failed at its start leaves an empty file.
+  // Empty input causes a warning, because an export that has failed at its start leaves an empty file.
   if ((args.layout === "json" || !isByLine) && sender.total === 0) warn("the input has no records");
   if (output === "json")
     await print(renderJson({ topic: args.topic, records: sender.total, partitions: Object.fromEntries(sender.counts) }));

@@ -14,22 +14,24 @@ import { type LineLayout, parseEachLine, splitLines } from "./text-lines.ts";
 
 export interface InputArguments {
   readonly topic: string;
-  /** "json": the lines of an export. */
+  /** How a plain line is split into headers, key and value. "json" means that each line is a record in the JSON export format. */
   readonly layout: LineLayout | "json";
-  /** What one record is made of: a line, an item of a JSON array, or all of the input. Undefined: a line, and no option has said so. */
+  /**
+   * What one record is made of: a line, an item of a JSON array, or all of the input. It is undefined without `--split`, which means lines.
+   */
   readonly split: "lines" | "array" | "none" | undefined;
   /** These headers are added to each record, before its own. */
   readonly headers: readonly RecordHeader[];
   readonly keepsPartitions: boolean;
   readonly keepsTimestamps: boolean;
-  /** The input is not text, and only a line feed ends a line. */
+  /** Whether the input is binary (`--raw`). Its encoding is then not converted, and only a line feed ends a line. */
   readonly isRaw: boolean;
   /**
-   * "latest" uses the latest versions of the topic's subjects. With "default", `topic-schemas.ts` decides. If undefined, lines are written
-   * as they are.
+   * The schemas that encode keys and values. "latest" uses the latest versions of the topic's subjects. With "default", `topic-schemas.ts`
+   * decides. If it is undefined, lines are written as they are.
    */
   readonly schemas: RecordSchemas | "latest" | "default" | undefined;
-  /** A person types the lines. */
+  /** Whether stdin is a terminal, so that a person types the lines. */
   readonly isTyped: boolean;
 }
 
@@ -40,7 +42,7 @@ export class ProduceInput {
   readonly #args: InputArguments;
   readonly #partitionCount: number;
   #encoder: LineEncoder | undefined;
-  /** Parts with a schema that is not used. The first record that lacks it causes a warning. */
+  /** The record parts (key, value) that have a registered schema but are not encoded with it. The first such record causes a warning. */
   #unused: readonly RecordPart[] = [];
 
   constructor(session: BrokerSession, args: InputArguments, partitionCount: number) {
@@ -49,7 +51,7 @@ export class ProduceInput {
     this.#partitionCount = partitionCount;
   }
 
-  /** Rejects with a Trouble. */
+  /** Looks up the schemas that encode keys and values, if any apply. Rejects with a Trouble. */
   async openSchemas(): Promise<void> {
     const { topic, layout, schemas, headers, isTyped } = this.#args;
     if (schemas === undefined) return;
@@ -133,7 +135,9 @@ function beginsIndentedJson(line: Uint8Array): boolean {
   return /^(?:\[\s*)?(?:[[{]$|\{\s*")/.test(text) && /[,[{]/.test(text.at(-1)!);
 }
 
-/** Binary records have other control characters too. */
+/**
+ * Returns whether the input is a single line of text with carriage returns inside it. Input with other control characters counts as binary.
+ */
 function hasOnlyCarriageReturns([first, ...others]: readonly Uint8Array[]): boolean {
   if (others.length > 0 || first === undefined || !first.subarray(0, -1).includes(CARRIAGE_RETURN)) return false;
   return isUtf8(first) && first.every((byte) => byte >= SPACE || byte === TAB || byte === CARRIAGE_RETURN);

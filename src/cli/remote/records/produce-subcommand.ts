@@ -107,7 +107,10 @@ function readHeaders({ header, nullMarker }: ProduceFlags): readonly RecordHeade
   });
 }
 
-/** An import and `--raw` keep their bytes, unless an option asks for a schema. */
+/**
+ * Chooses the schemas that encode the records. With `--format json` or `--raw`, the bytes stay unchanged unless an option asks for a
+ * schema.
+ */
 function readSchemas(flags: ProduceFlags): InputArguments["schemas"] {
   const { schema, format, tombstone, raw } = flags;
   const named = readRecordSchemas(flags, format === "json" || tombstone === true || flags.keySeparator !== undefined);

@@ -8,7 +8,9 @@ export const PART_TOKENS = { key: "%k", value: "%s", headers: "%h" } as const;
 export type Format = (typeof NAMES)[number] | RecordTemplate;
 export type Part = keyof typeof PART_TOKENS;
 
-/** Text without a percent sign is no format string, so that a misspelled name is an error. Throws Trouble "usage". */
+/**
+ * Parses `--format`. Only text with a percent sign is a format string, so that a misspelled name is an error. Throws the Trouble "usage".
+ */
 export function parseFormat(text: string): Format {
   if (text.includes("%")) return parseTemplate(text);
   const name = NAMES.find((each) => each === text);

@@ -32,7 +32,8 @@ export function parseTemplate(text: string): RecordTemplate {
     if (piece.startsWith("%")) throw reject(`${piece} is not a token. Use ${TOKENS.join(", ")}, or %% for a percent sign`);
     if (!piece.startsWith("\\")) return Buffer.from(piece);
     if (piece.length <= 2 || !piece.startsWith("\\x")) throw reject(`${piece} is not an escape. Use \\n, \\r, \\t, \\\\ or \\xNN`);
-    // kcat reads all hexadecimal digits after \x. So \x09da is not a tab and "da", and guessing that would print other bytes than kcat.
+    // kcat reads all hexadecimal digits after \x, so \x09da does not mean a tab and "da". It is rejected, because a guess would print other
+    // bytes than kcat.
     const byte = Number.parseInt(piece.slice(2), 16);
     if (piece.length > 5 || byte > 0xff) throw reject(`${piece} is not one byte. Write a digit or letter after \\xNN as \\xNN too`);
     return Buffer.of(byte);

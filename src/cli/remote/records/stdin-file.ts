@@ -22,7 +22,7 @@ export class StdinFile {
     return status.isFile() && status.size > 0 ? new StdinFile(status.size) : undefined;
   }
 
-  /** Throws the errors of the file system. */
+  /** Reads the file from the start of the input. It may be called again for a second pass. Throws the errors of the file system. */
   async *read(): AsyncGenerator<Uint8Array> {
     const start = this.#start;
     let bytes = 0;

@@ -18,7 +18,7 @@ export interface LineLayout {
   readonly keySeparator?: string | undefined;
   /** Undefined if lines have no headers. */
   readonly headers?: HeaderLayout | undefined;
-  /** A key, a value or a header's value that equals it is null. */
+  /** The text that stands for null in a key, a value or a header's value. */
   readonly nullMarker?: string | undefined;
   /** Each line is a key, and its value is null. */
   readonly isTombstone?: boolean;
@@ -27,7 +27,7 @@ export interface LineLayout {
 const [SPACE, TAB, QUOTE, BACKSLASH] = Buffer.from(' \t"\\');
 const [OPENING, CLOSING] = [new Set(Buffer.from("[{")), new Set(Buffer.from("]}"))];
 
-/** The first separator outside the strings and brackets of a JSON key, or -1. */
+/** Returns the position of the first separator that is outside the strings and brackets of a JSON key, or -1. */
 function findAfterJson(line: Buffer, separator: Uint8Array): number {
   let [depth, isInString] = [0, false];
   for (let at = 0; at < line.length; at++) {
@@ -41,7 +41,7 @@ function findAfterJson(line: Buffer, separator: Uint8Array): number {
   return -1;
 }
 
-/** `parse` returns undefined for a line without a record. Its first Trouble stops the parsing. */
+/** Parses each line with `parse`, which returns undefined for a line without a record. Parsing stops at the first Trouble. */
 export function parseEachLine(
   lines: readonly Uint8Array[],
   firstLine: number,
@@ -60,7 +60,10 @@ export function parseEachLine(
   return { records };
 }
 
-/** If lines are only values, each is a record. Otherwise a blank line is skipped. `hasJsonKey`: a schema will encode the key. */
+/**
+ * Splits lines into headers, key and value. Blank lines are skipped, unless lines consist only of a value. `hasJsonKey` is true if the key
+ * is JSON that a schema will encode.
+ */
 export function splitLines(lines: readonly Uint8Array[], firstLine: number, layout: LineLayout, hasJsonKey = false): ReadRecords {
   const [separator, marker] = [layout.keySeparator, layout.nullMarker].map((text) => (text === undefined ? undefined : Buffer.from(text)));
   const orNull = (bytes: Buffer): Buffer | null => (marker?.equals(bytes) ? null : bytes);
@@ -72,7 +75,8 @@ export function splitLines(lines: readonly Uint8Array[], firstLine: number, layo
     if (layout.isTombstone) return { line, headers, key: rest, value: null };
     if (separator === undefined) return { line, headers, key: null, value: orNull(rest) };
     const afterJson = hasJsonKey && readSchemaId(rest) === undefined ? findAfterJson(rest, separator) : -1;
-    // With a broken key, the encoder has the better message.
+    // If the JSON key is malformed, the line is split at the first separator, so that the encoder reports the error with its better
+    // message.
     const at = afterJson >= 0 ? afterJson : rest.indexOf(separator);
     if (at >= 0) return { line, headers, key: orNull(rest.subarray(0, at)), value: orNull(rest.subarray(at + separator.length)) };
     if (isBlank(whole)) return undefined;

@@ -26,12 +26,15 @@ export function tryParseTimeOfDay(text: string, nowMs: number, isFuture: boolean
   return zone === undefined ? date.setDate(date.getDate() + days) : todayMs + days * DAY_MS;
 }
 
-/** Returns the time in the form "2027-01-05 14:00:00 UTC". Throws Trouble "usage". */
+/**
+ * Rewrites the output of `date` to the form "2027-01-05 14:00:00 UTC", or returns undefined for other text. Throws the Trouble "usage" for
+ * an ambiguous time zone name.
+ */
 export function tryRewriteDateOutput(option: string, text: string): string | undefined {
   const parts = DATE_OUTPUTS.map((form) => form.exec(text.trim())?.groups).find((groups) => groups !== undefined);
   const { year = "", month = "", day = "", clock = "", zone = "" } = parts ?? {};
   if (!MONTHS.includes(month)) return undefined;
-  // CST is the name of a zone in America and of one in China.
+  // Other zone names are rejected, because they are ambiguous. CST, for example, is a zone in America and one in China.
   if (!/^(?:UTC|GMT|[+-]\d\d(?:\d\d)?)$/.test(zone))
     throw invalidValue(option, text, `names of zones such as ${zone} are not unique; use the output of \`date -R\` or \`date -u\``);
   const offset = /^[+-]/.test(zone) ? zone.padEnd(5, "0") : zone;

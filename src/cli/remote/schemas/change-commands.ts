@@ -42,7 +42,8 @@ export async function checkSchema(session: BrokerSession, name: string, file: Sc
 
 export async function registerSchema(session: BrokerSession, subject: string, file: SchemaFile, normalize: boolean): Promise<void> {
   const registry = openRegistry(session);
-  // `check` takes SUBJECT:VERSION. The same words here would start a new subject, which is compared with nothing.
+  // SUBJECT:VERSION is rejected here, although `weir schema check` accepts it. It would create a new subject, whose first schema passes any
+  // compatibility check.
   if (parseVersionName("<subject>", subject).version !== undefined && !(await unlessRefused(registry.listVersions(subject), 404))) {
     throw invalidValue("<subject>", subject, "leave the version out, because the registry assigns it");
   }
@@ -67,7 +68,7 @@ export async function deleteSchema(session: BrokerSession, name: string, { perma
   const { output, print } = session;
   const registry = openRegistry(session);
   const { subject, version } = parseVersionName("<subject>", name);
-  // After a soft deletion, the latest version is another one.
+  // "latest" is rejected, because a permanent deletion begins with a soft deletion, after which another version is the latest.
   if (permanent && version === "latest")
     throw usage("--permanent needs the number of the version", "`weir schema versions --deleted` shows it");
   if (permanent && !acceptDataLoss) {
@@ -78,7 +79,7 @@ export async function deleteSchema(session: BrokerSession, name: string, { perma
     await print(output === "json" ? renderJson(lost) : renderTable(["subject", "version", "id"], lost.map(Object.values)));
     throw lossNotAccepted("no record needs these schemas any more");
   }
-  // An answer of 404 can mean that the soft deletion was done before.
+  // A permanent deletion needs a soft deletion first. A 404 is ignored, because the soft deletion may have been done before.
   if (permanent) await unlessRefused(registry.delete(subject, version), 404);
   const versions = await registry.delete(subject, version, permanent);
   const what = `${versions.length === 1 ? "version" : "versions"} ${versions.join(", ")} of ${escapeControls(subject)}`;

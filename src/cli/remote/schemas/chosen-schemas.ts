@@ -10,8 +10,9 @@ import { parseVersionName } from "./schema-input.ts";
 export type ChoiceFlags = Readonly<Partial<Record<`${RecordPart}${"Schema" | "Message"}`, string>>>;
 
 /**
- * The schemas are read before any record. A topic can mix types, so a record that does not fit is printed raw, and `consume` goes on.
- * The command then fails at its end, because a program has not received the JSON that it expects. Rejects with a Trouble.
+ * Runs `consume` with a decoder for the schemas that the options choose. The schemas are read before any record. A topic can mix types, so
+ * a record that does not fit is printed raw, and `consume` goes on. The command then fails at its end, because its reader has not received
+ * the JSON that it expects. Rejects with a Trouble.
  */
 export async function withChosenSchemas<Result>(
   session: BrokerSession,

@@ -7,14 +7,20 @@ import { escapeHighControls } from "../../output.ts";
 
 export type DecodedPart = Extract<Decoded, { kind: "decoded" }>;
 
-/** Returns undefined for a record that is shown raw. `use` selects the wording of the warning. */
+/**
+ * Decodes the keys or the values of records. An entry of the result is undefined if that record stays raw. `use` selects the wording of the
+ * warning.
+ */
 export type DecodeRecords = (
   part: RecordPart,
   records: readonly ConsumedRecord[],
   use: "shown" | "searched",
 ) => Promise<readonly (DecodedPart | undefined)[]>;
 
-/** `isDemanded` says that a program expects JSON, so the failure of the registry or the decoder ends the command. */
+/**
+ * Returns a function that decodes records with `codec`. `isDemanded` is true if a program expects JSON. A failure of the registry or the
+ * decoder then ends the command.
+ */
 export function decodeWith(
   codec: Pick<RecordCodec, "decode">,
   topic: string,
@@ -25,7 +31,7 @@ export function decodeWith(
   return async (part, records, use) =>
     (await codec.decode(topic, part, records)).map((result, index) => {
       if (result.kind === "decoded") return { ...result, json: escapeHighControls(result.json) };
-      // No schema has the id 0, and a small 64-bit number begins like that.
+      // The schema id 0 counts as plain data. No schema has that id, but a small 64-bit number begins with the same bytes.
       if (result.kind === "plain" || result.id === 0) return undefined;
       if (isDemanded && result.outage !== undefined) throw result.outage;
       if (warned.has(part + use) || (use === "searched" && !isUndecoded(result, records[index]![part]))) return undefined;

@@ -11,16 +11,22 @@ import type { LineRecord, ReadRecords } from "../records/line-sender.ts";
 type Encoders = Readonly<Record<RecordPart, RecordEncoder | undefined>>;
 /** A string is text that still has to be encoded. */
 type Field = Uint8Array | string | null;
-/** Whether the part is encoded already. */
+/** Returns whether a record's key or value is encoded already, and so stays unchanged. */
 export type KeepsPart = (record: LineRecord, part: RecordPart) => boolean;
 
-/** `shared` are the headers that each record gets. */
+/**
+ * Returns whether a record's key or value already has a schema id, in its bytes or in a header. `shared` are the headers that each record
+ * gets.
+ */
 export function namesSchema(record: LineRecord, part: RecordPart, shared: readonly Header[]): boolean {
   const bytes = record[part];
   return bytes !== null && splitSchemaId(part, bytes, [...shared, ...(record.headers ?? [])]) !== undefined;
 }
 
-/** An empty key or value with a schema is null, which is how `weir consume` shows a tombstone. An empty line is skipped. */
+/**
+ * Encodes JSON keys and values by their schemas. An empty key or value that has a schema becomes null, because `weir consume` prints a
+ * tombstone that way. An empty line is skipped.
+ */
 export class LineEncoder {
   readonly parts: readonly RecordPart[];
   readonly #encoders: Encoders;

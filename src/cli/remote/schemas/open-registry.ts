@@ -1,4 +1,4 @@
-/** The registry of a subcommand: the one at a URL, or else that of the brokers. */
+/** Opens a subcommand's schema registry: the one at the configured URL, or else the brokers' built-in one. */
 import { sendHttp } from "../../../base/system/system-web.ts";
 import { askOverHttp, type HttpRegistry } from "../../../client/registry/over-http.ts";
 import { askOverKafka } from "../../../client/registry/over-kafka.ts";

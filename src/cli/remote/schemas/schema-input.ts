@@ -1,4 +1,4 @@
-/** What the subcommands take from the user: names of versions, references, and schema files as editors save them. */
+/** Parses the input of `weir schema`: version names, references, and schema files in the encodings that editors save. */
 import { extname } from "node:path";
 import { tryParseJson } from "../../../base/text/json.ts";
 import { tryDecodeSchema } from "../../../base/text/schema-text.ts";
@@ -10,10 +10,10 @@ import { SCHEMA_TYPES, type SchemaType } from "../../../schema/schema.ts";
 import { trySplitVersion } from "../../../schema/subject-names.ts";
 
 export interface SchemaFile {
-  /** "-" is stdin. */
+  /** The path of the schema file, or "-" for stdin. */
   readonly path: string;
   readonly type: string | undefined;
-  /** Each entry is "NAME=SUBJECT[:VERSION]". */
+  /** The schemas that it refers to, each as "NAME=SUBJECT[:VERSION]". */
   readonly references: readonly string[];
   /** The names of the options that set `type` and `references`. */
   readonly options: { readonly type: string; readonly reference: string };
@@ -33,7 +33,7 @@ export function parseVersionName(option: string, text: string): { readonly subje
   throw invalidValue(option, text, "a version is a number of at least 1, or latest");
 }
 
-/** Throws Trouble "usage". */
+/** Decodes the bytes of a schema file. Throws the Trouble "usage" if the file is empty or is not text. */
 export function decodeSchemaText(name: string, bytes: Uint8Array, warn: (text: string) => void): string {
   const { text, warning } = tryDecodeSchema(bytes) ?? {};
   if (text === undefined) throw usage(`${name} is not a text file`, "name a schema, saved as UTF-8");
@@ -42,7 +42,10 @@ export function decodeSchemaText(name: string, bytes: Uint8Array, warn: (text: s
   return text;
 }
 
-/** Returns undefined if the text can be either Avro or JSON Schema, as {"type":"string"} can, or is none of the three types. */
+/**
+ * Guesses a schema's type from its file name or its text. Returns undefined if the text fits no type, or fits both Avro and JSON Schema, as
+ * {"type":"string"} does.
+ */
 export function inferType(path: string, text: string): SchemaType | undefined {
   const byName = EXTENSIONS.get(extname(path).toLowerCase());
   if (byName !== undefined) return byName;
@@ -85,7 +88,7 @@ async function readBytes(name: string, path: string): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-/** `subject` is the one that the schema is for. Rejects with a Trouble. */
+/** Reads a schema file for `subject`, determines its type, and resolves its references. Rejects with a Trouble. */
 export async function readSchemaFile(
   registry: RegistryClient,
   subject: string,

@@ -31,7 +31,10 @@ function choose(option: string, text: string, known: readonly string[]): string 
   return found;
 }
 
-/** An unset variable of a script must not change the whole registry. */
+/**
+ * Returns the subject, or "" for the whole registry if none is named. An empty argument is rejected, so that an unset variable in a script
+ * cannot change the whole registry.
+ */
 function toScope(subject: string | undefined): string {
   if (subject === "") throw invalidValue("[subject]", "", "name a subject, or leave it out for the whole registry");
   return subject ?? "";

@@ -15,7 +15,10 @@ const CONTEXT_LINES = 3;
 
 const renderReference = ({ name, subject, version }: Reference): string => `${name}=${subject}:${version}`;
 
-/** A user who may list a subject may still not read its schemas. Those cells are empty. */
+/**
+ * Prints the subjects with their latest versions. A user who may list a subject may still be denied its schemas, and then those cells are
+ * empty.
+ */
 export async function listSubjects(session: BrokerSession, { prefix, deleted = false }: ListOptions): Promise<void> {
   const registry = openRegistry(session);
   const live = new Set(await registry.listSubjects({ prefix }));
@@ -122,7 +125,7 @@ async function readSides(
   const { references, metadata, ruleSet } = named.schema;
   const keepsReferences = read.references.length === 0 && read.schemaType === named.schema.schemaType;
   const [cache, decoder] = [new SchemaCache(registry), openCommandDecoder()];
-  // The registry formats schemas in its own way, which must not show as a difference.
+  // Both schemas are printed in canonical form, so that the registry's own formatting does not show as a difference.
   const print = async (schema: Schema): Promise<Schema> => ({
     ...schema,
     schema: await decoder.print(await cache.resolve(subject, schema), "canonical"),

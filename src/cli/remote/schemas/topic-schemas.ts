@@ -1,6 +1,6 @@
 /**
- * What `weir produce` does about the schema of a topic if no option names one. It never changes bytes that the topic would have taken
- * from a script. So it encodes what a person types, and what a topic that demands a schema would refuse. Otherwise it warns.
+ * Finds a topic's schemas for `weir produce` when no option names one. The command never changes bytes from a script that the topic would
+ * accept. So it encodes only what a person types, and what the topic would reject without a schema. In other cases it warns.
  */
 import { ignoreTrouble, usage } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
@@ -17,9 +17,9 @@ import type { RecordSchemas } from "./schema-options.ts";
 const LOOKUP_WITHIN_MS = 2000;
 
 export interface TopicSchemas {
-  /** The parts that have a subject. */
+  /** The record parts (key, value) for which the registry has a subject of this topic. */
   readonly registered: readonly RecordPart[];
-  /** The registered parts that the topic rejects without a schema. */
+  /** Those of the registered parts for which the topic rejects records without a schema. */
   readonly demanded: readonly RecordPart[];
 }
 
@@ -48,7 +48,7 @@ export async function tryFindSchemas(
   topic: string,
   parts: readonly RecordPart[],
 ): Promise<TopicSchemas | undefined> {
-  // A request that waits would delay the records behind it on the same connection.
+  // The lookup has its own connections, because a waiting request would delay the Produce requests behind it.
   const ended = new AbortController();
   const client = new KafkaClient({ ...session.client.options, retries: 0, signal: ended.signal });
   const find = async (): Promise<TopicSchemas> => {

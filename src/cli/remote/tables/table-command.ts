@@ -19,7 +19,7 @@ const showLag = (lagMs: number | null): Cell => (lagMs === null ? null : showEla
 const showSize = (bytes: number | null): Cell => (bytes === null ? null : renderBytes(bytes));
 const showTime = (timeMs: number | null | undefined): Cell =>
   timeMs === null || timeMs === undefined ? null : new Date(timeMs).toJSON()?.replace(/\.\d+Z$/, "Z");
-/** Errors and columns have text from records and schemas. */
+/** Renders JSON with control characters escaped, because errors and column names have text from records and schemas. */
 const toJson = (value: unknown): string => escapeHighControls(renderJson(value));
 
 export async function showTables({ client, output, print, warn }: BrokerSession): Promise<void> {
@@ -51,7 +51,10 @@ export async function showTable({ client, output, print, warn }: BrokerSession, 
   if (table.detail?.location?.startsWith("memory:")) warn(IN_MEMORY);
 }
 
-/** `brokerHost` is where this client has reached the broker that has answered. */
+/**
+ * Returns the URL of the broker's HTTP listener, which serves the Iceberg catalog. If the listener has no host, `brokerHost` is used, where
+ * this client has reached the broker.
+ */
 export function findConsoleUrl({ consoleUrl, listener: { host, port, hasTls } }: CatalogEndpoint, brokerHost: string): string {
   return consoleUrl ?? `${hasTls ? "https" : "http"}://${formatHostAndPort(host || brokerHost, port)}`;
 }

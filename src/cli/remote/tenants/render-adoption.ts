@@ -2,7 +2,7 @@
 import type { AdoptionFinding, AdoptionPlan } from "../../../protocol/tenants/adoption.ts";
 import { renderTable } from "../../output.ts";
 
-/** The names in a finding come from clients, and must not control the terminal. */
+/** Formats a finding. Control characters are replaced, because the names in it come from clients and must not control the terminal. */
 export const renderFinding = ({ code, message, remedy }: AdoptionFinding): string =>
   `${message} ${remedy} (${code})`.replace(/\p{Cc}/gu, "?");
 

@@ -75,7 +75,10 @@ export async function requestTenants({ client, output, print, warn }: BrokerSess
   await print(output === "json" ? renderJson(question.verb === "list" ? tenants : tenants[0]) : renderTable(header, rows));
 }
 
-/** An ordinary user may be an administrator, but the prefix is easily forgotten. */
+/**
+ * Returns a note for each new administrator whose name lacks the tenant's prefix. Such a user is allowed, but the prefix is easily
+ * forgotten.
+ */
 function explainAdmins(tenant: string, { addAdmins = [] }: TenantSettings): readonly string[] {
   const users = addAdmins.flatMap((admin) => tryReadUserName(admin) ?? []).filter((user) => !user.startsWith(toTenantPrefix(tenant)));
   return users.map(
