@@ -1,6 +1,6 @@
 /**
  * Reads spot interruption notices from the metadata service of Alibaba Cloud's ECS, always in security hardening mode. Status 404 means
- * that there is none. System events are not read, because their format is not documented.
+ * that there is no notice. System events are not read, because their format is not documented.
  */
 import type { Clock } from "../base/clock.ts";
 import type { NoticeSource } from "./cloud.ts";

@@ -1,7 +1,7 @@
 /**
- * `broker.rack=auto`: the rack is this machine's zone. It is read once, before anything else uses the settings. Child processes inherit the
- * result, so with `brokers=N` only the supervisor asks. A wrong rack could put both replicas of a WAL into one zone, so it is never
- * guessed.
+ * Implements `broker.rack=auto`, which sets the rack to this machine's zone. The zone is read once, before anything else uses the settings.
+ * Child processes inherit the result, so with `brokers=N` only the supervisor asks the cloud. The zone is never guessed, because a wrong
+ * rack could put both replicas of a WAL into one zone.
  */
 import type { Clock } from "../base/clock.ts";
 import { keepTrouble, mistake, Trouble } from "../base/trouble.ts";
@@ -21,7 +21,7 @@ const PAUSE_MS = 1_000;
 const ATTEMPTS = 5;
 const REMEDY = "set broker.rack to the name of this machine's zone";
 
-/** Rejects with the Trouble "cloud-no-zone". */
+/** Reads this machine's zone from the cloud, with retries. Rejects with the Trouble "cloud-no-zone" if that fails. */
 export async function findRack(
   config: Pick<Config, "walRemote" | "zoneBuckets">,
   cloud: Cloud | undefined,
@@ -40,7 +40,10 @@ export async function findRack(
   }
 }
 
-/** Without a cloud, "auto" is a name like any other. That is rejected where the rack decides which zone has the WAL's copy. */
+/**
+ * Handles `broker.rack=auto` when no cloud is found. The rack is then literally named "auto". That is an error if the rack decides which
+ * zone gets the WAL's replica, unless `zone.buckets` has a zone of that name.
+ */
 function keepAsName({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): FoundRack {
   const choosesZone = walRemote !== undefined && walRemote.kind !== "bucket";
   if (!choosesZone || zoneBuckets.some(({ zone }) => zone === AUTO_RACK)) {

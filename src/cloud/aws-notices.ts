@@ -1,4 +1,7 @@
-/** Reads spot interruption, rebalance and autoscaling notices from EC2's instance metadata service (IMDSv2). Status 404 means none. */
+/**
+ * Reads spot interruption, rebalance and autoscaling notices from EC2's instance metadata service (IMDSv2). Status 404 means that there is
+ * no notice.
+ */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Notice, NoticeSource } from "./cloud.ts";
@@ -61,7 +64,10 @@ function parseInstanceAction(answer: MetadataAnswer, nowMs: number): readonly No
   return [{ kind: "spot", reason: `AWS will ${action} this spot instance at ${formatTime(endMs)}`, leftMs }];
 }
 
-/** The time counts from the recommendation, so a restart does not begin it again. */
+/**
+ * Parses a rebalance recommendation. It applies for `AVOID_MS` from the time at which AWS gave it, so a restart of the broker does not
+ * extend it.
+ */
 function parseRecommendation(answer: MetadataAnswer, nowMs: number): readonly Notice[] {
   const givenMs = parseTime(answer, parseObject(answer).noticeTime);
   const leftMs = Math.min(AVOID_MS, givenMs + AVOID_MS - nowMs);
@@ -77,7 +83,10 @@ function parseLifecycleState(answer: MetadataAnswer): readonly Notice[] {
   return [{ kind: "scale-in", reason: `the autoscaling group moves this instance to the state ${state}`, leftMs: HOOK_MS }];
 }
 
-/** Only the response with the token has a hop limit. A container's bridge drops it. */
+/**
+ * Adds a remedy to a timeout of the token request. The IP hop limit applies only to the response with the token, so a container's network
+ * bridge may drop just that response.
+ */
 function explainHopLimit(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.code !== "cloud-timeout") return error;
   return new Trouble({ code: "cloud-no-token", message: error.message, remedy: HOP_LIMIT_REMEDY, retryable: true });

@@ -1,6 +1,6 @@
 /**
- * Reads Azure's scheduled events, which announce that a VM will be preempted or stopped. They include those of other machines. Weir
- * approves no event, because an approval starts it for all machines that it names.
+ * Reads Azure's scheduled events, which announce that a VM will be preempted or stopped. The list also has the events of other machines.
+ * Weir never approves an event, because an approval starts the event for all machines that it names.
  */
 import type { Clock } from "../base/clock.ts";
 import { isObject } from "../base/text/json.ts";
@@ -21,7 +21,7 @@ import {
 export const NAME_PATH = "/metadata/instance/compute/name?api-version=2021-02-01&format=text";
 export const EVENTS_PATH = "/metadata/scheduledevents?api-version=2020-07-01";
 export const AZURE_HEADERS = { Metadata: "true" };
-/** The timeout of the first request, which switches the service on. That takes up to two minutes. */
+/** The timeout of the first request for scheduled events. That request switches the service on, which takes up to two minutes. */
 export const FIRST_TIMEOUT_MS = 130_000;
 
 const KINDS: ReadonlyMap<unknown, NoticeKind> = new Map([
@@ -49,7 +49,10 @@ export function makeAzureSource(ask: AskMetadata, clock: Pick<Clock, "wallMs">):
   };
 }
 
-/** Kubernetes labels a machine outside all zones with its fault domain. That is no zone, so the result is then undefined. */
+/**
+ * Reads this machine's zone, such as "eastus-1". Returns undefined for a machine outside all zones. Kubernetes labels such a machine with
+ * its fault domain, but that is no zone.
+ */
 export async function readAzureZone(ask: AskMetadata): Promise<string | undefined> {
   const answer = await ask({ path: "/metadata/instance/compute?api-version=2021-02-01", headers: AZURE_HEADERS });
   const { location, zone } = parseObject(answer);
@@ -67,7 +70,8 @@ function parseEvent(answer: MetadataAnswer, event: Readonly<Record<string, unkno
   const { EventType: type, NotBefore: time, DurationInSeconds: seconds } = event;
   const kind = KINDS.get(type);
   if (kind === undefined) return [];
-  // A freeze lasts seconds, but stays in the list for about ten minutes after it has started. One of no duration interrupts nothing.
+  // A freeze that has already started (empty NotBefore) is ignored. It lasts seconds, but stays in the list for about ten minutes. A freeze
+  // of zero seconds is ignored too.
   if (kind === "pause" && (time === "" || seconds === 0)) return [];
   if (time === "") return [{ kind, reason: `Azure has started the event ${type} for this machine`, leftMs: 0 }];
   const endMs = parseTime(answer, time);

@@ -18,11 +18,14 @@ export interface Notice {
   readonly kind: NoticeKind;
   /** The text for operators. It also identifies the notice, so it must be the same at each read. */
   readonly reason: string;
-  /** The time until the machine is terminated, or until a recommendation expires. Only the value of the first read counts. */
+  /**
+   * The time until the machine is terminated, or until a rebalance recommendation expires. Only the value from the notice's first read is
+   * used.
+   */
   readonly leftMs: number;
 }
 
-/** The error code of a source whose path the metadata service lacks. Such a source is then polled with a backoff. */
+/** The error code for a notice path that the metadata service does not have. That path is then polled with a backoff. */
 export const NO_NOTICES = "cloud-no-notices";
 
 /** Reads one path of a metadata service. It rejects with a Trouble if there is no valid answer in time. */
@@ -32,10 +35,12 @@ export interface Cloud {
   readonly name: CloudName;
   readonly sources: readonly NoticeSource[];
   /**
-   * This machine's zone, as in the label topology.kubernetes.io/zone. It is undefined if the machine is in no zone. Rejects as a source
-   * does.
+   * Reads this machine's zone, as in the label topology.kubernetes.io/zone. It is undefined if the machine is in no zone. Rejects with a
+   * Trouble if there is no valid response in time.
    */
   readonly readZone?: () => Promise<string | undefined>;
-  /** The id of this machine's zone, such as use1-az4. Rejects as a source does. The method is absent if this cloud has no such ids. */
+  /**
+   * Reads the id of this machine's zone, such as use1-az4, or rejects with a Trouble. The method is absent if this cloud has no such ids.
+   */
   readonly readZoneId?: () => Promise<string>;
 }

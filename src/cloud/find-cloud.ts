@@ -1,4 +1,4 @@
-/** Which cloud this machine is in. Only the setting and local files decide that. Nothing is requested here. */
+/** Detects which cloud this machine is in, from the setting `cloud` and from local DMI files. It sends no request. */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
 import type { ReadTextFile } from "../config/memory-limit.ts";
@@ -20,12 +20,12 @@ const DMI = "/sys/class/dmi/id";
 const EVIDENCE: readonly { readonly name: CloudName; readonly file: string; readonly text: string }[] = [
   { name: "aws", file: "sys_vendor", text: "Amazon EC2" },
   { name: "gcp", file: "product_name", text: "Google Compute Engine" },
-  // The vendor is the same on every Hyper-V machine.
+  // Azure is recognized by its asset tag, because the vendor name is the same on every Hyper-V machine.
   { name: "azure", file: "chassis_asset_tag", text: "7783-7084-3265-9085-8269-3286-77" },
   { name: "alibaba", file: "product_name", text: "Alibaba Cloud ECS" },
 ];
 
-/** Returns undefined if no notices are to be read. */
+/** Returns the cloud that the setting `cloud` names, or that "auto" detects. Returns undefined if there is none. */
 export function tryFindCloud(config: Pick<Config, "get" | "isSet">, { readTextFile, connect, clock }: CloudInputs): Cloud | undefined {
   const setting = config.get("cloud");
   const name = EVIDENCE.find((each) =>

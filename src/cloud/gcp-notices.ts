@@ -1,4 +1,4 @@
-/** Reads the preemption notice from Compute Engine's metadata server. It names no time. */
+/** Reads the preemption notice from Compute Engine's metadata server. The notice has no time, so `PREEMPTION_MS` is assumed to be left. */
 import { nonRetryable } from "../base/trouble.ts";
 import { NO_NOTICES, type NoticeSource } from "./cloud.ts";
 import { type AskMetadata, badAnswer, getText, getZone } from "./metadata-service.ts";

@@ -7,7 +7,7 @@ export interface MetadataRequest {
   readonly method?: "PUT";
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Default: METADATA_TIMEOUT_MS. */
+  /** The timeout of the request. The default is METADATA_TIMEOUT_MS. */
   readonly timeoutMs?: number;
 }
 
@@ -15,11 +15,11 @@ export interface MetadataAnswer {
   readonly path: string;
   readonly status: number;
   readonly text: string;
-  /** Its Date header. */
+  /** The Date header of the response. */
   readonly date?: string | undefined;
 }
 
-/** Rejects with Trouble "cloud-timeout", "cloud-unreachable" or "cloud-bad-answer". */
+/** Sends one request to the metadata service. Rejects with the Trouble "cloud-timeout", "cloud-unreachable" or "cloud-bad-answer". */
 export type AskMetadata = (request: MetadataRequest) => Promise<MetadataAnswer>;
 
 const CLOCKS_AGREE_MS = 3_000;
@@ -28,13 +28,13 @@ export const STALE_MS = 10 * 60_000;
 export const METADATA_TIMEOUT_MS = 2_000;
 export const METADATA_REMEDY = "check `cloud` and `cloud.metadata.url`, or set cloud=none";
 
-/** It does not repeat the body, which may be a token or the page of any other server. */
+/** Returns the error for an invalid response. It does not quote the body, which may be a token or the page of some other server. */
 export function badAnswer(path: string, what: string): Trouble {
   const message = `the metadata service has responded to ${path} with ${what}`;
   return new Trouble({ code: "cloud-bad-answer", message, remedy: METADATA_REMEDY, retryable: true });
 }
 
-/** Throws unless the status is 200. */
+/** Returns the trimmed body of a response. Throws unless the status is 200. */
 export function getText({ path, status, text }: MetadataAnswer): string {
   if (status !== 200) throw badAnswer(path, `status ${status}`);
   return text.trim();

@@ -4,9 +4,9 @@ import { type AskMetadata, badAnswer, getText, type MetadataAnswer } from "./met
 export type GetMetadata = (path: string) => Promise<MetadataAnswer>;
 
 export interface TokenRules {
-  /** The header that carries the token. With the suffix "-ttl-seconds", it requests one. */
+  /** The header that carries the token. The request for a token uses the same name with the suffix "-ttl-seconds". */
   readonly header: string;
-  /** The statuses that reject a token. */
+  /** The HTTP statuses with which the service rejects a token. */
   readonly refusals: readonly number[];
   /** Turns the failure of a request for a token into the error to throw. */
   readonly explain?: (error: unknown) => unknown;
@@ -15,7 +15,7 @@ export interface TokenRules {
 const TOKEN_PATH = "/latest/api/token";
 const TOKEN_SECONDS = 21_600;
 
-/** All paths share one token, which is renewed after a rejection. */
+/** Returns a function that GETs a path with a session token. All paths share one token, which is renewed after a rejection. */
 export function withToken(ask: AskMetadata, rules: TokenRules): GetMetadata {
   let shared: Promise<string> | undefined;
   const getOnce = async (path: string): Promise<MetadataAnswer> => {

@@ -1,7 +1,9 @@
 /**
- * Polls the cloud once a second for notices that this machine will be terminated. A source that hangs delays no other.
+ * Polls the cloud once a second for notices that this machine will be terminated. Each path is polled separately, so one that hangs delays
+ * no other.
  *
- * A failed read gives no notice, and withdraws none. The last valid answer stands until a minute after the end that it has announced.
+ * A failed read neither adds nor withdraws a notice. While reads fail, a known notice stays in effect until a minute after the time that it
+ * has announced.
  */
 import { type Backoff, longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -19,7 +21,7 @@ export interface NoticeWatchOptions {
 
 /** A notice that is in effect. It stays the same object until it is withdrawn. */
 export interface StandingNotice extends Omit<Notice, "leftMs"> {
-  /** The end that the notice announces, by the monotonic clock. */
+  /** The monotonic time at which the machine is interrupted, or at which a rebalance recommendation expires. */
   readonly endsMs: number;
 }
 
@@ -71,7 +73,10 @@ export class NoticeWatch {
     }
   }
 
-  /** The notice for which the broker must leave now. Of several it is the first to end, and a pause only if there is no other. */
+  /**
+   * The notice for which the broker must leave the cluster now, if any. Of several, it is the one with the earliest deadline. A "pause"
+   * notice is chosen only if there is no other.
+   */
   get due(): StandingNotice | undefined {
     const soonMs = this.#options.clock.monotonicMs() + MAINTENANCE_LEAD_MS;
     const due = this.#list()
@@ -84,7 +89,7 @@ export class NoticeWatch {
     return this.#list().find(({ kind }) => kind === "rebalance");
   }
 
-  /** Called after each read, also after one that has failed. */
+  /** Registers a listener that is called after each read, even a failed one. */
   onRead(listener: () => void): void {
     this.#listeners.push(listener);
   }

@@ -1,6 +1,7 @@
 /**
- * Azure's metadata service allows a machine five requests a second. With `brokers=N`, the supervisor therefore answers its brokers on
- * loopback, and asks the service twice a second at most. It passes on only the two paths of `azure-notices.ts`, and so no credentials.
+ * Shares the reads of Azure's metadata service among the brokers of one machine, because the service allows a machine only five requests a
+ * second. With `brokers=N`, the supervisor answers its brokers on loopback, and asks the service at most twice a second. It forwards only
+ * the two paths of `azure-notices.ts`, so it exposes no credentials.
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -31,7 +32,7 @@ export class SharedAzureReads {
     this.#logger = logger;
   }
 
-  /** The status 502 means that the service has not responded. */
+  /** Returns the cached or a new response for a path. The status is 502 if Azure's service has not responded. */
   async get(path: string): Promise<MetadataAnswer> {
     if (path !== NAME_PATH && path !== EVENTS_PATH) return { path, status: 404, text: "" };
     const known = this.#reads.get(path);

@@ -25,7 +25,7 @@ export function connectMetadataService(url: string): AskMetadata {
   };
 }
 
-/** Answers GETs on a free port of loopback. */
+/** Starts an HTTP server on a free loopback port, which answers each request with the result of `get`. */
 export function serveMetadata(get: (path: string) => Promise<MetadataAnswer>): { readonly url: string; close(): void } {
   const server = Bun.serve({
     hostname: "127.0.0.1",
