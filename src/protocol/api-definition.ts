@@ -1,8 +1,12 @@
 /**
- * One Kafka API as the generated codecs describe it. Field types in messages: int8/16/32, uint16/32 and float64 are numbers; int64 is bigint
- * (clients choose it; handlers range-check); uuid is the 22-character base64url string ("AAAAAAAAAAAAAAAAAAAAAA" is Kafka's zero uuid); string; bytes is a
- * view into the frame; records is `Records | null`; nullable fields are `T | null`; arrays are JS arrays; unknown tagged fields are kept in
- * `unknownTaggedFields` (absent when none).
+ * Describes one Kafka API with its generated codecs. The fields of messages have these types:
+ *
+ * - int8, int16, int32, uint16, uint32 and float64 are numbers.
+ * - int64 is a bigint. Clients may send any value, so handlers check its range.
+ * - A uuid is its 22-character base64url string. Kafka's zero uuid is "AAAAAAAAAAAAAAAAAAAAAA".
+ * - bytes is a view into the frame, and records is `Records | null`.
+ * - Strings and arrays are JavaScript's own, and a nullable field is `T | null`.
+ * - Unknown tagged fields are kept in `unknownTaggedFields`, which is absent if there are none.
  */
 
 import type { Steps } from "../base/work/steps.ts";
@@ -11,38 +15,41 @@ import type { Writer } from "./writer.ts";
 
 export interface ApiDefinition<Request, Response> {
   readonly key: number;
-  /** As Kafka's ApiKeys names it: "Produce". */
+  /** The API's name as in Kafka's ApiKeys, such as "Produce". */
   readonly name: string;
-  /** Versions that the message definitions of Kafka 4.4 hold as valid. */
+  /** The range of valid versions, according to the message definitions of Kafka 4.4. */
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** The highest version is not stable: served only when unstable versions are enabled. */
+  /** Whether the highest version is unstable. It is then served only if unstable API versions are enabled. */
   readonly latestVersionUnstable: boolean;
-  /** First flexible version; 32767 when none. */
+  /** The first flexible version (KIP-482), or 32767 if the API has none. */
   readonly flexibleFrom: number;
-  /** 1 or 2. */
+  /** Returns the version of the request header for an API version. It is 1 or 2. */
   requestHeaderVersion(version: number): number;
-  /** 0 or 1; always 0 for ApiVersions. */
+  /** Returns the version of the response header for an API version. It is 0 or 1, and always 0 for ApiVersions. */
   responseHeaderVersion(version: number): number;
   readRequest(reader: Reader, version: number): Request;
   writeRequest(writer: Writer, message: Request, version: number): void;
   readResponse(reader: Reader, version: number): Response;
   writeResponse(writer: Writer, message: Response, version: number): void;
-  /** The same results in steps. They are missing if the message has no list to split, or if the API carries records. */
+  /**
+   * These decode the same messages as `readRequest` and `readResponse`, but in steps that can be spread over event-loop iterations. They
+   * are missing if the message has no list to split, or if the API carries records.
+   */
   readRequestInSteps?(reader: Reader, version: number): Steps<Request>;
   readResponseInSteps?(reader: Reader, version: number): Steps<Response>;
 }
 
-/** For tables that hold every API. */
+/** The definition of any API, for maps and lists that hold all of them. */
 export type AnyApiDefinition = ApiDefinition<unknown, unknown>;
 
 /**
- * A record of an internal topic. On the log its key is an int16 record type and the key's fields, its value an int16 version and the value's
- * fields (`coordinator-record.ts` does both).
+ * Describes one type of record in an internal topic, such as `__consumer_offsets`. The stored key is an int16 record type followed by the
+ * key's fields. The stored value is an int16 version followed by the value's fields. `coordinator-record.ts` encodes and decodes both.
  */
 export interface CoordinatorRecordDefinition<Key, Value> {
   readonly type: number;
-  /** "OffsetCommit" */
+  /** The name of the record type, such as "OffsetCommit". */
   readonly name: string;
   readonly minValueVersion: number;
   readonly maxValueVersion: number;

@@ -6,7 +6,10 @@ export interface NamedPartition {
   readonly partition: number;
 }
 
-/** The load of one broker. Work and capacity are in bytes a second. They, `use` and `longUse` are null if the broker does not report. */
+/**
+ * The load of one broker. `work` is its load and `capacity` the most that it can carry, both in bytes a second. `use` is its utilization
+ * over 10 s, and `longUse` over 60 s. All four are null if the broker does not report its load.
+ */
 export interface BrokerBalance {
   readonly id: number;
   readonly rack: string | null;
@@ -27,7 +30,7 @@ export interface PlannedMove<Partition> {
   readonly partitions: readonly Partition[];
 }
 
-/** A rule that prevents a move. */
+/** A rule of the balancer that currently prevents a partition move. */
 export interface Hold<Partition> {
   readonly rule: string;
   readonly message: string;
@@ -35,14 +38,20 @@ export interface Hold<Partition> {
   readonly partition?: Partition | undefined;
 }
 
-/** Brokers name partitions to each other by topic id. */
+/**
+ * The state of partition balancing. `Partition` is a type parameter because brokers name partitions to each other by topic id, and to
+ * clients by topic name.
+ */
 export interface BalanceReport<Partition = NamedPartition> {
   readonly planner: number;
-  /** "joins": the cluster's format is too old for balancing by load. */
+  /**
+   * How partitions are balanced. "joins" moves them only to brokers that join, because the cluster's format is too old for balancing by
+   * load.
+   */
   readonly mode: "load" | "joins" | "off";
   readonly meanUse: number;
   readonly patienceMs: number;
-  /** The stats for autoscalers. Null: reports are missing. */
+  /** The cluster's utilization and the number of brokers that it needs, for autoscalers. They are null if load reports are missing. */
   readonly clusterUse: number | null;
   readonly brokersWanted: number | null;
   readonly brokers: readonly BrokerBalance[];
@@ -67,8 +76,8 @@ export const BALANCE_CALL = ownCall<BalanceRequest, BalanceReport>(
 );
 
 /**
- * A tagged field of AlterPartitionReassignments, with a node id of 4 bytes and a flag. A server that has applied it repeats the field in
- * its response.
+ * A tagged field of AlterPartitionReassignments that cordons or uncordons a broker. It has a node id of 4 bytes and the flag `isKeptEmpty`.
+ * A server that has applied it repeats the field in its response.
  */
 export const MARK_ORDER = ownField<MarkOrder>(10_104, {
   encode({ nodeId, isKeptEmpty }) {

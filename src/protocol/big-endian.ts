@@ -1,4 +1,7 @@
-/** Big-endian integers at an index of a byte array, for code that touches a few fields of a batch and would not pay for a DataView. */
+/**
+ * Reads and writes big-endian integers in a byte array. It is for code that touches only a few fields of a batch, where creating a DataView
+ * would cost too much.
+ */
 
 export function getInt16(bytes: Uint8Array, at: number): number {
   return ((bytes[at]! << 24) >> 16) | bytes[at + 1]!;
@@ -38,7 +41,7 @@ export function getInt64Number(bytes: Uint8Array, at: number): number {
   return getInt32(bytes, at) * 0x1_0000_0000 + getUint32(bytes, at + 4);
 }
 
-/** `value` is a safe integer. */
+/** Writes an int64. `value` must be a safe integer. */
 export function setInt64Number(bytes: Uint8Array, at: number, value: number): void {
   setInt32(bytes, at, Math.floor(value / 0x1_0000_0000));
   setInt32(bytes, at + 4, value | 0);

@@ -1,4 +1,7 @@
-/** What `weir cluster brokers` shows and Kafka's DescribeCluster has no field for. */
+/**
+ * The facts about brokers that `weir cluster brokers` shows, and that Kafka's DescribeCluster has no fields for. `SideReport` describes one
+ * replica of a broker's WAL.
+ */
 import { EMPTY, json, ownCall } from "./own-tags.ts";
 import type { WalWait } from "./waits/wal-wait.ts";
 
@@ -12,38 +15,44 @@ export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machine
 
 export interface TakeoverReport {
   readonly phase: "suspected" | "evacuating";
-  /** The broker that suspects or evacuates. Null: a starting broker or a command. */
+  /** The node id of the broker that runs the failover. It is null if a starting broker or a command runs it. */
   readonly by: number | null;
-  /** The number of the evacuation attempt. It is 0 if none has begun. */
+  /** The number of the current attempt to recover the failed broker's WAL. It is 0 if none has begun. */
   readonly attempt: number;
 }
 
-/** Partitions that nobody serves, and whose newest records are in this WAL. */
+/** A WAL whose partitions have no leader, because their newest records are only in it. `partitions` is their number. */
 export interface WaitingWal {
   readonly walId: string;
   readonly partitions: number;
-  /** Missing before version 0.4.0. */
+  /** Why the partitions have no leader. Brokers before version 0.4.0 do not send it. */
   readonly wait?: WalWait;
 }
 
-/** "fallback": the replica is in the cluster's bucket instead of its configured place. */
+/**
+ * The ways in which a WAL's replication can be degraded. "fallback" means that the replica is in the cluster's bucket instead of its
+ * configured place.
+ */
 export type Degradation = "holder-down" | "owner-down" | "same-machine" | "same-zone" | "fallback";
 
 export interface WalReport {
   readonly sides: readonly SideReport[];
-  /** Null: the WAL holds no records any more. */
+  /** The largest failure that the WAL's records survive. It is null if the WAL holds no records any more. */
   readonly survives: Survival | null;
-  /** A limit of `survives` that follows from the configuration. */
+  /** A restriction of `survives` that follows from the configuration, as text for people. */
   readonly caveat: string | null;
   /** Acknowledged records depend on a file or a device in memory, such as on tmpfs. `caveat` names it. Missing before version 0.5.0. */
   readonly needsMemory?: true;
-  /** The reason why the WAL differs from its broker's configuration. */
+  /** Why the WAL is not replicated as its broker's configuration asks, as text for people. It is null if the WAL is not degraded. */
   readonly degraded: string | null;
-  /** The kind of `degraded`. Missing before version 0.4.0. */
+  /** The machine-readable form of `degraded`. Brokers before version 0.4.0 do not send it. */
   readonly degradation?: Degradation | undefined;
   /** With `auto:`, why the remote replica is where it is. */
   readonly reason?: string;
-  /** Why the remote replica stays on a drained or slow broker. Absent: it is on no such broker, or it is about to move. */
+  /**
+   * Why the WAL's remote replica cannot leave a drained or slow broker. It is absent if the replica is on no such broker, or is about to
+   * move.
+   */
   readonly obstacle?: string;
   readonly takeover: TakeoverReport | null;
   readonly waiting: readonly WaitingWal[];
@@ -52,7 +61,10 @@ export interface WalReport {
 /** The version that is shown for a release before 0.2.0 whose exact version cannot be determined. */
 export const SOME_EARLY_VERSION = "0.1.x";
 
-/** Null: the broker does not answer, or its release does not know its commit. */
+/**
+ * The release and the git commit that a broker runs. A field is null if the broker does not respond, or if its release does not know its
+ * commit.
+ */
 export interface BuildReport {
   readonly version: string | null;
   readonly commit: string | null;
@@ -65,26 +77,36 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
   readonly state: string;
   readonly wal: string;
   readonly walId: string;
-  /** Wall time in ms; null when the broker does not answer. */
+  /** The wall time that `weir cluster brokers` shows in the column SINCE. It is null if the broker does not respond. */
   readonly sinceMs: number | null;
   /**
    * The number of partitions that the broker leads, including those of topics that the client may not describe. Earlier releases do not
    * send it.
    */
   readonly partitions?: number;
-  /** As in `metadata/balance/marks.ts`. Earlier releases have none. */
+  /**
+   * The reasons for which the broker is cordoned or avoided, such as "operator" (see `metadata/balance/marks.ts`). Earlier releases do not
+   * send them.
+   */
   readonly marks?: readonly string[];
-  /** The busy share of its event loop, from 0 to 1, or null if that is unknown. Earlier releases do not say it. */
+  /**
+   * The share of time for which the broker's event loop is busy, from 0 to 1, or null if that is unknown. Earlier releases do not send it.
+   */
   readonly busyShare?: number | null;
   /** The host by which people know the broker's machine, or null if that is unknown. Missing before version 0.5.0. */
   readonly machine?: string | null;
-  /** It is the same for the brokers of one machine, and changes at a reboot. Null if it is unknown. Missing before version 0.5.0. */
+  /**
+   * An id that is the same for all brokers of one machine, and changes at a reboot. Null if it is unknown. Missing before version 0.5.0.
+   */
   readonly machineId?: string | null;
 }
 
 export const BROKERS_CALL = ownCall(10_100, EMPTY, json<readonly BrokerReportFields[]>());
 
-/** The feature `weir.format`. Kafka's tools must not see it, because they raise all features at once. */
+/**
+ * The level of the feature `weir.format`, the cluster's storage format. It is reported separately from Kafka's features, because Kafka's
+ * tools raise all features at once.
+ */
 export interface FormatReport {
   readonly name: string;
   readonly level: number;
@@ -100,7 +122,7 @@ export const EVENTS_MAX = 1_000;
 
 export interface EventRequest {
   readonly limit: number;
-  /** Only the events of this broker. */
+  /** If it is set, only the events of this broker are returned. */
   readonly broker?: number | undefined;
 }
 
@@ -108,7 +130,7 @@ export interface EventReport {
   /** The event's id, which is the same at every broker. */
   readonly id: string;
   readonly atMs: number;
-  /** As in `metadata/maps/event-maps.ts`. */
+  /** The kind of the event. `metadata/maps/event-maps.ts` lists the kinds. */
   readonly kind: string;
   readonly severity: "error" | "warning" | "info";
   readonly broker: number | null;
@@ -127,17 +149,17 @@ export interface FailureReport {
   readonly replacedBy: number | null;
   /** The number of failures that have followed each other within a day. */
   readonly count: number;
-  /** Null if there was no takeover, or if it has not ended. */
+  /** The failover that followed the failure. It is null if there was none, or if it has not ended. */
   readonly takeover: { readonly by: number | null; readonly partitions: number; readonly tookMs: number } | null;
   readonly message: string;
 }
 
 export interface EventsReport {
-  /** The newest first. */
+  /** The matching events, the newest first. */
   readonly events: readonly EventReport[];
   /** The number of matching events before the limit was applied. */
   readonly total: number;
-  /** By node id. */
+  /** The last failure of each broker that has failed, ordered by node id. */
   readonly failures: readonly FailureReport[];
 }
 

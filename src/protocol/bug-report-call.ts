@@ -1,4 +1,7 @@
-/** What only a broker itself knows, for `weir cluster report`. The broker has removed what can be a secret or a part of a record. */
+/**
+ * The request with which `weir cluster report` gets the facts that only a broker itself knows. The broker removes anything that can be a
+ * secret or a part of a record.
+ */
 import type { RecentLine } from "../telemetry/recent-log.ts";
 import { checked, json, ownCall } from "./own-tags.ts";
 
@@ -19,7 +22,7 @@ export interface MachineFields {
 export interface SettingFields {
   readonly name: string;
   readonly value: string;
-  /** "weir.properties line 3", "environment variable WEIR_WAL", "dynamic broker". */
+  /** Where the value comes from, such as "weir.properties line 3", "environment variable WEIR_WAL" or "dynamic broker". */
   readonly source: string;
 }
 
@@ -40,15 +43,15 @@ export interface ReportParts {
     readonly settings: readonly SettingFields[];
     readonly log: { readonly lines: readonly RecentLine[]; readonly olderCount: number };
   };
-  /** Lines in Prometheus' format. `cutNames`: the metrics of which series are left out. */
+  /** The broker's metrics as lines in Prometheus' format. `cutNames` are the metrics of which some series were left out. */
   readonly metrics: { readonly series: readonly string[]; readonly cutNames: readonly string[] };
-  /** `failure` is the code of a trouble. */
+  /** The connectors of Kafka Connect. If they cannot be read, `failure` has the code of the Trouble. */
   readonly connectors: { readonly connectors: readonly ConnectorFields[] } | { readonly failure: string; readonly signs: string[] };
 }
 
 export type ReportPart = keyof ReportParts;
 
-/** A broker that does not know the part responds as if it did not know the call. */
+/** Requests one part of a broker's bug report. A broker that does not know the part responds as if it did not know the call. */
 export const REPORT_CALL = ownCall(
   10_196,
   checked(({ part }) => ({ part: typeof part === "string" ? part : "" })),

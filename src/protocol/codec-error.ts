@@ -1,6 +1,7 @@
 /**
- * The errors of the Kafka protocol's reader and writer. A `DecodeError` is the sender's fault: the connection is closed. An `EncodeError`
- * is ours: the message cannot be expressed in the version asked for (Kafka: UnsupportedVersionException, NullPointerException).
+ * The errors of the Kafka protocol's reader and writer. A `DecodeError` is the sender's fault, and closes the connection. An `EncodeError`
+ * is Weir's fault. It means that a message cannot be expressed in the requested version, where Kafka throws UnsupportedVersionException or
+ * NullPointerException.
  */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
@@ -10,13 +11,16 @@ export class EncodeError extends Error {
   override readonly name = "EncodeError";
 }
 
-/** For generated code: a field that is null in a version whose definition does not allow it. */
+/** Returns `value`, and throws if it is null. Generated codecs call it for a field that is not nullable in the version that is written. */
 export function requireNonNull<T>(value: T | null, field: string): T {
   if (value === null) throw new EncodeError(`${field} is null in a version that does not allow it`);
   return value;
 }
 
-/** For generated code: a field holds a value that the version cannot carry and that must not be dropped (not `ignorable`). */
+/**
+ * Returns the error for a field whose value the version cannot carry, and that is not `ignorable` in Kafka's definition. Generated codecs
+ * throw it.
+ */
 export function unsupportedField(field: string, version: number): EncodeError {
   return new EncodeError(`${field} has a non-default value, which version ${version} does not support`);
 }

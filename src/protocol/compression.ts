@@ -1,9 +1,10 @@
 /**
- * Kafka's compression codecs for batch payloads, always bounded: a small frame that would expand beyond `maxBytes` is rejected before the
- * memory is taken. gzip and zstd are the runtime's; raw snappy blocks and lz4 frames come from the native addon (`BlockCodecs`).
+ * Kafka's compression codecs for record batches. Decompression is always bounded, so a small input that would expand beyond `maxBytes` is
+ * rejected before that memory is allocated. gzip and zstd come from the runtime. Raw snappy blocks and lz4 frames come from the native
+ * addon (`BlockCodecs`).
  *
- * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, then blocks of int32 length and raw snappy. A payload
- * without the magic is one raw block, which librdkafka-based clients of old sent and Kafka accepts.
+ * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, and then blocks that each have an int32 length and raw
+ * snappy data. A payload without the magic is one raw block. Old librdkafka-based clients send that, and Kafka accepts it.
  */
 import { messageOf } from "../base/trouble.ts";
 import { getInt32, getUint32, setInt32 } from "./big-endian.ts";
@@ -40,8 +41,8 @@ const XERIAL_VERSION = 1;
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
 /**
- * Kafka's default levels (CompressionType). That of gzip is the library's own default. That of lz4 selects the fast codec, and every other
- * lz4 level selects the high-compression codec.
+ * Kafka's default compression levels (CompressionType). For gzip, -1 selects the library's own default. For lz4, 9 selects the fast codec,
+ * and every other level selects the high-compression codec.
  */
 export const GZIP_DEFAULT_LEVEL = -1;
 export const LZ4_DEFAULT_LEVEL = 9;
@@ -49,7 +50,10 @@ export const ZSTD_DEFAULT_LEVEL = 3;
 
 const loadZlib = (): typeof import("node:zlib") => require("node:zlib");
 
-/** `level` is specific to the codec, and snappy has none. If it is undefined, Kafka's default applies. */
+/**
+ * Compresses a batch's records. The meaning of `level` depends on the codec, and snappy has none. If it is undefined, Kafka's default
+ * applies.
+ */
 export function compress(codec: number, bytes: Uint8Array, blocks: BlockCodecs, level?: number): Uint8Array {
   switch (codec) {
     case Codec.none:
@@ -61,7 +65,7 @@ export function compress(codec: number, bytes: Uint8Array, blocks: BlockCodecs, 
     case Codec.lz4:
       return level === undefined || level === LZ4_DEFAULT_LEVEL ? blocks.lz4FrameCompress(bytes) : blocks.lz4HighCompress(bytes, level);
     case Codec.zstd:
-      // The runtime's own call takes no negative levels.
+      // This uses node:zlib, because Bun's own zstd function accepts no negative levels.
       return loadZlib().zstdCompressSync(bytes, {
         params: { [loadZlib().constants.ZSTD_c_compressionLevel]: level ?? ZSTD_DEFAULT_LEVEL },
       });
@@ -70,7 +74,7 @@ export function compress(codec: number, bytes: Uint8Array, blocks: BlockCodecs, 
   }
 }
 
-/** DecodeError when `bytes` is damaged, truncated, or holds more than `maxBytes`. */
+/** Decompresses a batch's records. Throws a DecodeError if `bytes` is damaged or truncated, or expands to more than `maxBytes`. */
 export function decompress(codec: number, bytes: Uint8Array, maxBytes: number, blocks: BlockCodecs): Uint8Array {
   try {
     switch (codec) {
@@ -135,7 +139,10 @@ function snappyXerialDecompress(bytes: Uint8Array, maxBytes: number, blocks: Blo
 }
 
 const ZSTD_MAGIC = 0x28b52ffd;
-/** 0x184D2A5? in little endian: skippable frames. */
+/**
+ * The mask and the value that recognize a skippable zstd frame. Its magic is 0x184D2A5? in little-endian order, and is read here as
+ * big-endian.
+ */
 const ZSTD_SKIPPABLE_MASK = 0xf0ffffff;
 const ZSTD_SKIPPABLE = 0x502a4d18;
 const ZSTD_WINDOW_LOG_MAX = 27;
@@ -158,7 +165,7 @@ function expectWholeZstdFrames(bytes: Uint8Array): void {
   }
 }
 
-/** `at` is just behind the magic. */
+/** Returns the index after the end of a zstd frame. `at` is the index just after the frame's magic number. */
 function zstdFrameEnd(bytes: Uint8Array, at: number): number {
   const descriptor = bytes[at]!;
   const singleSegment = (descriptor & 0x20) !== 0;

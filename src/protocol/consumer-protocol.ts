@@ -1,13 +1,13 @@
 /**
- * What consumers of the classic protocol tell each other through the coordinator: ConsumerProtocolSubscription and
- * ConsumerProtocolAssignment, versions 0-3. A consumer group that has such members reads the one and writes the other (KIP-848, "online
- * migration").
+ * Codecs for the embedded messages that consumers of the classic group protocol exchange through the coordinator. They are
+ * ConsumerProtocolSubscription and ConsumerProtocolAssignment, versions 0-3. For a classic member of a KIP-848 group, the coordinator
+ * itself reads the subscription and writes the assignment ("online migration").
  *
- *     subscription   int16 version, array of string, nullable bytes; v1+: array of (string, array of int32) owned;
- *                    v2+: int32 generation; v3+: nullable string rack
- *     assignment     int16 version, array of (string, array of int32), nullable bytes
+ * - Subscription: int16 version, array of string, nullable bytes. v1 adds the owned partitions as array of (string, array of int32), v2 an
+ *   int32 generation, and v3 a nullable string rack.
+ * - Assignment: int16 version, array of (string, array of int32), nullable bytes.
  *
- * A later version begins as the last one known does.
+ * An unknown later version is read like version 3, because new versions only append fields.
  */
 import { DecodeError } from "./codec-error.ts";
 import { Reader } from "./reader.ts";
@@ -21,9 +21,9 @@ export interface EmbeddedSubscription {
 }
 
 export interface EmbeddedAssignment {
-  /** By topic name. */
+  /** Maps each topic name to its assigned partitions. */
   readonly partitions: ReadonlyMap<string, readonly number[]>;
-  /** User data belongs to a client-side assignor. Nobody else understands it. */
+  /** Whether the assignment has user data. Only the client-side assignor that wrote it understands that data. */
   readonly hasUserData: boolean;
 }
 
@@ -74,7 +74,7 @@ export function filterSubscription(metadata: Uint8Array, isKept: (topic: string)
   return writer.toBytes();
 }
 
-/** As `filterSubscription`. */
+/** Removes topics from an assignment. Returns the same bytes if all topics are kept. Otherwise the user data is removed too. */
 export function filterAssignment(bytes: Uint8Array, isKept: (topic: string) => boolean): Uint8Array {
   const partitions = readAssignment(bytes)?.partitions;
   if (partitions === undefined || partitions.keys().every(isKept)) return bytes;
@@ -104,13 +104,14 @@ function writePartitions(writer: Writer, topics: NamedPartitions): void {
 
 type Rename = (topic: string) => string;
 
-/** Changes only the names of topics. Bytes that are no subscription stay as they are. */
+/** Renames the topics in a subscription, and changes nothing else. Bytes that are not a subscription are returned unchanged. */
 export function renameSubscription(metadata: Uint8Array, rename: Rename): Uint8Array {
   return rewrite(metadata, (reader, writer, version, keep) => {
     const topics = reader.readStringArray(reader.readArrayLength("topics"), "topics");
     writer.writeArrayLength(topics.length);
     for (const topic of topics) writer.writeString(rename(topic), "topic");
-    // Some clients write their assignor's version in the version field, but still send no owned partitions.
+    // The renamed topic list is kept even if the rest cannot be read. Some clients write their assignor's version in the version field, but
+    // send no owned partitions.
     keep();
     if (version < 1) return;
     const userDataAt = reader.pos;
@@ -120,7 +121,7 @@ export function renameSubscription(metadata: Uint8Array, rename: Rename): Uint8A
   });
 }
 
-/** As `renameSubscription`. */
+/** Renames the topics in an assignment, and changes nothing else. Bytes that are not an assignment are returned unchanged. */
 export function renameAssignment(bytes: Uint8Array, rename: Rename): Uint8Array {
   return rewrite(bytes, (reader, writer) => renamePartitions(reader, writer, rename));
 }

@@ -1,6 +1,6 @@
 /**
- * Keys and values of the internal topics' records (__consumer_offsets, __transaction_state, __share_group_state) as they lie on the log:
- * a key is an int16 record type and the key's fields; a value is an int16 version and the value's fields.
+ * Encodes and decodes the records of the internal topics `__consumer_offsets`, `__transaction_state` and `__share_group_state`. A key is an
+ * int16 record type followed by the key's fields. A value is an int16 version followed by the value's fields.
  */
 import type { CoordinatorRecordDefinition } from "./api-definition.ts";
 import { DecodeError } from "./codec-error.ts";
@@ -27,7 +27,10 @@ export function encodeRecordValue<Key, Value>(
   return scratch.finish(writer);
 }
 
-/** The record type of a key, to find its definition by. DecodeError when there are not even two bytes. */
+/**
+ * Returns the record type at the start of a key, which selects the record's definition. Throws a DecodeError if the key has fewer than two
+ * bytes.
+ */
 export function recordTypeOf(keyBytes: Uint8Array): number {
   return new Reader(keyBytes).readInt16();
 }
@@ -41,7 +44,7 @@ export function decodeRecordKey<Key, Value>(definition: CoordinatorRecordDefinit
   return key;
 }
 
-/** DecodeError for a version outside the definition's. */
+/** Decodes a record's value. Throws a DecodeError if its version is outside the range of the definition. */
 export function decodeRecordValue<Key, Value>(definition: CoordinatorRecordDefinition<Key, Value>, bytes: Uint8Array): Value {
   const reader = new Reader(bytes);
   const version = reader.readInt16();

@@ -11,14 +11,14 @@ export interface TopicCostFields {
   readonly objectBytes?: number;
   /** The size of the files in the current snapshot of the topic's table. */
   readonly tableBytes?: number;
-  /** Tables whose size is not known now. */
+  /** The number of tables whose size is not known now. */
   readonly unknownTables?: number;
 }
 
-/** Stands for a client that names no zone, or one without a broker. */
+/** The zone name that is used for a client that names no zone, or names a zone without a broker. */
 export const UNKNOWN_ZONE = "unknown";
 
-/** Bytes on the wire, in one direction. */
+/** The network bytes that were sent from one zone to another, in one direction. */
 export interface ZonePairFields {
   readonly from: string;
   readonly to: string;
@@ -26,7 +26,10 @@ export interface ZonePairFields {
   readonly bytes: number;
 }
 
-/** The bytes of record batches at their leader, by the location of the client. */
+/**
+ * The bytes of record batches at a partition's leader, by where the client is: in the same zone (`local`), in another zone (`crossed`),
+ * behind a relay broker (`relayed`), or in an unknown zone.
+ */
 export interface RecordPathFields {
   readonly local: number;
   readonly crossed: number;
@@ -34,7 +37,7 @@ export interface RecordPathFields {
   readonly unknown: number;
 }
 
-/** How many parcels the crossed and relayed bytes need with each value of `weir.zone.relay`. */
+/** How many temporary relay objects (parcels) the cross-zone and relayed bytes would need, for each value of `weir.zone.relay`. */
 export interface ParcelCountFields {
   readonly reads: number;
   readonly all: number;
@@ -42,22 +45,25 @@ export interface ParcelCountFields {
 
 export interface TopicZoneFields {
   readonly name: string;
-  /** Its `weir.zone.relay`. Null for the row of several topics. */
+  /** The topic's `weir.zone.relay`. It is null in a row that sums up several topics. */
   readonly relay: "none" | "reads" | "all" | null;
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
-  /** Fetched by share groups, and no part of `fetched`. Relaying saves none of it. Absent: nothing. */
+  /**
+   * The bytes that share groups have fetched, which `fetched` does not include. Relaying saves none of them. It is absent if there are
+   * none.
+   */
   readonly shareFetched?: RecordPathFields;
-  /** The part of `produced` in batches with a key. Absent: the broker is of an earlier release. */
+  /** The part of `produced` that is in batches with a key. Brokers of earlier releases do not send it. */
   readonly keyedBytes?: number;
-  /** The parcels that the topic needs if it shares them with no other topic. */
+  /** The number of relay objects (parcels) that the topic would need if it shared them with no other topic. */
   readonly parcels: ParcelCountFields;
 }
 
-/** As in `objectstore/store-usage.ts`. */
+/** The prices of a zone bucket, in dollars for 1,000 requests or for a GB. See `ZoneBucketPrices` in `objectstore/store-usage.ts`. */
 export type ZoneBucketPriceFields = Readonly<Record<"writes" | "reads" | "writtenGb" | "readGb" | "crossedGb", number>>;
 
-/** The sums over all buckets of `zone.buckets`. */
+/** One broker's requests and bytes, summed over all buckets of `zone.buckets`. */
 export interface ZoneBucketFields {
   readonly writes: number;
   /** The number of `writes` that store the WAL. */
@@ -67,7 +73,7 @@ export interface ZoneBucketFields {
   readonly receivedBytes: number;
   /** The part of `sentBytes` and `receivedBytes` that concerns the buckets of other zones. */
   readonly crossedBytes: number;
-  /** Whether the broker's own zone has a bucket for its parcels. */
+  /** Whether the broker's own zone has a bucket for the temporary objects that carry relayed records. */
   readonly hasParcels: boolean;
   readonly prices: ZoneBucketPriceFields;
 }
@@ -83,14 +89,14 @@ export interface ExpressWalFields {
 export interface ZoneCostFields {
   /** The broker's own zone. */
   readonly zone: string;
-  /** `zone.price` */
+  /** The price of a GB between two zones, in dollars (`zone.price`). */
   readonly price: number;
   readonly pairs: readonly ZonePairFields[];
   /** The topics that have traffic. */
   readonly topics: readonly TopicZoneFields[];
-  /** The parcels that are needed if all topics share them. */
+  /** The number of relay objects (parcels) that are needed if all topics share them. */
   readonly parcels: ParcelCountFields;
-  /** Absent: the broker is of an earlier release, or its cloud has no buckets for `express:`. */
+  /** The estimated usage of an `express:` WAL. It is absent if the broker is of an earlier release, or its cloud has no zone buckets. */
   readonly expressWal?: ExpressWalFields;
 }
 
@@ -102,7 +108,7 @@ export interface CostReportFields {
    */
   readonly service?: string;
   readonly requests: { readonly writes: number; readonly reads: number; readonly deletions: number };
-  /** The part of `requests.writes` that stores the WAL in a bucket. Absent: none. */
+  /** The part of `requests.writes` that stores the WAL in a bucket. It is absent if there is none. */
   readonly walWrites?: number;
   readonly sentBytes: number;
   /** The ratio of object bytes to record batch bytes in this broker's uploads. */
@@ -110,7 +116,7 @@ export interface CostReportFields {
   readonly prices: { readonly writes: number; readonly reads: number; readonly storage: number };
   /** The costs by topic, only for the partitions that this broker leads. */
   readonly topics: readonly TopicCostFields[];
-  /** Absent: the broker has no zone, or is of an earlier release. */
+  /** The traffic between zones. It is absent if the broker has no zone, or is of an earlier release. */
   readonly zones?: ZoneCostFields;
   /** The usage of zone buckets, which is not included in `requests` and `sentBytes`. Absent if the broker has no `zone.buckets`. */
   readonly zoneBuckets?: ZoneBucketFields;
@@ -123,7 +129,10 @@ export function perMonth(dollars: number, { elapsedMs }: Pick<CostReportFields, 
   return dollars * (MONTH_MS / Math.max(elapsedMs, 1));
 }
 
-/** In dollars: what the replica of a WAL costs in a zone bucket and on a peer. `zonePrice` is that of a GB between zones. */
+/**
+ * Returns what a WAL replica costs in dollars, in a zone bucket (`express`) and on a broker in another zone (`peer`). `zonePrice` is the
+ * price of a GB between zones.
+ */
 export function priceReplica({ puts, bytes, prices }: Omit<ExpressWalFields, "intervalMs">, zonePrice: number) {
   const gigabytes = bytes / GIGABYTE;
   return { express: (puts / 1_000) * prices.writes + gigabytes * (prices.writtenGb + prices.crossedGb), peer: gigabytes * zonePrice };

@@ -1,8 +1,9 @@
 /**
- * The short strings and topic ids of recent requests, found by their bytes. Nearly every request repeats the client id and topics of an
- * earlier one. A string that is used again needs no memory, and a Map finds it by the hash that it already has.
+ * Caches the short strings and topic ids of recent requests, keyed by their bytes. Nearly every request repeats the client id and the
+ * topics of an earlier one. Reusing the string allocates no memory, and a Map lookup can reuse its cached hash.
  *
- * Each table has a fixed size and no chains: a new entry replaces the one in its place. So no client can make a look-up slow.
+ * Each cache is a hash table of fixed size without chaining. On a collision, the new entry replaces the old one. So no client can make a
+ * lookup slow.
  */
 const CELLS = 1024;
 export const MAX_NAME_BYTES = 128;
@@ -26,7 +27,7 @@ export function findName(bytes: Uint8Array, start: number, end: number): string 
   return names[cell];
 }
 
-/** 22 characters of base64url for the 16 bytes at `start`. */
+/** Returns the uuid in the 16 bytes at `start`, as 22 characters of base64url. */
 export function findUuid(bytes: Uint8Array, start: number): string {
   const cell = ((bytes[start + 14]! << 8) | bytes[start + 15]!) & (CELLS - 1);
   const known = uuids[cell];

@@ -1,9 +1,9 @@
 /**
  * The tagged fields that Weir adds to Kafka's messages. Servers and clients that do not know a tag ignore it. The tags begin at 10,100, far
- * above those that Kafka assigns one by one. A tag that is declared twice stops the start.
+ * above those that Kafka assigns one by one. Declaring a tag twice fails an assertion at startup.
  *
- * A call is a field of DescribeCluster, whose response has the same tag. It is declared beside its types, and `api/own/own-calls.ts` serves
- * it.
+ * A *call* is a request of Weir's own that travels as a tagged field of DescribeCluster. Its response uses the same tag. Each call is
+ * declared beside its types, and `api/own/own-calls.ts` serves them.
  */
 import { assert } from "../base/assert.ts";
 import { encodeJsonInSlices, parseJsonInSlices } from "../base/text/json-in-slices.ts";
@@ -16,14 +16,17 @@ export interface Tagged {
 
 export interface TagCodec<Value> {
   encode(value: Value): Uint8Array;
-  /** Any client can send any bytes in a request. Undefined: the field is ignored. */
+  /** Decodes the field's bytes, which in a request may be anything that a client sends. If it returns undefined, the field is ignored. */
   decode(data: Uint8Array): Value | undefined;
 }
 
 export interface OwnField<Value> {
-  /** The `unknownTaggedFields` of a message with this value. */
+  /** Encodes a value as the `unknownTaggedFields` of a message. */
   write(value: Value): UnknownTaggedField[];
-  /** Undefined: the message does not have the field. For an answer, that means that the server does not know the tag. */
+  /**
+   * Returns the field's value, or undefined if the message does not have it. For a response, that means that the server does not know the
+   * tag.
+   */
   read(message: Tagged): Value | undefined;
   /** Like `write` and `read`, but spread over event-loop iterations, for values that grow with the cluster. */
   writeInSlices(value: Value, slices: TimeSlices): Promise<UnknownTaggedField[]>;
@@ -99,8 +102,9 @@ export function checked<Request>(read: (fields: Record<string, unknown>) => Requ
 }
 
 /**
- * A tagged field of AlterPartitionReassignments. `weir cluster move` and `drain` name one broker for each partition, which becomes the
- * owner. The replication factor stays. The moves of a drain pin no partition. Earlier releases ignore the tag, and do the same.
+ * A tagged field of AlterPartitionReassignments, which `weir cluster move` and `drain` send. They name one broker for each partition, which
+ * becomes its leader. The replication factor does not change. With `isDrain`, the partitions are not pinned to their new brokers. Earlier
+ * releases ignore the tag, and behave in the same way.
  */
 export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
   encode: ({ isDrain }) => (isDrain ? Uint8Array.of(1) : new Uint8Array()),

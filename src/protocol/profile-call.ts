@@ -17,7 +17,7 @@ export interface ProfileResponse {
 export const PROFILE_CALL = ownCall<ProfileRequest, ProfileResponse>(
   10_192,
   checked(({ seconds }) => ({ seconds: typeof seconds === "number" ? seconds : 0 })),
-  // The interval is the first line, so the large text is not escaped again.
+  // The response is the sampling interval on the first line, and then the profile. As JSON, the large profile text would be escaped again.
   {
     encode: ({ intervalMicros, profile }) => Buffer.from(`${intervalMicros}\n${profile}`),
     decode(data) {

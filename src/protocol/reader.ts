@@ -1,10 +1,11 @@
 /**
- * Reads Kafka's wire types from one frame. Every read is checked against `limit` before it happens, so that a truncated or hostile
- * frame gives a DecodeError and nothing else; nothing is allocated by a length that the rest of the frame could not hold.
- * Bounds as Apache Kafka 4.4: arrays of at most 1,000,000 elements, at most 10,000 tagged fields in a section, strings of at
- * most 32,767 bytes. Views (bytes, records, unknown tagged fields) share the frame's memory.
+ * Reads Kafka's wire types from one frame. Every read is checked against `limit` first, so a truncated or hostile frame causes only a
+ * DecodeError. No memory is allocated for a length that exceeds the rest of the frame.
  *
- * Wire types: https://kafka.apache.org/protocol#protocol_types; flexible versions and tagged fields: KIP-482.
+ * The limits are those of Apache Kafka 4.4: 1,000,000 elements in an array, 10,000 tagged fields in a section, and 32,767 bytes in a
+ * string. Bytes, records and unknown tagged fields are returned as views of the frame's memory.
+ *
+ * See https://kafka.apache.org/protocol#protocol_types for the wire types, and KIP-482 for flexible versions and tagged fields.
  */
 
 import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
@@ -87,7 +88,7 @@ export class Reader {
 
   readInt64(): bigint {
     const view = this.#takeWide();
-    // Any other bigint allocates a new object. Many requests have -1 or -2 for each partition.
+    // -1 and -2 are returned as constants, because any other bigint allocates an object. Many requests have one of them for each partition.
     if (view.getInt32(0) === -1 && view.getInt32(4) === -1) return -1n;
     if (view.getInt32(0) === -1 && view.getInt32(4) === -2) return -2n;
     return view.getBigInt64(0);
@@ -97,7 +98,7 @@ export class Reader {
     return this.#takeWide().getFloat64(0);
   }
 
-  /** 22 characters, base64url (Kafka's Uuid.toString). */
+  /** Reads a uuid, and returns it as 22 characters of base64url, like Kafka's Uuid.toString. */
   readUuid(): string {
     return findUuid(this.bytes, this.#take(16));
   }
@@ -173,7 +174,7 @@ export class Reader {
   toStoredName(name: string | null): string | null {
     if (this.namePrefix === "" || name === null) return name;
     const stored = toStoredName(this.namePrefix, name);
-    // The stored name must fit a protocol string, because it is written again to a relay or to an internal topic.
+    // The name with the tenant's prefix must still fit a protocol string, because it is encoded again for a relay or for an internal topic.
     if (stored.length > MAX_STRING_BYTES / 3 && Buffer.byteLength(stored) > MAX_STRING_BYTES)
       throw new DecodeError(`a name has more than ${MAX_STRING_BYTES} bytes with the prefix of its tenant`);
     return stored;
@@ -295,7 +296,7 @@ export class Reader {
     return this.pos + size;
   }
 
-  /** After the data of a known tagged field: it must have taken exactly its stated size. */
+  /** Throws unless the data of a known tagged field, which was just read, has taken exactly its stated size. */
   expectTagEnd(tag: number, end: number): void {
     if (this.pos !== end) throw new DecodeError(`tagged field ${tag} ends at ${this.pos}, its size says ${end}`);
   }
@@ -304,7 +305,7 @@ export class Reader {
     return { tag, data: this.readRaw(end - this.pos) };
   }
 
-  /** A tagged-field section of a struct whose definition has no tagged field. Undefined when it is empty. */
+  /** Reads the tagged fields of a struct whose definition has none. Returns undefined if the section is empty. */
   readUnknownTags(): UnknownTaggedField[] | undefined {
     const count = this.readTagCount();
     if (count === 0) return undefined;

@@ -20,7 +20,7 @@ import { getInt16, getInt32, getInt64, setInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 
 export const BATCH_HEADER_BYTES = 61;
-/** Bytes before those that `batchLength` counts. */
+/** The size of the fields `baseOffset` and `batchLength`, which `batchLength` does not count. */
 export const BATCH_LOG_OVERHEAD = 12;
 export const BATCH_CRC_START = 21;
 export const BATCH_MAGIC = 2;
@@ -32,8 +32,8 @@ export const CONTROL_BIT = 0x20;
 export const DELETE_HORIZON_BIT = 0x40;
 
 /**
- * Index one past the batch that begins at `at`. DecodeError when [at, limit) does not hold all of it, or when it is not magic 2
- * or shorter than its header.
+ * Returns the index just after the batch that begins at `at`. Throws a DecodeError if the batch does not fit into [at, limit), is not magic
+ * 2, or is shorter than its header.
  */
 export function batchEnd(bytes: Uint8Array, at: number, limit = bytes.length): number {
   if (limit - at < BATCH_HEADER_BYTES) throw new DecodeError(`a batch header at ${at} is truncated at ${limit}`);
@@ -62,7 +62,7 @@ export function batchBaseOffset(bytes: Uint8Array, at: number): bigint {
   return getInt64(bytes, at);
 }
 
-/** The whole batch, header included. */
+/** Returns the size of the whole batch, including its header. */
 export function batchSizeBytes(bytes: Uint8Array, at: number): number {
   return BATCH_LOG_OVERHEAD + getInt32(bytes, at + LENGTH_AT);
 }
@@ -79,17 +79,17 @@ export function batchLastOffsetDelta(bytes: Uint8Array, at: number): number {
   return getInt32(bytes, at + LAST_OFFSET_DELTA_AT);
 }
 
-/** Milliseconds; the delete horizon when DELETE_HORIZON_BIT is set. */
+/** Returns the base timestamp in milliseconds. If DELETE_HORIZON_BIT is set, it is the delete horizon. */
 export function batchBaseTimestamp(bytes: Uint8Array, at: number): bigint {
   return getInt64(bytes, at + BASE_TIMESTAMP_AT);
 }
 
-/** Milliseconds; the append time when LOG_APPEND_TIME_BIT is set. */
+/** Returns the maximum timestamp in milliseconds. If LOG_APPEND_TIME_BIT is set, it is the append time. */
 export function batchMaxTimestamp(bytes: Uint8Array, at: number): bigint {
   return getInt64(bytes, at + MAX_TIMESTAMP_AT);
 }
 
-/** -1 for none. */
+/** Returns the batch's producer id, or -1 if it has none. */
 export function batchProducerId(bytes: Uint8Array, at: number): bigint {
   return getInt64(bytes, at + PRODUCER_ID_AT);
 }

@@ -1,8 +1,10 @@
 /**
- * The records inside a batch of magic 2, one by one: for tools, internal topics and tests. The produce and fetch paths never come here.
+ * Decodes and encodes the individual records in a batch of magic 2, for tools, internal topics and tests. The Produce and Fetch paths do
+ * not use it.
  *
- * Record: length varint, attributes int8, timestampDelta varlong, offsetDelta varint, key and value as varint length (-1 for null) and
- * bytes, then a varint count of headers: key as varint length and UTF-8, value as varint length (-1 for null) and bytes.
+ * A record has a varint length, int8 attributes, a varlong timestampDelta and a varint offsetDelta. Its key and its value follow, each as a
+ * varint length (-1 for null) and bytes. Then comes a varint count of headers. Each header has a UTF-8 key and a nullable value, in the
+ * same encoding.
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { tryDecodeUtf8 } from "../base/text/text-file.ts";
@@ -37,7 +39,7 @@ export interface RecordHeader {
 
 export interface DecodedRecord {
   readonly offset: bigint;
-  /** Milliseconds; the batch's append time when it has one. */
+  /** The record's timestamp in milliseconds. In a batch with LogAppendTime, it is the batch's append time. */
   readonly timestamp: bigint;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -51,8 +53,8 @@ const MIN_RECORD_BYTES = 7;
 export type Decompress = (codec: number, payload: Uint8Array) => Uint8Array;
 
 /**
- * Records of the batch that begins at `at`; keys and values are views. DecodeError for anything malformed, and for a compressed batch when
- * no `decompress` is given, and for a record with more than `maxHeaders`.
+ * Yields the records of the batch that begins at `at`. Keys and values are views, not copies. Throws a DecodeError if the batch is
+ * malformed, if it is compressed and no `decompress` is given, or if a record has more than `maxHeaders` headers.
  */
 export function* iterateRecords(
   bytes: Uint8Array,
@@ -108,7 +110,7 @@ export type RecordBody = Pick<DecodedRecord, "key" | "value" | "headers">;
 
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** What follows a record's offset delta, up to the record's `end`. */
+/** Reads a record's key, value and headers. The reader must be just after the offset delta, and `end` is the end of the record. */
 export function readBody(reader: Reader, end: number, maxHeaders: number): RecordBody {
   const key = readVarBytes(reader);
   const value = readVarBytes(reader);
@@ -131,12 +133,12 @@ function readVarBytes(reader: Reader): Uint8Array | null {
 }
 
 export interface RecordInput {
-  /** Milliseconds. */
+  /** The record's timestamp in milliseconds. */
   readonly timestamp: bigint;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers?: readonly RecordHeader[];
-  /** Default: the record's index. */
+  /** The record's offset minus the batch's base offset. The default is the record's index. */
   readonly offsetDelta?: number;
 }
 
@@ -149,9 +151,9 @@ export interface BatchOptions {
   readonly baseSequence?: number;
   readonly transactional?: boolean;
   readonly control?: boolean;
-  /** Milliseconds; sets the timestamp type to LogAppendTime. */
+  /** The append time in milliseconds. If it is set, the batch's timestamp type is LogAppendTime. */
   readonly logAppendTimeMs?: bigint;
-  /** Milliseconds; what compaction keeps in place of the base timestamp. */
+  /** The delete horizon of log compaction in milliseconds. If it is set, it is stored in place of the base timestamp. */
   readonly deleteHorizonMs?: bigint;
   readonly codec?: { readonly id: number; readonly compress: (payload: Uint8Array) => Uint8Array };
 }
@@ -159,7 +161,7 @@ export interface BatchOptions {
 const NO_HEADERS: readonly RecordHeader[] = [];
 const scratch = new ScratchWriter();
 
-/** A whole batch, as Kafka's MemoryRecordsBuilder makes it. At least one record. */
+/** Builds a complete record batch, as Kafka's MemoryRecordsBuilder does. It needs at least one record. */
 export function buildBatch(options: BatchOptions, crc32c: Crc32c): Uint8Array {
   const { records, codec } = options;
   const baseTimestamp = options.deleteHorizonMs ?? records[0]?.timestamp ?? -1n;
@@ -220,7 +222,7 @@ function writeRecord(writer: Writer, record: RecordInput, baseTimestamp: bigint,
   }
 }
 
-/** A signed varint is the unsigned one of its zigzag form. */
+/** Returns the encoded size of a signed varint, which is that of the unsigned varint of its zigzag form. */
 function varintSize(value: number): number {
   return uvarintSize(((value << 1) ^ (value >> 31)) >>> 0);
 }
@@ -231,7 +233,7 @@ function varlongSize(value: bigint): number {
   return sizeBytes;
 }
 
-/** Undefined stands for null. */
+/** Returns the encoded size of `length` bytes with their varint length. An undefined length stands for null. */
 function varBytesSize(length: number | undefined): number {
   return length === undefined ? 1 : varintSize(length) + length;
 }

@@ -1,5 +1,6 @@
 /**
- * A request of Confluent's REST API for schema registries, and its response. HTTP, Kafka's protocol and the peer network all carry these.
+ * The types for a request to Confluent's Schema Registry REST API, and for its response. Weir carries them over HTTP, over Kafka's
+ * protocol, and between brokers.
  */
 import { ownCall, type TagCodec } from "./own-tags.ts";
 
@@ -14,26 +15,29 @@ export type Level = (typeof LEVELS)[number];
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 export type Mode = (typeof MODES)[number];
 
-/** The scope whose settings apply to all contexts. */
+/** The special subject name whose settings apply to all contexts of the registry. */
 export const GLOBAL_SCOPE = ":.__GLOBAL:";
 
 export interface RegistryRequest {
   readonly method: string;
   /** The path below the registry's root and the query, both percent-encoded: "/subjects/a%2Fb/versions?normalize=true". */
   readonly target: string;
-  /** JSON, or empty. */
+  /** The request body, which is JSON or empty. */
   readonly body: Uint8Array;
-  /** Set by the broker for `weir` and the console. A member of the tenant `shop` then means its topic `orders` by `shop.orders-value`. */
+  /**
+   * Whether subjects may be named with their tenant's prefix. The broker sets it for the `weir` command and the console. For a member of
+   * the tenant `shop`, `shop.orders-value` then means the subject of its topic `orders`.
+   */
   readonly hasStoredNames?: boolean;
 }
 
 export interface RegistryAnswer {
   readonly status: number;
-  /** JSON, or the bare text of a schema. With a status from 400 on, it has `error_code` and `message`. */
+  /** The response body, which is JSON or the bare text of a schema. With a status of 400 or more, it has `error_code` and `message`. */
   readonly body: Uint8Array;
 }
 
-/** Confluent's numbers. The first three digits are the HTTP status. */
+/** The error codes of Confluent's Schema Registry. The first three digits are the HTTP status. */
 export const RegistryErrorCodes = {
   BAD_REQUEST: 400,
   FORBIDDEN: 40301,
@@ -73,7 +77,9 @@ export function answerError(errorCode: number, message: string, more?: object): 
 const REQUEST_LINE = /^([A-Z]{1,10}) (\/[!-~]*)$/;
 const STATUS_BYTES = 3;
 
-/** "METHOD TARGET", a line feed and the body. Other bytes give an empty method. */
+/**
+ * Encodes a registry request as "METHOD TARGET", a line feed and the body. Malformed bytes are decoded as a request with an empty method.
+ */
 const REQUEST_CODEC: TagCodec<RegistryRequest> = {
   encode: ({ method, target, body }) => Buffer.concat([Buffer.from(`${method} ${target}\n`), body]),
   decode(data) {
@@ -83,7 +89,7 @@ const REQUEST_CODEC: TagCodec<RegistryRequest> = {
   },
 };
 
-/** The status as three digits, and the body. */
+/** Encodes a registry response as its HTTP status in three digits, followed by the body. */
 const ANSWER_CODEC: TagCodec<RegistryAnswer> = {
   encode: ({ status, body }) => Buffer.concat([Buffer.from(String(status)), body]),
   decode: (data) => ({ status: Number(Buffer.from(data.subarray(0, STATUS_BYTES)).toString()), body: data.subarray(STATUS_BYTES) }),

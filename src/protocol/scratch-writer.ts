@@ -18,7 +18,10 @@ export class ScratchWriter {
     return writer;
   }
 
-  /** True: the writer will be reused, so its bytes must be copied before the next `take`. False: it stays with the caller. */
+  /**
+   * Offers a writer for reuse. If it returns true, the writer's bytes must be copied before the next `take`. If it returns false, the
+   * writer has grown too large and stays with the caller.
+   */
   giveBack(writer: Writer): boolean {
     if (writer.capacityBytes > this.#keptBytes) return false;
     this.#spare = writer;

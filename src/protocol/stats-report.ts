@@ -6,13 +6,19 @@ import { json, ownCall } from "./own-tags.ts";
 
 const REQUEST_BYTES_MAX = 256 * 1024;
 
-/** The length of one step of the history. Step N begins at wall time N times this, so the steps of all brokers can be added. */
+/**
+ * The length of one step (time interval) of the stats history. Step N begins at the wall time N * STEP_MS, so the steps of all brokers can
+ * be added.
+ */
 export const STEP_MS = 10_000;
 /** The number of steps in an hour. */
 export const HISTORY_STEPS = 360;
 export const DAY_STEPS = 24 * HISTORY_STEPS;
 
-/** A range of steps that ends before `endStep`. The client chooses it, so that all brokers divide their history into the same cells. */
+/**
+ * The time range of a history: `steps` steps that end before `endStep`. The client chooses it, so that all brokers divide their history
+ * into the same intervals (cells).
+ */
 export interface HistorySpan {
   readonly endStep: number;
   readonly steps: number;
@@ -21,19 +27,19 @@ export interface HistorySpan {
 export interface StatsRequest {
   /** The topics whose rows are requested. */
   readonly topics?: "all" | "busiest" | readonly string[] | undefined;
-  /** Also requests the survey, which every broker knows from the metadata log. Only one broker is asked for it. */
+  /** Also requests the cluster-wide totals (`survey`). Every broker knows them from the metadata log, so only one broker is asked. */
   readonly isSurveyed?: boolean | undefined;
   readonly hasMoves?: boolean | undefined;
   /** Also requests the summaries of `topics`. */
   readonly hasSummaries?: boolean | undefined;
   /** Requests the history of a topic, or with null that of all topics that the client may describe. */
   readonly history?: string | null | undefined;
-  /** Asks only for the past lag of this group. It needs `span`. */
+  /** Requests only the lag history of this consumer group. It needs `span`. */
   readonly group?: string | undefined;
   readonly span?: HistorySpan | undefined;
 }
 
-/** Produced bytes, produced records, fetched bytes and fetched records, each a second. */
+/** Four rates per second: produced bytes, produced records, fetched bytes and fetched records. */
 export type RateFields = readonly number[];
 
 export interface TopicRowFields {
@@ -45,17 +51,17 @@ export interface TopicRowFields {
   readonly tailBytes: number;
 }
 
-/** The partitions of a topic that one broker owns. */
+/** A summary of those partitions of a topic that one broker leads. */
 export interface TopicSummaryFields {
   readonly name: string;
   readonly partitions: number;
   /** The number of offsets in these partitions, without gaps, as decimal text. */
   readonly records: string;
-  /** Null without DESCRIBE_CONFIGS on the topic. */
+  /** The topic's `cleanup.policy`, or null if the user lacks DESCRIBE_CONFIGS on the topic. */
   readonly cleanupPolicy: string | null;
 }
 
-/** Covers the topics that the client may describe. Internal topics are left out. */
+/** Cluster-wide totals over the topics that the client may describe. Internal topics are left out. */
 export interface SurveyFields {
   readonly clusterId: string;
   readonly topics: number;
@@ -68,9 +74,9 @@ export interface SurveyFields {
 
 export interface MoveFields {
   readonly state: "waiting" | "running" | "done";
-  /** Wall time of its end. */
+  /** The wall time at which the partition move ended, or null if it has not ended. */
   readonly atMs: number | null;
-  /** Null: the controller chooses a broker for each partition. */
+  /** The node id of the destination. It is null if the controller chooses a broker for each partition. */
   readonly to: number | null;
   readonly why: string;
   readonly count: number;
@@ -81,7 +87,7 @@ export interface MoveFields {
 
 export interface FailingFields extends NamedPartition {
   readonly count: number;
-  /** Null: the partition cannot be opened. */
+  /** The offset that cannot be read, or null if the partition cannot be opened at all. */
   readonly offset: number | null;
   /** The code of the Trouble. Missing before version 0.5.0. */
   readonly code?: string;
@@ -91,76 +97,96 @@ export interface FailingFields extends NamedPartition {
 
 export interface VitalFields {
   readonly version: string;
-  /** Missing before version 0.2.0. */
+  /** The git commit of the broker's build. Brokers before version 0.2.0 do not send it. */
   readonly commit?: string;
-  /** The reasons of /readyz?strict. Each makes the cluster unhealthy. */
+  /** The problems that /readyz?strict reports. Each makes the cluster unhealthy. */
   readonly problems: readonly string[];
-  /** Missing before version 0.4.0, in which any problem makes a broker unready. */
+  /** Whether the broker is ready. Brokers before version 0.4.0 do not send it, and there any problem means that the broker is not ready. */
   readonly isReady?: boolean;
   readonly warnings: readonly string[];
   /** `problems` and `warnings` with their causes. It is missing before version 0.4.0, so use `readConditions`. */
   readonly conditions?: Conditions;
-  /** Partitions with records from before its start that are not open yet, or are held for damage. Missing before version 0.4.0. */
+  /**
+   * Counts the partitions with records from before the broker's start that are not open yet (`unopened`), or are blocked because of damage
+   * (`held`). Missing before version 0.4.0.
+   */
   readonly recovered?: { readonly unopened: number; readonly held: number };
   readonly connections: number;
   readonly walUsedBytes: number;
   readonly walCapacityBytes: number;
   /** Upper bounds of the latency buckets. One more bucket has no bound. */
   readonly latencyBoundsMs: readonly number[];
-  /** Recent Produce requests in each bucket. */
+  /** The number of recent Produce requests in each latency bucket. */
   readonly latencies: readonly number[];
   readonly moves: readonly MoveFields[];
-  /** Partitions that it leads and cannot open or read, and one of them. Absent: there are none. */
+  /**
+   * The number of partitions that the broker leads but cannot open or read, with the details of one of them. It is absent if there are
+   * none.
+   */
   readonly failing?: FailingFields | undefined;
-  /** Partitions that it leads, and that keep rejecting writes although their logs work. Missing before version 0.5.0. */
+  /**
+   * The number of partitions that the broker leads and that keep rejecting writes although their logs work, with one of them. Missing
+   * before version 0.5.0.
+   */
   readonly rejecting?: (NamedPartition & { readonly count: number; readonly reason: string | null }) | undefined;
-  /** Only with the survey, and only if this broker knows a newer format than the cluster has. */
+  /**
+   * The cluster's format level and the command that raises it. It is sent only with `survey`, and only if this broker knows a newer format.
+   */
   readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }
 
-/** A step, the change in the number of partitions that the broker leads, and how many of those were created in that step. */
+/**
+ * A change of partition leadership within one history step: the step, the change in the number of partitions that the broker leads, and how
+ * many of those were created in that step.
+ */
 export type OwnershipStep = readonly [step: number, gained: number, created: number];
 
 export interface HistoryFields {
   /** The first step that the history covers. */
   readonly firstStep: number;
-  /** The cells with traffic: the first step, the four counts, and perhaps the requests in each latency bucket. */
+  /**
+   * One row for each interval (cell) with traffic. It has the cell's first step, the produced bytes and records, the fetched bytes and
+   * records, and optionally the number of requests in each latency bucket.
+   */
   readonly rows: readonly (readonly number[])[];
-  /** The first step of each cell, and the end of the last. An earlier release sends neither this nor `ownership`. */
+  /** The first step of each interval (cell) of the history, and the end of the last. Earlier releases send neither this nor `ownership`. */
   readonly borders?: readonly number[] | undefined;
   /** The topics' current partition count, the number of those that this broker leads, and the changes that led to it. */
   readonly ownership?: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] } | undefined;
 }
 
-/** The sum of the highest samples of a group's topics, and the longest time among them. */
+/**
+ * A consumer group's lag in one interval of its history. `lag` adds up the highest sample of each of the group's topics. `lagMs` is the
+ * longest lag in time among them.
+ */
 export interface LagCell {
   readonly firstStep: number;
   readonly endStep: number;
   readonly lag: number;
   readonly lagMs: number | null;
-  /** One of the group's topics has no sample. */
+  /** Whether one of the group's topics has no sample in this interval, so that `lag` may be too low. */
   readonly isPartial: boolean;
 }
 
 export interface LagHistoryFields {
   readonly cells: readonly LagCell[];
-  /** When this broker has last deleted a group of that name. */
+  /** The history step in which this broker last deleted a group of that name. */
   readonly deletionStep?: number | undefined;
 }
 
-/** Everything about topics is filtered by the client's permissions before it is added up. */
+/** One broker's live statistics. Topics that the client may not describe are removed before anything is added up. */
 export interface StatsReport {
-  /** Without internal topics. */
+  /** The broker's total produce and fetch rates, without internal topics. */
   readonly rates: RateFields;
   readonly tailBytes: number;
   readonly topics: readonly TopicRowFields[];
-  /** Earlier releases leave it out. */
+  /** The summaries of the requested topics. Earlier releases leave them out. */
   readonly summaries?: readonly TopicSummaryFields[] | undefined;
   readonly survey?: SurveyFields | undefined;
-  /** Only with DESCRIBE on the cluster. */
+  /** The broker's health. It is sent only if the client has DESCRIBE on the cluster. */
   readonly vitals?: VitalFields | undefined;
   readonly history?: HistoryFields | undefined;
-  /** Only with DESCRIBE on the group. */
+  /** The requested group's lag history. It is sent only if the client has DESCRIBE on the group. */
   readonly lagHistory?: LagHistoryFields | undefined;
 }
 

@@ -10,7 +10,10 @@ export const ONLY_TRANSACTION = ownField<{ readonly producerId: number; readonly
   checked(({ producerId, startTimestampMs }) => ({ producerId: Number(producerId), startTimestampMs: Number(startTimestampMs) })),
 );
 
-/** In WriteTxnMarkers: a marker ends only the transaction that began at this offset. Otherwise the answer is INVALID_PRODUCER_EPOCH. */
+/**
+ * A tagged field of WriteTxnMarkers. The marker then ends only a transaction that began at this offset. Otherwise the response is
+ * INVALID_PRODUCER_EPOCH.
+ */
 export const ONLY_FIRST_OFFSET = ownField<{ readonly firstOffset: number }>(
   10_146,
   checked(({ firstOffset }) => ({ firstOffset: Number(firstOffset) })),
@@ -22,7 +25,10 @@ export interface TransactionPlace {
   readonly firstOffset: number;
 }
 
-/** "deleted": its records are gone, and with them the outcome. "not-owner": the broker does not serve the partition now. */
+/**
+ * How a transaction has ended. "deleted" means that its records are gone, so the outcome is unknown. "not-owner" means that the broker does
+ * not lead the partition now.
+ */
 export type TransactionOutcome = "open" | "aborted" | "committed" | "deleted" | "not-owner";
 
 /** Asks the partition's leader for the outcome of a transaction that is known to have begun at that offset. */

@@ -1,8 +1,8 @@
 /**
- * Writes Kafka's wire types. Small things go into one growing buffer; records that the response only refers to (a ByteSource, or a large
- * private Uint8Array) stay external pieces, so that `finish` gives the exact size before any of them is resolved.
+ * Writes Kafka's wire types. Small values go into one growing buffer. Record batches (a ByteSource, or a large Uint8Array) are not copied,
+ * and become separate pieces of the output. So `finish` knows the exact size before any ByteSource is read.
  *
- * Invariant: a Uint8Array kept as a piece must not change until the response is sent.
+ * Invariant: a Uint8Array that is kept as a piece must not change until the response is sent.
  */
 
 import type { ByteSource } from "../base/byte-source.ts";
@@ -13,7 +13,7 @@ import { type LazyList, RepeatedList } from "./lists/lazy-list.ts";
 import { MAX_STRING_BYTES } from "./reader.ts";
 import { toShortName } from "./tenants/name-prefix.ts";
 
-/** What a connection sends, in order. */
+/** One part of an encoded message. A connection sends the parts in order. */
 export type OutputPiece = Uint8Array | ByteSource;
 
 export interface Output {
@@ -26,13 +26,19 @@ export interface Output {
 export interface WrittenError {
   readonly code: number;
   readonly part: object;
-  /** In a response with deferred lists: its parts from the outside in. The last one is `part`, or has it in its arrays. */
+  /**
+   * For a response with deferred lists, these are the structs that enclose the error, from the outside in. The last one is `part`, or has
+   * it in one of its arrays.
+   */
   readonly within?: readonly object[];
   /** The number of further parts that have this code, and are not listed. */
   readonly repeats?: number;
 }
 
-/** A list of structs that was left out, with its length, at the position `at`. `lists/write-lists.ts` writes it. */
+/**
+ * A list of structs that the codec has not written yet. The list and its length belong at the position `at`. `lists/write-lists.ts` writes
+ * them later.
+ */
 export interface DeferredList {
   readonly at: number;
   /** The struct that has the list as a field. */
@@ -53,13 +59,13 @@ export class Writer {
   #buffer: Buffer;
   #view: DataView;
   #pos = 0;
-  /** Positions in the buffer at which external pieces go. */
+  /** The record batches that are sent without a copy, each with the position in the buffer at which it belongs. */
   #cuts: { readonly at: number; readonly piece: OutputPiece; readonly sizeBytes: number }[] | undefined;
   #externalBytes = 0;
   #framed = false;
   /** A tenant's prefix. The codecs of responses remove it from the names of topics, groups, transactions and users. */
   namePrefix = "";
-  /** The errors of the response that was written. Undefined: it has none. */
+  /** The error codes that were written into the response, or undefined if it has none. */
   errors: WrittenError[] | undefined;
   /**
    * The number of array entries that may still be written directly. A longer array is deferred. A caller that lowers it must check
@@ -68,7 +74,7 @@ export class Writer {
   entriesLeft = ALL_ENTRIES;
   deferred: DeferredList[] | undefined;
 
-  /** `initial`: the size to begin with, or memory to write into. The output then refers to that memory. */
+  /** `initial` is the initial size of the buffer, or an existing buffer to write into. The output then refers to that buffer's memory. */
   constructor(initial: number | Buffer = 256) {
     this.#buffer = typeof initial === "number" ? Buffer.allocUnsafe(initial) : initial;
     this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
@@ -86,7 +92,7 @@ export class Writer {
     this.writeInt32(0);
   }
 
-  /** The writer must not be used after it. */
+  /** Fills in the frame length, and returns the output without a copy. The writer must not be used afterwards. */
   finish(): Output {
     this.#fillFrameLength();
     return this.#cut(false);
@@ -127,7 +133,7 @@ export class Writer {
     return bytes;
   }
 
-  /** The writer must have no external pieces. */
+  /** Inserts bytes at the position `at`, and moves the later bytes back. The writer must have no external pieces. */
   insert(at: number, bytes: Uint8Array): void {
     const end = this.#room(bytes.length);
     this.#buffer.copyWithin(at + bytes.length, at, end);
@@ -161,7 +167,7 @@ export class Writer {
     return { pieces, sizeBytes };
   }
 
-  /** Everything in one private array; for record values, tools and tests. EncodeError when a ByteSource is not in memory. */
+  /** Returns the whole output as one array, for record values, tools and tests. Throws an EncodeError if a ByteSource is not in memory. */
   toBytes(): Uint8Array {
     const { pieces, sizeBytes } = this.finish();
     if (pieces.length === 1 && pieces[0] instanceof Uint8Array) return pieces[0];
@@ -237,13 +243,13 @@ export class Writer {
     this.#view.setFloat64(at, value);
   }
 
-  /** 22 characters of base64url. */
+  /** Writes a uuid, which is given as 22 characters of base64url. */
   writeUuid(value: string): void {
     const at = this.#room(16);
     if (!writeUuidBytes(this.#buffer, at, value)) throw new EncodeError(`not a uuid: ${value}`);
   }
 
-  /** 0 <= value < 2^32. */
+  /** Writes an unsigned varint. `value` must be at least 0 and below 2^32. */
   writeUvarint(value: number): void {
     let rest = value >>> 0;
     let at = this.#room(uvarintSize(rest));
@@ -377,7 +383,10 @@ export class Writer {
     else this.writeArrayLength(length);
   }
 
-  /** Whether the codec writes this list itself. Otherwise it calls `deferList`. */
+  /**
+   * Returns whether the codec may write this list at once, which is true for an array within `entriesLeft`. Otherwise the codec must call
+   * `deferList`.
+   */
   admitsList(entries: unknown): boolean {
     if (!Array.isArray(entries) || entries.length > this.entriesLeft) return false;
     this.entriesLeft -= entries.length;
@@ -407,7 +416,7 @@ export class Writer {
     }
   }
 
-  /** Begins a known tagged field; its data follows, then `endTag` with what this returned. */
+  /** Begins a known tagged field. The caller then writes the field's data, and calls `endTag` with the returned position. */
   beginTag(tag: number): number {
     this.writeUvarint(tag);
     return this.#pos;
@@ -428,7 +437,10 @@ export class Writer {
     this.#pos = dataStart + prefix + length;
   }
 
-  /** Unknown tagged fields from index `from` on whose tags lie below `belowTag`. Returns the index of the next one. */
+  /**
+   * Writes the unknown tagged fields from index `from` on whose tags are below `belowTag`. Returns the index of the first one that it has
+   * not written.
+   */
   writeUnknownTags(fields: readonly UnknownTaggedField[], from: number, belowTag: number): number {
     let i = from;
     for (; i < fields.length; i++) {
@@ -443,7 +455,7 @@ export class Writer {
     return i;
   }
 
-  /** The whole section of a struct that has no known tagged field. */
+  /** Writes the whole tagged-field section of a struct that has no known tagged field. */
   writeTagSection(fields: readonly UnknownTaggedField[] | undefined): void {
     if (fields === undefined) {
       this.writeInt8(0);

@@ -17,7 +17,7 @@ export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fal
 
 export interface Condition {
   readonly text: string;
-  /** Undefined if no program depends on the cause. */
+  /** The machine-readable cause. It is undefined for a condition that no program needs to recognize. */
   readonly cause?: ConditionCause | undefined;
 }
 

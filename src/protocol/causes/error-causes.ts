@@ -1,31 +1,40 @@
 /** The machine-readable cause of an error, beyond what its error code says. The error's message is only for people. */
 import { checked, ownField } from "../own-tags.ts";
 
-/** A later release may send other kinds. */
+/** The causes of errors. A later release may send other kinds, so readers must expect them. */
 export type ErrorCause =
   /** The login was correct, but its tenant is closed or deleted. */
   | { readonly kind: "tenant-closed" }
-  /** The login was correct, but its tenant may have no more connections. */
+  /** The login was correct, but its tenant has reached its limit of connections. */
   | { readonly kind: "tenant-connections" }
   /** A tenant's administrator has named a user or a resource outside the tenant. The message has the rule. */
   | { readonly kind: "tenant-rule" }
-  /** In ApiVersions, without an error: the broker will close the connection at a request for leaders or coordinators. */
+  /**
+   * The broker is cut off from the cluster, and will close the connection at a request for leaders or coordinators. This cause comes in an
+   * ApiVersions response without an error.
+   */
   | { readonly kind: "cut-off" }
   /** Share groups are not served because of the cluster format. The message has the remedy. */
   | { readonly kind: "format-too-old" }
   /** A record for a compacted topic has no key. */
   | { readonly kind: "key-missing" }
-  /** A record names no schema that its topic accepts. `detail` is a sentence that quotes nothing from a value. */
+  /** A record has no schema id that its topic accepts. `detail` is a sentence that quotes nothing from the record's value. */
   | { readonly kind: "schema-rejected"; readonly detail: string }
-  /** A value does not match its schema. Null: it has no schema id, and was checked against the latest JSON Schema. */
+  /**
+   * A record's value does not match its schema. `schemaId` is null if the value has no schema id, and was checked against the latest JSON
+   * Schema.
+   */
   | { readonly kind: "value-mismatch"; readonly schemaId: number | string | null }
-  /** NOT_ENOUGH_REPLICAS stands for this error of a transaction, so that producers retry. */
+  /**
+   * A transaction could not be verified because of the error `underlying`. The response has NOT_ENOUGH_REPLICAS instead, so that producers
+   * retry.
+   */
   | { readonly kind: "transaction-unverified"; readonly underlying: string };
 
 /** The client software name that Weir's own client sends in ApiVersions. */
 export const OWN_CLIENT_SOFTWARE = "weir";
 
-/** A tagged field beside an error code, sent only to Weir's own client. Earlier releases ignore it. */
+/** A tagged field that carries the cause of an error code. It is sent only to Weir's own client. Earlier releases ignore it. */
 export const ERROR_CAUSE = ownField(
   10_220,
   checked((fields) => fields as ErrorCause),

@@ -1,8 +1,9 @@
 /**
- * Finds the causes in the texts of release 0.3.0 and earlier, which send no causes. No other file depends on the wording of Weir's
- * messages.
+ * Derives machine-readable causes from the messages of release 0.3.0 and earlier, which send only text. No other file depends on the
+ * wording of Weir's messages.
  *
- * These patterns are frozen, like the releases. A message that is reworded today needs no change here, because its cause travels with it.
+ * These patterns never change, because those releases do not. Rewording a message today needs no change here, because current brokers send
+ * the cause with it.
  */
 
 import type { VitalFields } from "../stats-report.ts";
@@ -27,7 +28,7 @@ export function tryReadOldCause(errorMessage: string | null | undefined): ErrorC
   const detail = /^Record \d+ of the batch is invalid\. (.*)$/s.exec(message)?.[1];
   if (detail !== undefined) return readOldRecordFault(detail);
   if (message.includes("weir.format")) return { kind: "format-too-old" };
-  // The last two are also the words of Apache Kafka.
+  // The remaining two patterns also match the messages of Apache Kafka.
   if (message.includes("Compacted topic cannot accept message without key")) return { kind: "key-missing" };
   const underlying = /Underlying error: ([A-Z_]+)$/.exec(message)?.[1];
   return underlying === undefined ? undefined : { kind: "transaction-unverified", underlying };

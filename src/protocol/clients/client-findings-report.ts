@@ -1,8 +1,9 @@
 /**
- * What one broker has seen of producers and connections that get no error. `client/admin/findings/client-findings.ts` judges it.
+ * One broker's observations of clients that have a problem but get no error: they only ask for metadata, write expired timestamps, or write
+ * nearly everything to one partition. `client/admin/findings/client-findings.ts` evaluates them.
  *
- * One broker cannot tell whether a client or a topic is busy at another. So there are up to three steps. Each broker names its candidates,
- * then all say what they know about those, and then the keys of the confirmed topics are sampled.
+ * One broker cannot tell whether a client or a topic is busy at another. So there are up to three rounds of requests. Each broker names its
+ * candidates, then all brokers say what they know about those, and then the keys of the confirmed topics are sampled.
  */
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { ApplicationName } from "./clients-report.ts";
@@ -12,17 +13,17 @@ export const CLIENT_FINDINGS_MAX = 50;
 /** Records are counted in periods of this length. WRITE_PERIODS complete periods are evaluated. */
 export const WRITE_PERIOD_MS = 20_000;
 export const WRITE_PERIODS = 4;
-/** The fraction of a topic's records in one partition from which the topic counts as uneven. */
+/** A topic counts as unevenly written if one partition gets at least this fraction of its records. */
 export const UNEVEN_SHARE = 0.9;
 
 /** An application that keeps asking for metadata, and does nothing else at this broker. */
 export interface MetadataOnlyFields {
   readonly application: ApplicationName;
   readonly listeners: readonly string[];
-  /** "host:port" of the first few brokers in its last response. */
+  /** The "host:port" of the first few brokers in the last Metadata response that the application received. */
   readonly givenAddresses: readonly string[];
   readonly requests: number;
-  /** The time since the first of these requests. */
+  /** The time since the first of the application's Metadata requests. */
   readonly forMs: number;
 }
 
@@ -31,15 +32,15 @@ export interface OldTimestampFields {
   readonly application: ApplicationName | null;
   readonly topic: string;
   readonly records: number;
-  /** The maximum timestamp of the last expired batch. */
+  /** The maximum timestamp of the last batch that was already older than the topic's retention when it arrived. */
   readonly timestamp: number;
   readonly isLikeSeconds: boolean;
   readonly retentionMs: number;
-  /** The time since that batch arrived. */
+  /** The time since the last batch with an expired timestamp arrived. */
   readonly agoMs: number;
 }
 
-/** The records that clients have sent to this broker in one period. */
+/** The number of records that clients have produced to one topic at this broker in one period. */
 export interface WritePeriodFields {
   readonly records: number;
   /** The partition with the majority of the records, if there is one. Otherwise it is any partition, or -1. */
@@ -53,7 +54,7 @@ export interface TopicWritesFields {
   readonly partitionCount: number;
   /** The current period, and then `WRITE_PERIODS` whole ones, the latest first. */
   readonly periods: readonly WritePeriodFields[];
-  /** The bytes since one partition began to get nearly all records. */
+  /** The bytes that were produced to the topic since one partition began to get nearly all its records. */
   readonly unevenBytes: number;
 }
 
@@ -72,30 +73,33 @@ export interface PartitionName {
 
 export interface PartitionWritersFields extends PartitionName {
   readonly writers: readonly ApplicationName[];
-  /** Null: this broker is not the leader, or cannot read the records now. */
+  /** Statistics of the partition's latest keys. It is null if this broker is not the leader, or cannot read the records now. */
   readonly keys: KeySample | null;
 }
 
-/** Each field is one question. */
+/** A request for a broker's observations of clients. Each field that is set asks for other fields of `ClientFindingsAnswer`. */
 export interface ClientFindingsRequest {
-  /** Asks for `metadataOnly`, `oldTimestamps` and `uneven`. With `topic`, only for what is about that topic. */
+  /** Asks for the broker's candidates: `metadataOnly`, `oldTimestamps` and `uneven` in the response. `topic` limits them to one topic. */
   readonly candidates?: { readonly topic?: string | undefined } | undefined;
-  /** Asks for `isWorking`. */
+  /** Asks whether these applications do more than request metadata (`isWorking` in the response). */
   readonly applications?: readonly ApplicationName[] | undefined;
-  /** Asks for `writes`. */
+  /** Asks for the recent record counts of these topics (`writes` in the response). */
   readonly topics?: readonly string[] | undefined;
-  /** Asks for `partitions`. */
+  /** Asks for the writers and the key statistics of these partitions (`partitions` in the response). */
   readonly partitions?: readonly PartitionName[] | undefined;
 }
 
 export interface ClientFindingsAnswer {
   readonly metadataOnly: readonly MetadataOnlyFields[];
   readonly oldTimestamps: readonly OldTimestampFields[];
-  /** The topics that look uneven from this broker's counts. */
+  /** The topics in which, by this broker's counts, one partition gets nearly all records. */
   readonly uneven: readonly string[];
   /** For each application of the request, whether it does more here than ask for metadata. */
   readonly isWorking: readonly boolean[];
-  /** A topic is left out if this broker's counts of it are incomplete, or must not be judged now. */
+  /**
+   * The recent record counts of the requested topics. A topic is left out if this broker's counts are incomplete, or must not be judged
+   * now.
+   */
   readonly writes: readonly TopicWritesFields[];
   readonly partitions: readonly PartitionWritersFields[];
 }

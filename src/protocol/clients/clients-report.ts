@@ -19,57 +19,72 @@ export interface ClientTopicFields {
   /** Bytes per second, as in `ClientRates`. A rate is null if the application has not produced or not fetched. */
   readonly producedBytes: number | null;
   readonly fetchedBytes: number | null;
-  /** Wall time. */
+  /** The wall time at which the application last used the topic. */
   readonly lastMs: number;
 }
 
-/** Errors with the same API, error and resource. The reason is that of a recent one. */
+/** An application's errors that have the same API, error code and resource. `reason` comes from a recent one of them. */
 export interface ClientErrorFields {
-  /** "Produce". Null: the connection failed outside a request, for example in the TLS handshake. */
+  /** The API's name, such as "Produce". It is null if the connection failed outside a request, for example in the TLS handshake. */
   readonly api: string | null;
-  /** Kafka's name, such as "MESSAGE_TOO_LARGE". Otherwise "TLS_HANDSHAKE_FAILED", "CONNECTION_CLOSED" or "THROTTLED". */
+  /** Kafka's name of the error code, such as "MESSAGE_TOO_LARGE", or one of "TLS_HANDSHAKE_FAILED", "CONNECTION_CLOSED" and "THROTTLED". */
   readonly error: string;
-  /** These three are stored names, with the prefix of a tenant. */
+  /** The topic, the group and the transactional id that the error concerns. The names include the prefix of a tenant. */
   readonly topic: string | null;
   readonly group: string | null;
   readonly transactionalId: string | null;
-  /** "a batch of 2.1 MB is above `max.message.bytes` of orders, 1 MB". Settings and commands stand between backticks. */
+  /**
+   * An explanation for people, such as "a batch of 2.1 MB is above `max.message.bytes` of orders, 1 MB". Settings and commands are in
+   * backticks.
+   */
   readonly reason: string;
-  /** What to change. Null: the broker cannot know. */
+  /** What the user should change, or null if the broker cannot know. */
   readonly remedy: string | null;
-  /** The producer's epoch, if this broker has not seen why it is invalid. The coordinator's `aborts` may have the cause. */
+  /**
+   * The producer's epoch, if this broker does not know why it was rejected. The transaction coordinator's `ClientsReport.aborts` may have
+   * the cause.
+   */
   readonly unexplainedEpoch?: number | undefined;
-  /** True: the error belongs to normal work, and clients handle it. An example is NOT_LEADER_OR_FOLLOWER during a move. */
+  /** Whether the error is part of normal operation, and clients handle it. An example is NOT_LEADER_OR_FOLLOWER during a partition move. */
   readonly isRoutine: boolean;
   readonly count: number;
   /** Wall times. */
   readonly firstMs: number;
   readonly lastMs: number;
-  /** The count in each step of `base/rates/trend.ts`. Present if trends were asked for, and the error is not routine. */
+  /**
+   * The number of these errors in each 30 s of the last hour (`base/rates/trend.ts`). Present if trends were requested, and the error is
+   * not routine.
+   */
   readonly steps?: readonly number[] | undefined;
 }
 
 export const TREND_NAMES = ["connections", "newProducers", "producedBytes", "fetchedBytes", "requests", "throttledShare"] as const;
 
-/** The steps of `base/rates/trend.ts`. They have the most open connections, the count of new producers, and the means of the others. */
+/**
+ * An application's time series, with a value for each 30 s of the last hour (`base/rates/trend.ts`). `connections` is the peak,
+ * `newProducers` is a count, and the others are means.
+ */
 export type ClientTrendFields = Readonly<Record<(typeof TREND_NAMES)[number], readonly number[]>>;
 
 /** A client setting that is expensive for the application or the cluster. */
 export interface ClientHintFields {
-  /** A fixed name, such as "connection-per-record". Brokers that see the same habit give the same name. */
+  /** A fixed name, such as "connection-per-record". All brokers that see the same client behaviour use the same name. */
   readonly name: string;
   /** What the broker has measured, and what to change. Settings stand between backticks. */
   readonly text: string;
 }
 
 export interface ApplicationFields {
-  /** "User:alice". Null: the client has not authenticated. After a wrong password it is the user that was tried, if that user exists. */
+  /**
+   * The principal, such as "User:alice", or null if the client has not authenticated. After a wrong password it is the user that was tried,
+   * if that user exists.
+   */
   readonly principal: string | null;
-  /** Null: no request has named one, as after a failed TLS handshake. Such clients are listed by address. */
+  /** The client id, or null if no request has named one, as after a failed TLS handshake. Such clients are listed by address. */
   readonly clientId: string | null;
-  /** From ApiVersions, such as "librdkafka 2.3.0". Each of these lists has the latest few values. */
+  /** The client libraries from ApiVersions, such as "librdkafka 2.3.0". This list and the next three have only the latest few values. */
   readonly software: readonly string[];
-  /** Hosts, without ports. */
+  /** The hosts from which the application has connected, without ports. */
   readonly addresses: readonly string[];
   readonly listeners: readonly string[];
   readonly zones: readonly string[];
@@ -82,23 +97,29 @@ export interface ApplicationFields {
   /** The share of the last minute for which its connections were throttled, from 0 to 1. An error "THROTTLED" says why. */
   readonly throttledShare: number;
   readonly topics: readonly ClientTopicFields[];
-  /** The latest first. */
+  /** The application's errors, the latest first. */
   readonly errors: readonly ClientErrorFields[];
   readonly hints: readonly ClientHintFields[];
-  /** The groups that it has joined or committed for in the last hour, by their stored names. Earlier releases leave it out. */
+  /**
+   * The consumer groups that the application has joined or committed offsets for in the last hour. The names include a tenant's prefix.
+   * Earlier releases leave it out.
+   */
   readonly groups?: readonly string[] | undefined;
-  /** The same for transactional ids. */
+  /** The transactional ids that the application has used in the last hour. Earlier releases leave it out. */
   readonly transactionalIds?: readonly string[] | undefined;
   /**
-   * Present only while the application has done nothing but ask for metadata. These are "host:port" of the first five brokers in its last
-   * Metadata response. It may be idle, be a monitoring tool, or be unable to connect to them. Empty: it has not asked yet.
+   * The "host:port" of the first five brokers in the application's last Metadata response. It is present only while the application has
+   * done nothing but ask for metadata. Such an application may be idle, be a monitoring tool, or be unable to connect to those brokers. The
+   * list is empty if it has not asked yet.
    */
   readonly givenAddresses?: readonly string[] | undefined;
-  /** The idempotent and transactional producers that it has started in the last hour. Earlier releases leave it out. */
+  /**
+   * The number of idempotent and transactional producers that the application has started in the last hour. Earlier releases leave it out.
+   */
   readonly newProducers?: number | undefined;
-  /** The last topics that were created automatically in the last hour, because it asked for them. Earlier releases leave it out. */
+  /** The latest topics that were auto-created in the last hour because the application asked for them. Earlier releases leave it out. */
   readonly createdTopics?: readonly string[] | undefined;
-  /** Present if all trends were asked for. */
+  /** The application's time series of the last hour. Present if the request has `trends: "all"`. */
   readonly steps?: ClientTrendFields | undefined;
 }
 
@@ -119,35 +140,41 @@ export interface ClientsRequest {
   /** Only the applications that have used one of these groups or transactional ids. Earlier releases ignore both. */
   readonly groups?: readonly string[] | undefined;
   readonly transactionalIds?: readonly string[] | undefined;
-  /** From `toApplicationId`. */
+  /** Only the application with this id, which comes from `toApplicationId`. */
   readonly id?: string | undefined;
   /** Only the applications with one of these ids. Earlier releases ignore it. */
   readonly ids?: readonly string[] | undefined;
-  /** Asks for the trends of the errors, or also for those of the other numbers. Earlier releases ignore it. */
+  /** Asks for time series of the last hour: only those of errors, or also those of connections and rates. Earlier releases ignore it. */
   readonly trends?: "errors" | "all" | undefined;
   /** Only the applications that have a problem at this broker. */
   readonly isFailing?: boolean | undefined;
 }
 
-/** A transaction that its coordinator has aborted without the producer. It explains the errors of that epoch at all brokers. */
+/**
+ * A transaction that its coordinator has aborted without a request from the producer. It explains the errors that this producer epoch gets
+ * at all brokers.
+ */
 export interface AbortFields extends Pick<ClientErrorFields, "reason" | "remedy"> {
   readonly transactionalId: string;
   readonly producerEpoch: number;
 }
 
 export interface ClientsReport {
-  /** The forced aborts of the last hour, most recent first. No filter applies to them. Earlier releases leave them out. */
+  /**
+   * The transactions that this coordinator has aborted by itself in the last hour, most recent first. The request's filters do not apply to
+   * them. Earlier releases leave them out.
+   */
   readonly aborts?: readonly AbortFields[] | undefined;
   readonly applications: readonly ApplicationFields[];
-  /** Applications that the broker has forgotten in the last hour, because it had too many. */
+  /** The number of applications that the broker has forgotten in the last hour, because it had too many. */
   readonly forgottenCount: number;
 }
 
 /** The part of a report that one user has asked for, and may see. */
 export interface ClientsAnswer extends ClientsReport {
-  /** Applications that did not fit into the response. Those with problems are left out last. */
+  /** The number of applications that did not fit into the response. Those with problems are left out last. */
   readonly omittedCount: number;
-  /** The user may see only some applications. Earlier releases leave it out. */
+  /** True if the user may see only some applications. Earlier releases leave it out. */
   readonly isRestricted?: true | undefined;
 }
 
@@ -198,7 +225,10 @@ export function toIdFilter({ ids }: ClientsRequest): (application: ApplicationNa
 
 type UsedNameFields = Pick<ApplicationFields, "groups" | "transactionalIds">;
 
-/** Tests whether an application has used one of the request's groups or transactional ids. Undefined: the request has neither list. */
+/**
+ * Returns a test of whether an application has used one of the request's groups or transactional ids. Returns undefined if the request has
+ * neither list.
+ */
 export function toNameFilter(request: ClientsRequest): ((application: UsedNameFields) => boolean) | undefined {
   if (request.groups === undefined && request.transactionalIds === undefined) return undefined;
   const toStart = (name: string): string => name.slice(0, MAX_NAME_CHARS);

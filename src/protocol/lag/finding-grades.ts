@@ -39,12 +39,18 @@ export function gradeHistoryFinding(finding: HistoryFindingFields): Grade {
   return toGrade("group-rebalancing", isHarm);
 }
 
-/** A transaction that its coordinator knows is within the timeout that its producer has asked for. */
+/**
+ * Grades an open transaction. Only a hanging one is a warning, because a transaction that its coordinator knows is still within its
+ * producer's timeout.
+ */
 export function gradeTransaction({ state }: OpenTransactionFields): Grade {
   return state === "hanging" ? toGrade("transaction-hanging", true) : toGrade("transaction-old", false);
 }
 
-/** Members that time out explain why their group's offsets stand still. So the record at which they stand is not reported as well. */
+/**
+ * Removes the "stuck" and "rebalancing" findings of groups that already have a warning about their rebalances. That warning explains why
+ * their offsets do not advance.
+ */
 export function dropExplained(ofOffsets: readonly GroupFindingFields[], ofHistory: readonly HistoryFindingFields[]): GroupFindingFields[] {
   const warned = ofHistory.filter((each) => each.kind === "rebalances" && gradeHistoryFinding(each).severity === "warning");
   const explained = new Set(warned.map(({ group }) => group));

@@ -9,7 +9,7 @@ export interface GapsRequest {
 }
 
 export interface GapsReport {
-  /** Only partitions with gaps. */
+  /** The offset gaps of each requested partition. Partitions without gaps are left out. */
   readonly partitions: readonly (readonly [partition: number, gaps: readonly Gap[]])[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * Weir's own request for the history of a group. Brokers of earlier releases do not know it.
+ * Weir's own request for the history of a consumer group, such as its rebalances. Brokers of earlier releases do not know it.
  *
  * Clients choose the member ids, client ids and reasons, so whoever shows one must escape it.
  */
@@ -8,7 +8,7 @@ import { checked, json, ownCall } from "../own-tags.ts";
 export interface GroupMemberFields {
   readonly memberId: string;
   readonly clientId: string;
-  /** Without a port, and without Kafka's leading slash. */
+  /** The member's host, without a port and without Kafka's leading slash. */
   readonly host: string;
 }
 
@@ -18,7 +18,7 @@ export type RebalanceCause =
   | "rejoined"
   | "subscription-changed"
   | "left"
-  /** The member has gone, and has said or shown that `max.poll.interval.ms` has passed. */
+  /** The member has left the group, and its stated reason or its behaviour shows that it has exceeded `max.poll.interval.ms`. */
   | "poll-timeout"
   /** No heartbeat came within the session timeout. */
   | "session-timeout"
@@ -33,7 +33,7 @@ export type RebalanceCause =
 
 export interface RetentionFields {
   readonly retentionMs: number;
-  /** The commit has set it (OffsetCommit v2 to v4). Otherwise it is `offsets.retention.minutes`. */
+  /** Whether the client set the retention in its OffsetCommit request (v2 to v4). Otherwise it is `offsets.retention.minutes`. */
   readonly isSetByClient?: boolean;
 }
 
@@ -49,16 +49,16 @@ export type GroupEventFields = { /** Wall time. */ readonly atMs: number } & (
       readonly reason: string | null;
       /** The number of members after the rebalance, or now if it has not ended. */
       readonly memberCount: number;
-      /** A few other members that timed out during it. */
+      /** A few other members that were removed during the rebalance because they timed out. */
       readonly removed?: readonly { readonly cause: RebalanceCause; readonly member: GroupMemberFields; readonly reason: string | null }[];
     }
   /** `topics` lists a few of the topics whose offsets have expired. */
   | ({ readonly kind: "offsets-expired"; readonly topics: readonly string[]; readonly partitions: number } & RetentionFields)
-  /** The group had no offsets for the topic, and began after `records` that it has not read. */
+  /** The group had no offsets for the topic and began at its end, so it has skipped `records` records. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number }
 );
 
-/** A commit that has set offsets below those that were committed before. The group reads the records between them again. */
+/** An offset commit that has moved a group's offsets backwards. The group reads the records in between again. */
 export interface RewindFields {
   /** Wall time. */
   readonly atMs: number;
@@ -68,7 +68,7 @@ export interface RewindFields {
   readonly from: string;
   readonly to: string;
   readonly partitions: number;
-  /** "other": a client that is no member, such as a tool that resets offsets, or a cluster link. */
+  /** Who committed the offsets. "other" is a client that is not a member, such as a tool that resets offsets, or a cluster link. */
   readonly by: "member" | "transaction" | "other";
   readonly member: GroupMemberFields | null;
 }
@@ -82,23 +82,26 @@ export interface ReplacementFields {
 
 /** The events of one kind in the last hour. */
 export interface RecentFields<Event> {
-  /** The count in each step of `base/rates/trend.ts`. */
+  /** The number of events in each 30 s of the last hour (`base/rates/trend.ts`). */
   readonly steps: readonly number[];
-  /** The last few, the latest first. */
+  /** The last few events, the latest first. */
   readonly latest: readonly Event[];
 }
 
 export interface GroupHistoryFields {
-  /** Wall time. The coordinator may have missed or dropped what happened before. */
+  /** The wall time from which the history is complete. The coordinator may have missed or dropped earlier events. */
   readonly sinceMs: number;
-  /** The latest first. */
+  /** The group's events, the latest first. */
   readonly events: readonly GroupEventFields[];
-  /** Earlier releases leave these two out. They are no `events`, because an earlier command line cannot show an unknown kind. */
+  /**
+   * Offset commits that went backwards, and replaced static members. Earlier releases leave both out. They are not part of `events`,
+   * because an earlier command line cannot show an unknown kind of event.
+   */
   readonly rewinds?: RecentFields<RewindFields> | undefined;
   readonly replacements?: RecentFields<ReplacementFields> | undefined;
 }
 
-/** The group's coordinator answers it, also if the group no longer exists. */
+/** Requests a group's history from its coordinator, which responds even if the group no longer exists. */
 export const GROUP_HISTORY_CALL = ownCall<{ readonly group: string }, GroupHistoryFields>(
   10_148,
   checked(({ group }) => ({ group: typeof group === "string" ? group : "" })),

@@ -22,19 +22,21 @@ export type HistoryFindingFields = { readonly group: string } & (
       readonly cause: RebalanceCause;
       readonly reason: string | null;
       readonly count: number;
-      /** The time since the first occurrence. */
+      /** The time since the first rebalance of this pattern. */
       readonly forMs: number;
-      /** It was the same client id each time. */
+      /** Whether the same client id caused each of the rebalances. */
       readonly isOneClient: boolean;
       /**
-       * What the pattern "expiring" has cost. "removed-alive": a removed member has come back on its connection. "others-waited": other
-       * members had to wait for the end of its session. Earlier releases leave it out.
+       * The harm that the pattern "expiring" has done. With "removed-alive", a removed member was still alive and has come back on its
+       * connection. With "others-waited", the other members had to wait for its session timeout. Earlier releases leave it out.
        */
       readonly harm?: "removed-alive" | "others-waited";
     }
-  /** One rebalance waits for `member`. */
+  /** A rebalance has been waiting for `member` for `forMs`. */
   | { readonly kind: "waiting"; readonly member: GroupMemberFields; readonly forMs: number }
-  /** The group has come back without its offsets. `member` is null if it has only committed. */
+  /**
+   * The group has become active again after its offsets expired. `member` is null if a client has only committed offsets, without joining.
+   */
   | {
       readonly kind: "offsets-expired";
       readonly member: GroupMemberFields | null;

@@ -7,7 +7,10 @@ import type { HistoryFindingFields } from "./history-findings.ts";
 
 /** The age from which an open transaction is reported as a finding. It is the producers' default transaction timeout. */
 export const OLD_TRANSACTION_MS = 60_000;
-/** The least time without progress after which a group is reported. Its own `max.poll.interval.ms` and its habits extend it. */
+/**
+ * The shortest time without progress after which a group is reported as stuck. A longer `max.poll.interval.ms`, or a history of slow
+ * progress, extends it.
+ */
 export const STUCK_MS = 300_000;
 /** The time without a commit after which a group that keeps fetching is reported. Sinks often commit only a few times an hour. */
 export const UNCOMMITTED_MS = 3_600_000;
@@ -20,15 +23,15 @@ export interface PartitionLagFields {
   readonly partition: number;
   /** The committed offset, or the start offset of a share group. */
   readonly offset: number;
-  /** Null in a share group. */
+  /** The wall time of the last offset commit for this partition. It is null in a share group. */
   readonly committedAtMs: number | null;
   /** The time for which the oldest unread record has waited. It is 0 if there is none, and null if it is not known yet. */
   readonly lagMs: number | null;
-  /** The offset of that record, which is neither a transaction marker nor aborted. */
+  /** The offset of the oldest unread record, not counting transaction markers and aborted records. */
   readonly next: number | null;
-  /** The time for which that record has waited although members subscribe to the topic. */
+  /** How long the oldest unread record has waited while members were subscribed to the topic. */
   readonly stuckMs: number;
-  /** Offsets that were deleted before the group had committed them. */
+  /** The number of offsets that were deleted from the partition before the group had committed them. */
   readonly deleted: number;
   /** The offset gaps. Absent if there are none, or if they are not known. */
   readonly gaps?: readonly Gap[];
@@ -36,21 +39,21 @@ export interface PartitionLagFields {
 
 export interface GroupLagFields {
   readonly group: string;
-  /** The maximum over the group's partitions. */
+  /** The age of the group's oldest unread record. It is the maximum of `lagMs` over its partitions. */
   readonly lagMs: number | null;
-  /** The time of the latest commit in any of the group's partitions. */
+  /** The time of the latest offset commit in any of the group's partitions. */
   readonly committedAtMs: number | null;
-  /** Empty unless they were asked for. */
+  /** The lag of each partition. The list is empty unless the request has `hasPartitions`. */
   readonly partitions: readonly PartitionLagFields[];
 }
 
 export interface LagRequest {
-  /** Groups of another coordinator are left out of the answer. */
+  /** The groups whose lag is requested. Those of another coordinator are left out of the response. */
   readonly groups: readonly string[];
   readonly hasPartitions: boolean;
 }
 
-/** One transaction in one partition. */
+/** One open transaction in one partition. */
 export interface OpenTransactionFields {
   readonly topic: string;
   readonly partition: number;
@@ -68,13 +71,13 @@ export interface OpenTransactionFields {
    * - unknown: a coordinator has not answered.
    */
   readonly state: "ongoing" | "ending" | "hanging" | "copied" | "unknown";
-  /** Null without READ on the topic and without DESCRIBE on the transactional id. */
+  /** The transaction's producer. It is null if the user has neither READ on the topic nor DESCRIBE on the transactional id. */
   readonly producer: { readonly id: number; readonly epoch: number; readonly coordinatorEpoch: number } | null;
-  /** Null if it is not known, or without DESCRIBE on it. */
+  /** The transactional id, or null if it is not known or if the user lacks DESCRIBE on it. */
   readonly transactionalId: string | null;
-  /** A node id. */
+  /** The node id of the transaction's coordinator, if it is known. */
   readonly coordinator: number | null;
-  /** Null: it has no timeout, or that is not known. */
+  /** The time until the transaction times out. It is null if it has no timeout, or if that is not known. */
   readonly timesOutInMs: number | null;
   /**
    * The start time as the coordinator has recorded it. With the producer id, it distinguishes the transaction from later ones. Earlier
@@ -83,19 +86,22 @@ export interface OpenTransactionFields {
   readonly startTimestampMs?: number | undefined;
 }
 
-/** The records that consumers with read_committed cannot read yet. */
+/** Counts the records that an open transaction keeps from read_committed consumers. */
 export const countHeldBack = ({ firstOffset, endOffset, gaps }: OpenTransactionFields): number =>
   countRecords(firstOffset, endOffset, gaps);
 
 /**
- * Weighs one partition of a transaction. The heaviest partition represents the transaction. The offsets topic weighs 0, because consumers
- * do not read it as records.
+ * Returns the number of records that a transaction holds back in one partition. The partition with the highest number represents the
+ * transaction in reports. `__consumer_offsets` counts as 0, because consumers do not read its records.
  */
 export function weighTransaction(open: OpenTransactionFields): number {
   return open.topic === GROUPS_TOPIC ? 0 : countHeldBack(open);
 }
 
-/** The parts of each transaction, in the given order. A hanging one stays apart, because it must be ended in each partition. */
+/**
+ * Groups the open partitions by transaction, in the given order. Each partition of a hanging transaction is its own group, because it must
+ * be aborted separately.
+ */
 export function groupTransactions<Open extends OpenTransactionFields>(open: readonly Open[]): Open[][] {
   return [...Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each)).values()];
 }
@@ -110,11 +116,11 @@ export interface GroupClientFields {
 export type StuckCause =
   /** The member has gone back to the record at least `count` times. */
   | { readonly kind: "retries"; readonly count: number }
-  /** It has fetched before, and no longer advances. */
+  /** The member has fetched the partition before, but its fetch offset no longer advances. */
   | { readonly kind: "no-progress" }
-  /** None of its open connections has fetched the partition. */
+  /** None of the member's open connections has fetched the partition. */
   | { readonly kind: "no-fetch" }
-  /** It goes on fetching, and the group used to commit promptly. */
+  /** The member keeps fetching without committing offsets, although the group used to commit promptly. */
   | { readonly kind: "no-commit"; readonly fetchOffset: number };
 
 /** A record that has not been consumed. `partition` is the worst one of the topic. */
@@ -129,33 +135,36 @@ interface WaitingRecord {
 interface StalledRecord extends WaitingRecord {
   readonly partitions: number;
   /**
-   * Set only if the wait is far outside the group's habits and timeouts. It is the longest time that the group has needed for a record of
-   * the topic. Earlier releases leave it out.
+   * The longest time that the group has so far needed for a record of the topic. It is set only if the current wait is far longer than that
+   * and than the group's timeouts. Earlier releases leave it out.
    */
   readonly usualMs?: number;
 }
 
 /**
- * `clients` lists the members that the finding is about. Earlier releases may leave them out, and also send kinds that are no longer
- * findings.
+ * A problem that the coordinator has found in a group's progress. `clients` lists the members that it is about. Earlier releases may leave
+ * them out, and may send kinds that are no longer findings.
+ *
+ * For the kind "rebalancing", `restarts` is the number of members that have joined and left, one after the other, while records waited.
  */
 export type GroupFindingFields = {
   readonly group: string;
   readonly clients?: readonly GroupClientFields[];
-} /** `restarts` members have joined and left, one after the other, while records waited. */ & (
+} & (
   | ({ readonly kind: "rebalancing"; readonly restarts: number } & StalledRecord)
-  /** Without `cause`, the fetches are not known. */
+  /** The group does not get past a record. `cause` is absent if the member's fetches are not known. */
   | ({ readonly kind: "stuck"; readonly cause?: StuckCause } & StalledRecord)
   /**
-   * `hasGoneOn`: the group has committed offsets beyond the deleted records since. `isBehind`: members read the topic now, and are not
-   * known to have fetched those records. Earlier releases leave it out.
+   * Records were deleted before the group had committed them. `hasGoneOn` is true if the group has since committed offsets beyond them.
+   * `isBehind` is true if members read the topic now, and are not known to have fetched those records. Earlier releases leave `isBehind`
+   * out.
    */
   | { readonly kind: "deleted"; readonly topic: string; readonly records: number; readonly hasGoneOn: boolean; readonly isBehind?: boolean }
-  /** `count`: how often the group has committed the last record's own offset. */
+  /** The group commits the last record's own offset instead of the next one. `count` is how often it has done so. */
   | ({ readonly kind: "commits-too-low"; readonly count: number } & WaitingRecord)
-  /** `offset` null: the group has no offsets at all. */
+  /** The group fetches without committing offsets. `offset` is null if it has no committed offsets at all. */
   | ({ readonly kind: "not-committing"; readonly offset: number | null; readonly fetchOffset: number } & Omit<WaitingRecord, "offset">)
-  /** The first of `clients` subscribes to `topic`. A second one does not. */
+  /** Partitions of `topic` are assigned to no member. The first of `clients` subscribes to the topic. A second one, if listed, does not. */
   | { readonly kind: "unassigned"; readonly topic: string; readonly partitions: number; readonly forMs: number }
   /** The members skipped `records` records when they began, and have received nothing since. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number; readonly forMs: number }
@@ -165,7 +174,7 @@ export type FindingKind = GroupFindingFields["kind"] | "transaction" | "offsets-
 
 export const toFindingKind = ({ kind }: HistoryFindingFields): FindingKind => (kind === "offsets-expired" ? kind : "rebalancing");
 
-/** A finding must match each field that is given. */
+/** Filters the findings. A finding must match each field that is given. */
 export interface FindingsRequest {
   readonly group?: string | undefined;
   readonly topic?: string | undefined;
@@ -175,7 +184,7 @@ export interface FindingsRequest {
 export interface LagFindings {
   readonly groups: readonly GroupFindingFields[];
   readonly transactions: readonly OpenTransactionFields[];
-  /** Earlier releases leave it out. */
+  /** The findings from the groups' histories, such as repeated rebalances. Earlier releases leave it out. */
   readonly history?: readonly HistoryFindingFields[];
   /** The broker has applied the request's filter, also to `omitted`. Earlier releases leave it out. */
   readonly isFiltered?: true;
@@ -195,10 +204,13 @@ export interface LastCommitFields {
   readonly committedAtMs: number;
 }
 
-/** Each broker reports those of its groups without members that have committed last, the latest first. It measures no lag for that. */
+/**
+ * Requests a broker's groups without members that have committed offsets most recently, the latest first. The broker measures no lag for
+ * it.
+ */
 export const LAST_COMMITS_CALL = ownCall<null, { readonly groups: readonly LastCommitFields[] }>(10_149, EMPTY, json());
 
-/** Each broker reports the partitions that it leads. If `topics` is null, it reports those of all topics. */
+/** Requests the open transactions in the partitions that a broker leads. If `topics` is null, all topics are included. */
 export const OPEN_TRANSACTIONS_CALL = ownCall<
   { readonly topics: readonly string[] | null },
   { readonly transactions: readonly OpenTransactionFields[] }
@@ -213,7 +225,10 @@ const FILTER = checked<FindingsRequest>(({ group, topic }) => ({
   topic: typeof topic === "string" ? topic : undefined,
 }));
 
-/** Earlier releases send no bytes, and ignore the filter. */
+/**
+ * Requests a broker's findings about groups and transactions. Clients of earlier releases send an empty request, and their brokers ignore
+ * the filter.
+ */
 export const LAG_FINDINGS_CALL = ownCall<FindingsRequest, LagFindings>(
   10_142,
   { ...FILTER, decode: (data) => (data.length === 0 ? {} : FILTER.decode(data)) },

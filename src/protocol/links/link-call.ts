@@ -2,19 +2,25 @@
 import { json, ownCall, type TagCodec } from "../own-tags.ts";
 import type { LinkPlan, LinkProblem, LinkStatus } from "./link-reports.ts";
 
-/** In an update, an absent field stays as it is. A pattern is a topic's name, in which `*` stands for any characters and `?` for one. */
+/**
+ * The settings of a cluster link. In an update, an absent field stays as it is. `topics` and `excludes` are patterns of topic names, in
+ * which `*` stands for any characters and `?` for one.
+ */
 export interface LinkDefinition {
-  /** Empty: the link's file has the address. */
+  /** The address of the source cluster. If it is empty, the address comes from the link's properties file. */
   readonly from?: string;
   readonly topics?: readonly string[];
   readonly excludes?: readonly string[];
   readonly forwards?: boolean;
   readonly acls?: "once" | "follow" | "none";
-  /** Only for a new link. */
+  /** The tenant that receives the source's topics. It can only be set when the link is created. */
   readonly tenant?: string;
 }
 
-/** `topics` are patterns. `--all` is `["*"]`. An optional field is left out unless it is true, because earlier brokers refuse it. */
+/**
+ * A request to manage a link. `topics` are patterns, and `--all` is `["*"]`. An optional flag is left out unless it is true, because
+ * earlier brokers reject it.
+ */
 export type LinkQuestion =
   | { readonly verb: "create" | "update"; readonly name: string; readonly wish: LinkDefinition; readonly isDryRun: boolean }
   | { readonly verb: "status"; readonly name: string | null }
@@ -27,7 +33,7 @@ export type LinkQuestion =
     }
   | { readonly verb: "failover"; readonly name: string; readonly topics: readonly string[]; readonly acceptsLoss: boolean }
   | { readonly verb: "resync"; readonly name: string; readonly topics: readonly string[]; readonly acceptsLoss?: true }
-  /** The group's offsets were written to the source, and are to be copied again. */
+  /** Reports that a group's offsets were written back to the source cluster, so the link must copy them from there again. */
   | { readonly verb: "return"; readonly name: string; readonly group: string }
   | { readonly verb: "delete"; readonly name: string; readonly deletesTopics: boolean; readonly acceptsLoss?: true };
 
@@ -40,7 +46,7 @@ export interface TopicResult {
    */
   readonly outcome: "done" | "unchanged" | "planned" | "refused";
   readonly problem?: LinkProblem;
-  /** After a promotion: how long producers were held. */
+  /** After a promotion, this is how long the topic's producers had to wait. */
   readonly pauseMs?: number;
   /** After a failover, records that the source acknowledged in its last `lossSeconds` may be lost. It is null if that time is unknown. */
   readonly lossSeconds?: number | null;
@@ -57,14 +63,17 @@ export interface TopicResult {
 }
 
 export type LinkAnswer =
-  /** Nothing was changed. */
+  /** The request was rejected, and nothing was changed. */
   | { readonly kind: "refused"; readonly problem: LinkProblem }
   /** The response to "create" and "update". */
   | { readonly kind: "plan"; readonly plan: LinkPlan; readonly isApplied: boolean }
   | { readonly kind: "status"; readonly links: readonly LinkStatus[] }
   | { readonly kind: "topics"; readonly topics: readonly TopicResult[] };
 
-/** Any client can send any bytes. The broker checks the request, so that it can say what is wrong. */
+/**
+ * A JSON codec that validates nothing, and decodes invalid JSON as null. The broker's handler validates the request, so that it can say
+ * what is wrong.
+ */
 const UNCHECKED: TagCodec<unknown> = {
   encode: json<unknown>().encode,
   decode(data) {
@@ -76,5 +85,5 @@ const UNCHECKED: TagCodec<unknown> = {
   },
 };
 
-/** The request is a `LinkQuestion`. */
+/** The call that manages cluster links. Its request is a `LinkQuestion`. */
 export const LINK_CALL = ownCall(10_130, UNCHECKED, json<LinkAnswer>());

@@ -1,10 +1,10 @@
 /**
- * The status of cluster links and the plan of a dry run, as a broker reports them. `--output json` prints these shapes, so they only gain
- * fields.
+ * The status of cluster links and the plan of a dry run, as a broker reports them. `--output json` prints these types, so fields may only
+ * be added.
  */
 
 export interface LinkProblem {
-  /** Stable, kebab-case. */
+  /** The problem's code in kebab-case. It stays the same between releases. */
   readonly code: string;
   readonly message: string;
   readonly remedy?: string;
@@ -18,13 +18,16 @@ export const SETTING_LOWERED = "link-setting-lowered";
 
 /** The progress of a copy. A field is null if it is not known yet. */
 export interface CopyProgress {
-  /** Offsets between the copy's durable end and the end that the source reported last. */
+  /** The number of offsets between the durable end of the copy and the end offset that the source reported last. */
   readonly lagRecords: number | null;
-  /** The age of the newest fetch whose reported end is durable here, for the worst partition. Nothing acknowledged earlier can be lost. */
+  /**
+   * How far the copy is behind in time, for the worst partition. It is the age of the newest fetch whose reported end offset is already
+   * durable here. No record that the source acknowledged before that fetch can be lost.
+   */
   readonly lagSeconds: number | null;
   /** The copied fraction of the source's offsets, from 0 to 1. */
   readonly copiedShare: number | null;
-  /** An estimate. */
+  /** An estimate of the bytes that are still to be copied. */
   readonly bytesLeft: number | null;
   readonly bytesPerSecond: number;
   readonly secondsLeft: number | null;
@@ -34,28 +37,32 @@ export interface LinkedTopicStatus extends CopyProgress {
   readonly topic: string;
   readonly partitions: number;
   /**
-   * "following" is "copying" with a lag below 5 s. "conflict": an ordinary topic of this cluster has the name. "waiting": it is not linked
-   * yet.
+   * The state of the topic's copy. "following" is "copying" with a lag below 5 s. "conflict" means that an ordinary topic of this cluster
+   * has the name. "waiting" means that the topic is not linked yet.
    */
   readonly state: "waiting" | "copying" | "following" | "promoting" | "stopped" | "conflict" | "promoted" | "failed-over";
   readonly problem: LinkProblem | null;
-  /** Offsets that the source's retention deleted before they were copied. */
+  /** The number of offsets that the source's retention deleted before they were copied. */
   readonly skippedOffsets: number;
   /** The time since a producer last wrote directly to the source. Null if no such write was seen. */
   readonly directWriteAgeSeconds: number | null;
-  /** For a promoted topic: the source's end of each partition at the switch. */
+  /** For a promoted topic, this has each partition's end offset at the source at the time of the promotion. */
   readonly endOffsets?: readonly number[];
 }
 
 export interface LinkedGroupStatus {
   readonly group: string;
-  /** "moved" means that the group has moved in at least one topic. */
+  /**
+   * Whether the group's offsets are still copied from the source. "moved" means that the group now consumes at least one topic in this
+   * cluster.
+   */
   readonly state: "copying" | "moved";
-  /** null: the source does not answer. */
+  /** The number of the group's members at the source cluster, or null if the source does not respond. */
   readonly membersAtSource: number | null;
   readonly topics: readonly string[];
   /**
-   * The topics whose offsets follow the source, and those in which the group has moved. Without these lists, `state` holds for all topics.
+   * The topics whose offsets are still copied from the source, and those that the group now consumes in this cluster. Without these lists,
+   * `state` holds for all topics.
    */
   readonly copiedTopics?: readonly string[];
   readonly movedTopics?: readonly string[];
@@ -70,13 +77,15 @@ export interface LinkStatus extends CopyProgress {
   readonly excludePatterns: readonly string[];
   readonly forwards: boolean;
   readonly acls: "once" | "follow" | "none";
-  /** Absent: the link keeps the source's names. */
+  /** The tenant whose prefix the copied topics get. If it is absent, they keep their names from the source. */
   readonly tenant?: string;
-  /** For a link without a tenant: the tenants of this cluster that it leaves alone. Absent: there are none. */
+  /**
+   * For a link without a tenant, these are the tenants of this cluster whose names the link does not touch. It is absent if there are none.
+   */
   readonly otherTenants?: readonly string[];
   /** Why the link as a whole does not advance. */
   readonly problems: readonly LinkProblem[];
-  /** What needs attention without stopping the link: settings that differ, clients that use the source after the switch. */
+  /** Problems that do not stop the link, such as settings that differ, or clients that still use the source after a promotion. */
   readonly warnings: readonly LinkProblem[];
   readonly topics: readonly LinkedTopicStatus[];
   readonly groups: readonly LinkedGroupStatus[];
@@ -86,7 +95,7 @@ export interface PlannedTopic {
   readonly topic: string;
   readonly partitions: number;
   readonly records: number;
-  /** The size of one replica. null: the source does not tell. */
+  /** The size of one replica of the topic, or null if the source does not report it. */
   readonly sizeBytes: number | null;
 }
 
@@ -96,9 +105,11 @@ export interface LinkPlan {
   readonly groups: readonly string[];
   readonly aclCount: number;
   readonly quotaCount: number;
-  /** How long copying would take. Only a dry run measures the speed. null: not known. */
+  /** How long copying would take, or null if that is not known. Only a dry run measures the speed. */
   readonly estimatedSeconds: number | null;
-  /** What will not move: name conflicts, dropped settings, principals without a user, transactional producers. */
+  /**
+   * Warnings about what the link will not copy: name conflicts, dropped settings, principals without a user, and transactional producers.
+   */
   readonly warnings: readonly LinkProblem[];
   /** The problems that prevent the creation of the link. */
   readonly obstacles: readonly LinkProblem[];

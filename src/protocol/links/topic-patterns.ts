@@ -18,7 +18,7 @@ export function matchesAny(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => matchesPattern(pattern, name));
 }
 
-/** The fork in which a resync keeps a topic's former records. It belongs to one cluster. */
+/** Matches the name of the fork in which `weir link resync` keeps a topic's former records. Links never copy such a topic. */
 const KEPT_NAME = /\.before-resync(-\d+)?$/;
 
 export interface TopicChoice {
@@ -27,7 +27,7 @@ export interface TopicChoice {
   readonly tenant?: string | undefined;
 }
 
-/** The source's name of a topic of this cluster. Undefined: the topic is outside the link's tenant. */
+/** Returns the name that a topic of this cluster has at the link's source. Returns undefined if the topic is outside the link's tenant. */
 export function tryGetSourceName({ tenant }: Pick<TopicChoice, "tenant">, storedName: string): string | undefined {
   if (tenant === undefined) return storedName;
   return storedName.startsWith(`${tenant}.`) ? storedName.slice(tenant.length + 1) : undefined;

@@ -1,7 +1,10 @@
 /** Lists of a response whose entries are made only while it is encoded (`write-lists.ts`), so that they never exist all at once. */
 import { whenDone } from "../../base/work/steps.ts";
 
-/** A message whose lists of structs may be lazy. An array holds only plain entries, so the top level shows whether a message is lazy. */
+/**
+ * A message type whose lists of structs may be lazy lists. A plain array never contains a lazy list, so the top-level fields show whether a
+ * message is lazy.
+ */
 export type Lazy<Message> = {
   [Field in keyof Message]: Field extends "unknownTaggedFields" ? Message[Field] : Message[Field] | LazyForms<Message[Field]>;
 };
@@ -11,8 +14,8 @@ type LazyForms<Value> = Value extends (infer Entry extends object)[] ? LazyList<
 export type Made<Entry> = Entry | undefined | Promise<Entry | undefined>;
 
 /**
- * A list that can be read only once. Other work may run between two calls of `make`. Entries that are promises run concurrently, and keep
- * their order.
+ * A list whose entries `make` builds from the elements of `source` while the response is encoded. It can be read only once. Other work may
+ * run between two calls of `make`. Entries that are promises run concurrently, and keep their order.
  */
 export class LazyList<Entry> {
   readonly source: Iterable<unknown>;
@@ -25,8 +28,8 @@ export class LazyList<Entry> {
 }
 
 /**
- * Creates a lazy list. To leave an element out, return undefined from `make`. A source that filters could skip any number of elements in
- * one step.
+ * Creates a lazy list. To leave an element out, return undefined from `make`. Do not filter in `source`, because it could then skip any
+ * number of elements without yielding to the event loop.
  */
 export function lazyList<Element, Entry>(source: Iterable<Element>, make: (element: Element) => Made<Entry>): LazyList<Entry> {
   return new LazyList(source, make);
@@ -53,7 +56,7 @@ export function* countTo(length: number): Generator<number> {
 /** A short list without error codes that many entries of one response have in common. It is encoded once. */
 export class RepeatedList<Entry> {
   readonly entries: readonly Entry[];
-  /** Set by the writer. */
+  /** The encoded list, which the writer caches here at its first use. */
   bytes: Uint8Array | undefined;
 
   constructor(entries: readonly Entry[]) {
@@ -66,7 +69,7 @@ export function isLazy(message: object): boolean {
   return false;
 }
 
-/** The same list, in which `edit` changes each entry in place when it is made. */
+/** Returns a lazy version of `list`, in which `edit` changes each entry in place when it is built. */
 export function editEntries<Entry>(list: Entry[] | LazyList<Entry> | RepeatedList<Entry>, edit: (entry: Entry) => void): LazyList<Entry> {
   const apply = (entry: Entry | undefined): Entry | undefined => {
     if (entry !== undefined) edit(entry);

@@ -9,12 +9,15 @@ import { MAX_PENDING_ENTRIES } from "./write-lists.ts";
 
 export interface Nesting<Outer, Inner, InnerEntry, OuterEntry> {
   readonly listInner: (outer: Outer) => readonly Inner[];
-  /** It is called once for each outer element. Its result is called once for each inner element, in their order. */
+  /**
+   * Returns the function that builds the inner entries of one outer element, such as a topic. That function is called once for each inner
+   * element, in their order.
+   */
   readonly makerOf: (outer: Outer) => (inner: Inner) => Made<InnerEntry>;
   readonly wrap: (outer: Outer, entries: InnerEntry[] | LazyList<InnerEntry>) => OuterEntry;
 }
 
-/** An outer element with the first entries of its list. */
+/** An outer element, such as a topic, with those of its inner entries that were started ahead of the writer. */
 class Begun<Outer, Inner, Entry> {
   readonly outer: Outer;
   readonly #source: readonly Inner[];
@@ -36,12 +39,13 @@ class Begun<Outer, Inner, Entry> {
     return this.#made.length === this.#source.length;
   }
 
-  /** Returns whether the entry has to wait. */
+  /** Starts building the next inner entry. Returns true if it is a promise that has to be awaited. */
   beginNext(): boolean {
     const made = this.#make(this.#source[this.#made.length]!);
     this.#made.push(made);
     if (!(made instanceof Promise)) return false;
-    // A failure is passed on when its entry is written, which may be in a later event-loop iteration.
+    // This handler avoids an unhandled rejection. The failure is thrown when the entry is written, which may be in a later event-loop
+    // iteration.
     made.catch(() => {});
     this.mustWait = true;
     return true;
@@ -78,7 +82,8 @@ function* beginAhead<Outer, Inner, Entry>(
     const last = new Begun(outer, listInner(outer), makerOf(outer));
     ahead.push(last);
     while (ahead.length > 0 && !last.isComplete) {
-      // If `last` itself is taken, the writer begins the rest of its entries.
+      // At the limit of pending entries, the oldest outer element goes to the writer. If that is `last`, the writer starts its remaining
+      // entries.
       if (begunCount === MAX_PENDING_ENTRIES) yield takeFirst();
       else {
         begunCount += 1;

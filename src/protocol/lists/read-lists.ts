@@ -2,7 +2,9 @@
 import { ELEMENTS_IN_STEP, type Steps } from "../../base/work/steps.ts";
 import type { Reader } from "../reader.ts";
 
-/** A smaller message is read at once. It has at most a few thousand elements. */
+/**
+ * The message size from which lists are read in steps. A smaller message is read at once, because it has at most a few thousand elements.
+ */
 export const READ_IN_STEPS_FROM_BYTES = 32 * 1024;
 
 type Read<Result> = (reader: Reader, version: number) => Result;
@@ -13,7 +15,7 @@ export function* readFlatList<Entry>(reader: Reader, version: number, length: nu
   return entries;
 }
 
-/** For entries that have lists themselves. */
+/** Reads a list in steps whose entries contain lists themselves. */
 export function* readNestedList<Entry>(reader: Reader, version: number, length: number, read: Read<Steps<Entry>>): Steps<Entry[]> {
   const entries: Entry[] = [];
   while (entries.length < length) if (entries.push(yield* read(reader, version)) % ELEMENTS_IN_STEP === 0) yield;

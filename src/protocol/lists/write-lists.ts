@@ -1,8 +1,10 @@
 /**
- * Completes a message whose codec has left out its lazy and long lists (`Writer.deferList`). The bytes are those of the plain codec.
+ * Writes the lazy and long lists that a message's codec has left out (`Writer.deferList`). The result has the same bytes as if the codec
+ * had written everything at once.
  *
- * The bytes behind such a list are set aside. Its entries are made and written one by one, and may leave out lists of their own. Then the
- * list's length is filled in, and the bytes that were set aside follow. The writer is emptied into a new piece whenever it has 64 KiB.
+ * The bytes that follow such a list are set aside. Its entries are built and written one by one, and may leave out lists of their own. Then
+ * the list's length is inserted, and the bytes that were set aside follow. Whenever the writer holds 64 KiB, they are moved to a new output
+ * piece.
  */
 import { ELEMENTS_IN_STEP, MICROTASK, type Steps } from "../../base/work/steps.ts";
 import { type DeferredList, Writer, type WrittenError } from "../writer.ts";
@@ -13,7 +15,10 @@ export const ENTRIES_AT_ONCE = 2048;
 const PIECE_BYTES = 64 * 1024;
 /** The most entries of one list that may be begun but not yet written, for example while they wait for the bucket. */
 export const MAX_PENDING_ENTRIES = 256;
-/** The maximum number of errors that are kept. Further errors are only counted, so that their entries can be freed. */
+/**
+ * The maximum number of a response's error codes that are recorded with their entries. Further errors are only counted, so that their
+ * entries can be freed.
+ */
 export const MAX_KEPT_ERRORS = 256;
 
 export interface WrittenMessage {
@@ -23,30 +28,33 @@ export interface WrittenMessage {
 
 interface PendingEntry {
   entry: object | undefined;
-  /** Undefined once the entry is built. If building it has failed, the promise stays. */
+  /** Resolves when the entry is built, and is then set to undefined. If building fails, the rejected promise stays here. */
   making: Promise<void> | undefined;
 }
 
 interface OpenList {
   readonly deferred: DeferredList;
-  /** The message and the entries around the list, from the outside in. */
+  /** The message and the list entries that enclose this list, from the outside in. */
   readonly within: readonly object[];
-  /** The bytes up to the next deferred list of the same entry, or up to that entry's end. */
+  /** The bytes that follow this list, up to the next deferred list of the same entry or to that entry's end. */
   readonly tail: Uint8Array;
   readonly pending: PendingEntry[];
-  /** Undefined once the source is exhausted. */
+  /** The iterator over the list's remaining elements, or undefined once it is exhausted. */
   source: Iterator<unknown> | undefined;
-  /** The position at which the list's length is inserted. The piece is -1 until the list begins. */
+  /**
+   * Where the list's length will be inserted: the index of an output piece, and the byte position in it. The index is -1 until the list
+   * begins.
+   */
   lengthPiece: number;
   lengthAt: number;
   length: number;
 }
 
-/** Limits the memory of several messages. */
+/** Limits the memory of all large responses that are being encoded at the same time. */
 export interface PieceGate {
-  /** Called after each piece. The next piece waits for the promise. */
+  /** Called after each output piece. If it returns a promise, encoding continues only when that resolves. */
   enter(pieceCount: number): Promise<void> | undefined;
-  /** Called before an entry is waited for. */
+  /** Called before the encoding waits for an entry that is a promise. */
   leave(): void;
 }
 
@@ -144,7 +152,7 @@ class ListWriter {
     if (writer.deferred !== undefined || writer.errors !== undefined) this.#takeOver([...list.within, entry]);
   }
 
-  /** Takes the errors and the deferred lists of the last part of `within`, which has just been written. */
+  /** Moves the error codes and the deferred lists from the writer to this object, after the last struct in `within` has been written. */
   #takeOver(within: readonly object[]): void {
     const writer = this.#writer;
     if (writer.errors !== undefined) for (const error of writer.errors) this.#noteError(error, within);
@@ -182,8 +190,8 @@ class ListWriter {
   }
 
   /**
-   * Ends a list. Its length is inserted, because the size of a varint depends on its value. The length positions of all open lists come
-   * before it, and stay valid.
+   * Ends a list. Its length is inserted instead of overwriting a placeholder, because the size of a varint depends on its value. The length
+   * positions of the other open lists come before this one, so they stay valid.
    */
   #end({ deferred, lengthPiece, lengthAt, length, tail }: OpenList): void {
     this.#lists.pop();
@@ -202,7 +210,7 @@ function watch(made: Promise<object | undefined>): PendingEntry {
     pending.entry = entry;
     pending.making = undefined;
   });
-  // A failure is passed on when the entry is the next to be written.
+  // This handler avoids an unhandled rejection. The failure is thrown when the entry is the next to be written.
   pending.making.catch(() => {});
   return pending;
 }

@@ -6,14 +6,14 @@ import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { TableFields, TableProblem } from "./table-report.ts";
 
 export interface TablesRequest {
-  /** Null stands for all topics that the client may describe. */
+  /** The topics whose tables are requested. Null stands for all topics that the client may describe. */
   readonly topics: readonly string[] | null;
   readonly hasDetail: boolean;
-  /** Only tables that are on, and that have a gap or are not current. */
+  /** If it is true, only enabled tables that have a gap or are not current are returned. */
   readonly isForHealth?: boolean;
 }
 
-/** How readers reach the built-in catalog at the broker that answers. */
+/** How table readers reach the built-in Iceberg catalog at the responding broker. */
 export interface CatalogEndpoint {
   /** The host is empty if the broker listens on all interfaces. */
   readonly listener: { readonly host: string; readonly port: number; readonly hasTls: boolean };
@@ -28,31 +28,34 @@ export type CatalogLogin =
   | { readonly kind: "sigv4"; readonly signingName: string | undefined };
 
 /**
- * What readers must know of the catalog and the files. It has no secret. `client/admin/table-lines.ts` builds the readers' configuration
- * from it.
+ * What a table reader, such as DuckDB, must know to reach the catalog and the files. It has no secret. `client/admin/table-lines.ts` builds
+ * the readers' configuration from it.
  */
 export interface TableReading {
-  /** Null: the built-in catalog. */
+  /** The external Iceberg catalog, or null if the built-in catalog is used. */
   readonly outside: { readonly uri: string; readonly warehouse: string | undefined } | null;
   /** The login method that suits the requesting client. */
   readonly login: CatalogLogin;
   /**
-   * "vended": the catalog hands out credentials. Iceberg's properties, such as `s3.endpoint`, describe a bucket for which readers have
-   * their own.
+   * How readers access the table's files. "folder" means a local folder, and "vended" that the catalog hands out credentials. Otherwise it
+   * has Iceberg properties, such as `s3.endpoint`, of a bucket for which readers need their own credentials.
    */
   readonly files: "folder" | "vended" | Readonly<Record<string, string>>;
-  /** The URL scheme of the locations in `table.store`, such as "gs". Absent: an outside catalog, a directory, or an earlier release. */
+  /**
+   * The URL scheme of the locations in `table.store`, such as "gs". It is absent for an external catalog or a directory, and in earlier
+   * releases.
+   */
   readonly scheme?: string;
 }
 
 export interface TablesAnswer {
-  /** By topic name. A topic without a table is left out. */
+  /** The tables, ordered by topic name. A topic without a table is left out. */
   readonly tables: readonly TableFields[];
   /** Why no table can be turned on, as a sentence with its remedy. */
   readonly obstacle: string | null;
   /** The endpoint of the built-in catalog. Null if this broker does not serve it. */
   readonly door: CatalogEndpoint | null;
-  /** Only with the detail of a table. */
+  /** How readers reach the table. It is set only if the request asks for a table's detail. */
   readonly reading: TableReading | null;
 }
 
@@ -66,15 +69,18 @@ export interface DroppedTable {
   readonly topic: string;
   /** The table's name, with its namespace. */
   readonly table: string;
-  /** The table stays in an outside catalog. Weir only forgets it. */
+  /** Whether the table is in an external catalog. It then stays there, and Weir only forgets it. */
   readonly isOutside: boolean;
-  /** `weir.table` is on, so a new table begins at the log start. */
+  /** Whether `weir.table` is still on, so that a new table is built from the log start offset. */
   readonly isRebuilt: boolean;
-  /** The sum of the partitions' log starts. */
+  /** The number of offsets that the topic no longer has. It is the sum of the partitions' log start offsets. */
   readonly deletedOffsets: number;
-  /** The table has a row for each record, and log compaction has removed some of those. */
+  /** Whether the table has a row for each record while log compaction has removed some of those records from the topic. */
   readonly isCompacted: boolean;
-  /** The table has typed columns, and a schema was deleted permanently after its creation. The registry does not remember which one. */
+  /**
+   * Whether the table has typed columns, and some schema was deleted permanently after the table's creation. The registry does not remember
+   * which schema, so the table may have needed it.
+   */
   readonly mayLackSchemas?: boolean;
 }
 

@@ -1,21 +1,26 @@
 /** The status of Iceberg tables, as brokers report it to clients. */
 
-/** Offsets [from, to) were deleted from the topic before the table had them. Or log compaction has passed them, and may have left some. */
+/**
+ * The offsets [from, to) of a partition that the table may lack. They were deleted from the topic before the table had them, or log
+ * compaction ran over them and may have left only some.
+ */
 export interface OffsetGap {
   readonly partition: number;
   readonly from: number;
   readonly to: number;
-  /** When it was committed. */
+  /** The wall time of the table commit that recorded the gap. */
   readonly atMs?: number | undefined;
 }
 
 /**
+ * The states of a table:
  * - starting: the table is being loaded or created.
- * - current, behind: whether its lag is at most two intervals and a minute.
- * - waiting: something is unavailable. It goes on by itself.
+ * - current: its lag is at most two commit intervals and a minute.
+ * - behind: its lag is larger.
+ * - waiting: something is unavailable. The table continues by itself.
  * - stopped: an operator must act.
  * - off: the table exists, and `weir.table` is off.
- * - unknown: its committer did not answer.
+ * - unknown: the broker that commits to the table did not respond.
  */
 export const TABLE_STATES = ["starting", "current", "behind", "waiting", "stopped", "off", "unknown"] as const;
 export type TableState = (typeof TABLE_STATES)[number];
@@ -40,9 +45,9 @@ export interface TableFields {
   readonly problem: TableProblem | null;
   readonly committer: number | null;
   readonly committedAtMs: number | null;
-  /** Uploaded offsets that the table lacks. */
+  /** The number of offsets that are uploaded to the bucket but not yet in the table. */
   readonly lagOffsets: number | null;
-  /** The time for which the oldest of those offsets has been waiting. */
+  /** How long the oldest uploaded record has been waiting to get into the table. */
   readonly lagMs: number | null;
   /** The number of rows, without replaced and deleted ones. */
   readonly rows: number | null;
@@ -50,21 +55,25 @@ export interface TableFields {
   readonly files: number | null;
   readonly bytes: number | null;
   readonly gaps: readonly OffsetGap[];
-  /** Present only if it was requested. */
+  /** The table's columns, location and offsets. It is null unless the request has `hasDetail`. */
   readonly detail: TableDetail | null;
 }
 
 export interface TableDetail {
-  /** Null: the built-in catalog. */
+  /** The URI of the external catalog, or null for the built-in catalog. */
   readonly catalogUri: string | null;
   readonly warehouse: string | null;
   readonly location: string | null;
-  /** The text of the newest error row since this committer began. It may repeat a part of a record, so it needs READ. */
+  /**
+   * The text of the newest error row since the current broker began to commit to the table. It may quote a part of a record, so it needs
+   * READ on the topic.
+   */
   readonly lastError: string | null;
   /** The top-level columns. A type is written as in SQL, such as `list<string>`. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];
   /**
-   * Values that were ever written as null, because their columns could not hold them. An earlier release sends neither this nor warnings.
+   * The number of values that were written as null because their columns could not hold them. Earlier releases send neither this nor
+   * `warnings`.
    */
   readonly unfitValues?: number | null;
   /** Sentences on why a query may give a wrong result. They name columns. */

@@ -1,4 +1,7 @@
-/** What `weir tenant create --adopt` would give to a tenant, and what would change its meaning. */
+/**
+ * The plan of `weir tenant create --adopt`: the existing names that the new tenant would take over, and what would behave differently
+ * afterwards.
+ */
 import { listSome } from "../../base/text/list-some.ts";
 
 export interface AdoptedName {
@@ -7,7 +10,7 @@ export interface AdoptedName {
 }
 
 export interface AdoptionFinding {
-  /** Stable, kebab-case. */
+  /** The finding's code in kebab-case. It stays the same between releases. */
   readonly code: string;
   readonly message: string;
   readonly remedy: string;
@@ -17,7 +20,7 @@ export interface AdoptionPlan {
   readonly adopted: readonly AdoptedName[];
   /** The things that work now and would stop working. The creation is rejected unless the request accepts them. */
   readonly conflicts: readonly AdoptionFinding[];
-  /** Running applications are not affected, but members or later changes are. */
+  /** Effects that do not harm running applications, but concern the tenant's members or later changes. */
   readonly warnings: readonly AdoptionFinding[];
 }
 
@@ -32,7 +35,7 @@ export function joinPlans(parts: readonly Partial<AdoptionPlan>[]): AdoptionPlan
   };
 }
 
-/** "a, b, c, d, e and 7 more" */
+/** Sorts the names, and lists the first five, as in "a, b, c, d, e and 7 more". */
 export function listSorted(names: Iterable<string>): string {
   return listSome([...new Set(names)].sort(), MAX_SHOWN);
 }

@@ -1,21 +1,29 @@
 /**
- * Adds and removes a tenant's prefix: its Kafka clients use short names, and everything behind the codecs uses the full, stored names.
- * Renaming is only convenience. Isolation comes from `security/tenants/tenant-boundary.ts`.
+ * Adds and removes a tenant's prefix. The tenant's Kafka clients use short names such as `orders`. All code behind the codecs uses the
+ * full, stored names such as `shop.orders`. Renaming is only a convenience. Isolation comes from `security/tenants/tenant-boundary.ts`.
  */
 
 import { hasPartSuffix } from "../../config/topics/record-parts.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { EMPTY, ownField } from "../own-tags.ts";
 
-/** A tagged field of ApiVersions. The connection uses stored names from then on, also if it is a member's. */
+/**
+ * A tagged field of ApiVersions. After it, the connection uses full names with the tenant's prefix, even if its user is a member of a
+ * tenant.
+ */
 export const STORED_NAMES = ownField(10_181, EMPTY);
 
-/** The empty name stays empty. It often means that there is no name, as beside a topic id. */
+/**
+ * Puts the tenant's prefix before a name. An empty name stays empty, because it often means that there is no name, as beside a topic id.
+ */
 export function addPrefix(prefix: string, shortName: string): string {
   return shortName === "" ? "" : prefix + shortName;
 }
 
-/** A name outside the tenant becomes empty. Otherwise the client would take it for a name of its own. */
+/**
+ * Removes the tenant's prefix from a stored name. A name outside the tenant becomes empty, because the client would otherwise mistake it
+ * for one of its own.
+ */
 export function removePrefix(prefix: string, storedName: string): string {
   return storedName.startsWith(prefix) ? storedName.slice(prefix.length) : "";
 }
@@ -27,7 +35,10 @@ const OF_A_TENANT = /^[a-z0-9]{1,32}\./;
 /** Returns whether a pattern or a prefix refers to other tenants. The dot is left out of the test, because a pattern may escape it. */
 export const asksForOtherTenants = (text: string): boolean => text.includes(OTHER_TENANT.slice(0, -1));
 
-/** Whether a short name is `OTHER_TENANT` and a stored name. An own name that looks like that is written in this way too. */
+/**
+ * Returns whether a member's name has the form `__tenant.` followed by a stored name of another tenant, such as `__tenant.shop.orders`. A
+ * name of the member's own tenant that looks like that is escaped in the same way.
+ */
 function isSpelledOut(prefix: string, shortName: string): boolean {
   let at = 0;
   while (shortName.startsWith(OTHER_TENANT, at)) {
@@ -38,7 +49,10 @@ function isSpelledOut(prefix: string, shortName: string): boolean {
   return false;
 }
 
-/** As `addPrefix`, for a name that a member has written. The result may be outside the tenant. No two names have the same result. */
+/**
+ * Converts a name that a tenant's member has sent to the stored name. For the tenant `pay`, `orders` becomes `pay.orders`, and
+ * `__tenant.shop.orders` becomes `shop.orders`. No two names have the same result.
+ */
 export function toStoredName(prefix: string, shortName: string): string {
   return prefix !== "" && isSpelledOut(prefix, shortName) ? shortName.slice(OTHER_TENANT.length) : addPrefix(prefix, shortName);
 }

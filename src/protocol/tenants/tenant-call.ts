@@ -2,7 +2,7 @@
 import { checked, json, ownCall } from "../own-tags.ts";
 import type { AdoptionPlan } from "./adoption.ts";
 
-/** null: no limit. The rates, the request time and the connections hold for each broker. */
+/** A tenant's limits, where null means no limit. The rates, the request time and the connections apply to each broker separately. */
 export interface TenantLimitFields {
   readonly partitions: number | null;
   readonly produceBytesPerSecond: number | null;
@@ -13,9 +13,9 @@ export interface TenantLimitFields {
 
 export interface TenantReport {
   readonly name: string;
-  /** Principals. */
+  /** The principals of the tenant's administrators. */
   readonly admins: readonly string[];
-  /** Patterns of the identity provider's groups and OAuth clients that belong to it. */
+  /** The patterns of the identity provider's user groups and OAuth clients that belong to the tenant. */
   readonly groups: readonly string[];
   readonly clients: readonly string[];
   readonly isClosed: boolean;
@@ -41,9 +41,9 @@ export interface TenantCreation {
   readonly verb: "create";
   readonly name: string;
   readonly settings: TenantSettings;
-  /** Topics and groups that have the prefix already become the tenant's. */
+  /** Whether existing topics and groups whose names have the tenant's prefix become the tenant's. */
   readonly adopts: boolean;
-  /** Release 0.2.0 refuses a request with one of these two fields. */
+  /** These two fields are left out unless they are true, because release 0.2.0 rejects a request that has either. */
   readonly acceptsConflicts?: true;
   readonly isDryRun?: true;
 }
@@ -52,21 +52,21 @@ export type TenantRequest =
   | { readonly verb: "list" }
   | TenantCreation
   | { readonly verb: "set"; readonly name: string; readonly settings: TenantSettings }
-  /** `releases`: the name is free afterwards, also that of a tenant that was deleted before. */
+  /** Deletes a tenant. With `releases`, its name can be used again afterwards. That also works for a tenant that was deleted before. */
   | { readonly verb: "delete"; readonly name: string; readonly releases: boolean };
 
 export type TenantAnswer =
   /**
-   * A list has all tenants for an operator, and otherwise those that the client belongs to or administers. A change returns its tenant.
-   * `member` names the client's own tenant.
+   * The response to "list" or to a change. An operator's list has all tenants, and any other client's has those that it belongs to or
+   * administers. A change returns the changed tenant. `member` names the client's own tenant.
    */
   | { readonly kind: "tenants"; readonly tenants: readonly TenantReport[]; readonly member?: string | undefined }
-  /** For a dry run. */
+  /** The response to a dry run of "create". */
   | { readonly kind: "plan"; readonly plan: AdoptionPlan }
-  /** Nothing was changed. `reason` is a stable code in kebab case. */
+  /** The request was rejected, and nothing was changed. `reason` is a stable code in kebab-case. */
   | { readonly kind: "refused"; readonly reason: string; readonly message: string; readonly remedy: string };
 
-/** The broker checks the fields of a request. */
+/** The call that manages tenants. The codec does not validate the request's fields, because the broker's handler does. */
 export const TENANT_CALL = ownCall(
   10_180,
   checked((fields) => fields as unknown as TenantRequest),

@@ -1,8 +1,11 @@
-/** What `weir cluster cost --by tenant` asks each broker. The broker applies its prices, so that a member receives none of its totals. */
+/**
+ * The request with which `weir cluster cost --by tenant` gets each broker's costs by tenant. The broker computes the dollars itself, so
+ * that a tenant's member never receives the broker's totals.
+ */
 import { EMPTY, json, ownCall } from "../own-tags.ts";
 
 export interface TenantCostFields {
-  /** null: all topics of no tenant, with the internal ones. */
+  /** The tenant's name. It is null for the row of all topics without a tenant, including the internal ones. */
   readonly name: string | null;
   /** Bytes of record batches uploaded since the broker started. */
   readonly producedBytes: number;
@@ -13,7 +16,7 @@ export interface TenantCostFields {
    * nor the next two.
    */
   readonly fetchedBytes?: number;
-  /** As in `TopicCostFields`. */
+  /** The size of the files in the current snapshots of the tenant's Iceberg tables. */
   readonly tableBytes?: number;
   readonly unknownTables?: number;
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number };
@@ -22,7 +25,8 @@ export interface TenantCostFields {
 export interface TenantCostReport {
   readonly elapsedMs: number;
   /**
-   * With DESCRIBE on the cluster: all tenants and the row of no tenant. Otherwise those that the client is a member or an administrator of.
+   * One row for each tenant. A client with DESCRIBE on the cluster gets all tenants, and a row for the topics without one. Any other client
+   * gets the tenants that it belongs to or administers.
    */
   readonly tenants: readonly TenantCostFields[];
 }

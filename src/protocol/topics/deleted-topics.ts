@@ -5,10 +5,12 @@ export interface DeletedTopic {
   readonly name: string;
   /** The id that the topic had before its deletion. */
   readonly topicId: string;
-  /** "deletion", or "retention" for a copy from before a shorter retention. */
+  /**
+   * Why the records are kept: "deletion" for a deleted topic, or "retention" for a copy of a topic from before its retention was shortened.
+   */
   readonly cause: string;
   readonly partitions: number;
-  /** Before Weir's compression. */
+  /** The size of the topic's record batches, before Weir's compression. */
   readonly sizeBytes: number;
   readonly deletedAtMs: number;
   readonly expiresAtMs: number;
@@ -17,17 +19,20 @@ export interface DeletedTopic {
 }
 
 export interface DeletedTopics {
-  /** How long a topic that is deleted now can be undeleted. 0: not at all. */
+  /** How long a topic that is deleted now can be undeleted. It is 0 if topics cannot be undeleted. */
   readonly undeleteMs: number;
-  /** Why that time is 0, as a sentence with its remedy. */
+  /** Why `undeleteMs` is 0, as a sentence with its remedy. */
   readonly obstacle: string | null;
-  /** Why a topic may be gone before that time, as a sentence. Only a broker with `--memory` has it. */
+  /** Why a deleted topic may be lost before `undeleteMs` has passed, as a sentence. Only a broker with `--memory` sends it. */
   readonly limit?: string;
   /** The deleted topics that the client may describe, newest first. */
   readonly topics: readonly DeletedTopic[];
 }
 
-/** Why a deleted topic is not among those that are kept. `advice` says where to look, and is left out if no topic is kept at all. */
+/**
+ * Explains why a deleted topic cannot be found for an undeletion. If `obstacle` says why no deleted topics are kept at all, only that is
+ * returned. Otherwise the result has `limit` and `advice`, which says where to look.
+ */
 export function explainMissingTopic(obstacle: string | null | undefined, limit: string | undefined, advice: string): string {
   return obstacle ?? (limit === undefined ? advice : `${limit} ${advice}`);
 }
@@ -40,5 +45,8 @@ export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>())
  */
 export const PURGE = ownField(10_121, EMPTY);
 
-/** In a DeleteRecords request: a topic that is only compacted loses its records too. A server that ignores the tag rejects such a topic. */
+/**
+ * A tagged field of DeleteRecords. With it, records are also deleted from a topic with `cleanup.policy=compact`. A server that ignores the
+ * tag rejects such a topic.
+ */
 export const EVEN_COMPACTED = ownField(10_188, EMPTY);

@@ -1,8 +1,8 @@
 /**
  * The requests of `weir restore --topic`, which sends a topic's batches from a backup to the leaders of a new topic.
  *
- * A request is the length of its JSON as uint32, that JSON, and the bytes of its pieces. In the JSON, a piece has their size in their
- * place.
+ * A request is encoded as a uint32 length, a JSON header of that length, and then the bytes of its pieces. In the JSON, the field `bytes`
+ * of each piece has its size instead of its data.
  */
 import { json, ownCall } from "../own-tags.ts";
 
@@ -18,7 +18,7 @@ export interface RestorePiece {
 
 export type RestoreRequest =
   | { readonly verb: "describe"; readonly name: string }
-  /** Creates the topic, unless it is being restored from that source. The settings are only checked. */
+  /** Creates the topic, unless an unfinished restore from the same `source` has already done so. The settings are only validated here. */
   | {
       readonly verb: "begin";
       readonly name: string;
@@ -28,21 +28,26 @@ export type RestoreRequest =
       readonly replicationFactor: number;
       readonly settings: RestoredSettings;
     }
-  /** A piece has all batches that end among its offsets. It is not appended if the log ends below `fromOffset`. */
+  /**
+   * Appends batches. A piece has all batches that end within its offset range. It is not appended if the log ends below its `fromOffset`.
+   */
   | { readonly verb: "append"; readonly topicId: string; readonly pieces: readonly RestorePiece[] }
-  /** A piece has the partition's log start, its end, and its checkpoint at that end. Success means that all of it is uploaded. */
+  /**
+   * Completes partitions. Each piece has a partition's log start offset, its end offset, and its producer state and leader epochs at that
+   * end. Success means that the whole partition is uploaded.
+   */
   | { readonly verb: "checkpoint"; readonly topicId: string; readonly pieces: readonly RestorePiece[] }
-  /** After the checkpoints of all partitions. */
+  /** Ends the restore and applies the settings. It is sent after the "checkpoint" requests of all partitions. */
   | { readonly verb: "finish"; readonly topicId: string; readonly endOffsets: readonly number[]; readonly settings: RestoredSettings };
 
 export interface RestoreAnswer {
-  /** Missing: there is no such topic. */
+  /** The topic's id. It is missing if there is no such topic. */
   readonly topicId?: string;
-  /** Missing: the topic is not being restored. */
+  /** The backup point and topic that the restore reads. It is missing if the topic is not being restored. */
   readonly source?: string;
   /** For "begin", the retention that the settings have in this cluster. -1 means no limit. */
   readonly retention?: { readonly ms: number; readonly bytes: number };
-  /** For "append": the log's end, for each piece. */
+  /** In the response to "append", this has the log end offset of each piece's partition. */
   readonly endOffsets?: readonly number[];
 }
 

@@ -7,13 +7,16 @@ import type { TroubleReport } from "../../base/trouble.ts";
 import type { WalWait } from "./wal-wait.ts";
 
 export interface WaitText {
-  /** Whole sentences. A text from another process comes last, after a colon, where a bug report cuts it off. */
+  /**
+   * Why the partitions have no leader, in whole sentences. An error text from another process comes last, after a colon, so that a bug
+   * report can cut it off there.
+   */
   readonly reason: string;
-  /** Whole sentences: how and when the wait ends. */
+  /** How and when the wait ends, in whole sentences. */
   readonly outlook: string;
-  /** A few words for a table. */
+  /** A summary of a few words, for a table cell. */
   readonly note: string;
-  /** False: the wait lasts until a broker, a volume or a bucket returns, or an operator acts. */
+  /** Whether the wait ends by itself. Otherwise it lasts until a broker, a volume or a bucket returns, or an operator acts. */
   readonly endsByItself: boolean;
 }
 
@@ -31,7 +34,7 @@ const abandon = (walId: string): string => `\`weir wal abandon ${walId}\` gives 
 const passing = (reason: string, outlook: string, note: string): WaitText => ({ reason, outlook, note, endsByItself: true });
 const lasting = (reason: string, outlook: string, note: string): WaitText => ({ reason, outlook, note, endsByItself: false });
 
-/** Undefined: the cause is one of a later release. */
+/** Returns the texts that explain why a WAL's partitions have no leader. Returns undefined for an unknown cause from a later release. */
 export function tryWordWait(wait: WalWait, subject: Subject): WaitText | undefined {
   const { nodeId } = subject;
   switch (wait.cause) {
