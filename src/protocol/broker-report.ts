@@ -77,7 +77,7 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
   readonly state: string;
   readonly wal: string;
   readonly walId: string;
-  /** The wall time that `weir cluster brokers` shows in the column SINCE. It is null if the broker does not respond. */
+  /** The wall time at which the broker started, or null if it does not respond. */
   readonly sinceMs: number | null;
   /**
    * The number of partitions that the broker leads, including those of topics that the client may not describe. Earlier releases do not

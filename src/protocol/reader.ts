@@ -219,7 +219,7 @@ export class Reader {
     return length;
   }
 
-  /** -1 for null. */
+  /** Reads the number of an array's elements, or -1 for a null array. */
   readNullableArrayLength(field: string): number {
     const length = this.readInt32();
     return length < 0 ? -1 : this.#checkedElements(length, field);
@@ -231,7 +231,7 @@ export class Reader {
     return this.#checkedElements(length, field);
   }
 
-  /** -1 for null. */
+  /** Reads the number of a compact array's elements, or -1 for a null array. */
   readCompactNullableArrayLength(field: string): number {
     const length = this.readUvarint() - 1;
     return length < 0 ? -1 : this.#checkedElements(length, field);

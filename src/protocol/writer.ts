@@ -368,12 +368,12 @@ export class Writer {
     this.#externalBytes += sizeBytes;
   }
 
-  /** -1 for null. */
+  /** Writes the number of an array's elements. Pass -1 for a null array. */
   writeArrayLength(length: number): void {
     this.writeInt32(length);
   }
 
-  /** -1 for null. */
+  /** Writes the number of a compact array's elements. Pass -1 for a null array. */
   writeCompactArrayLength(length: number): void {
     this.writeUvarint(length + 1);
   }

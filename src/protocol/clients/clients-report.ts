@@ -48,7 +48,7 @@ export interface ClientErrorFields {
   /** Whether the error is part of normal operation, and clients handle it. An example is NOT_LEADER_OR_FOLLOWER during a partition move. */
   readonly isRoutine: boolean;
   readonly count: number;
-  /** Wall times. */
+  /** The wall times of the first and the last of these errors. */
   readonly firstMs: number;
   readonly lastMs: number;
   /**
@@ -90,7 +90,7 @@ export interface ApplicationFields {
   readonly zones: readonly string[];
   /** The number of connections that are open now. */
   readonly connections: number;
-  /** Wall times. */
+  /** The wall times at which the broker has first and last seen the application. */
   readonly firstMs: number;
   readonly lastMs: number;
   readonly rates: ClientRates;

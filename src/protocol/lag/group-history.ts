@@ -60,7 +60,7 @@ export type GroupEventFields = { /** Wall time. */ readonly atMs: number } & (
 
 /** An offset commit that has moved a group's offsets backwards. The group reads the records in between again. */
 export interface RewindFields {
-  /** Wall time. */
+  /** The wall time of the offset commit. */
   readonly atMs: number;
   /** The first of the `partitions` that went backwards, with its offsets as decimal strings. */
   readonly topic: string;
@@ -75,7 +75,7 @@ export interface RewindFields {
 
 /** A process has joined with the `group.instance.id` of a member that had not left. That need not cause a rebalance. */
 export interface ReplacementFields {
-  /** Wall time. */
+  /** The wall time at which the member was replaced. */
   readonly atMs: number;
   readonly instance: string;
 }
