@@ -386,6 +386,13 @@ groups:
 
   - name: weir-groups
     rules:
+      - alert: WeirClientStateFull
+        expr: max by (job, kind) (weir_client_state_bytes / weir_client_state_limit_bytes) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Client state of the kind {{ $labels.kind }} has {{ $value | humanizePercentage }} of its memory at a broker"
+          runbook: docs/alerts.md#client-state-full
       - alert: WeirGroupLagging
         expr: max by (job, consumergroup, topic) (weir_group_lag_seconds) > 900
         for: 5m

@@ -1,6 +1,9 @@
 /** Maps the group coordinator's errors to Kafka's error codes, with other helpers of the group handlers. */
 import { toJavaAddress } from "../base/ip-address.ts";
 import { type Steps, visitInSteps } from "../base/work/steps.ts";
+import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
+import type { BudgetedKind } from "../flow/client-state.ts";
+import type { StateOwner } from "../flow/state/state-owners.ts";
 import type { Assignment } from "../group/consumer/consumer-group-types.ts";
 import type { GroupError } from "../group/group-types.ts";
 import type { Refusal } from "../group/members/member-types.ts";
@@ -8,6 +11,7 @@ import type { ImageView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findQueuesFormatError } from "../metadata/features.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import type { Assignment as DescribedAssignment } from "../protocol/messages/consumer-group-describe.ts";
+import { attachExplanation } from "./applications/error-notes.ts";
 import type { RequestContext } from "./handler.ts";
 import type { ApiServices } from "./services.ts";
 
@@ -23,6 +27,10 @@ const GROUP_ERROR_CODES: Readonly<Record<GroupError, number>> = {
   "rebalance-in-progress": ErrorCodes.REBALANCE_IN_PROGRESS,
   "inconsistent-protocol": ErrorCodes.INCONSISTENT_GROUP_PROTOCOL,
   "group-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
+  "groups-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
+  "members-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
+  "share_state-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
+  "offsets-full": ErrorCodes.POLICY_VIOLATION,
   "member-id-required": ErrorCodes.MEMBER_ID_REQUIRED,
   "group-not-found": ErrorCodes.GROUP_ID_NOT_FOUND,
   "non-empty-group": ErrorCodes.NON_EMPTY_GROUP,
@@ -43,6 +51,49 @@ const GROUP_ERROR_CODES: Readonly<Record<GroupError, number>> = {
 
 export function groupErrorCode(error: GroupError | undefined): number {
   return error === undefined ? ErrorCodes.NONE : GROUP_ERROR_CODES[error];
+}
+
+/** The codes of OffsetCommit and TxnOffsetCommit. Kafka has its own code for a commit that its log rejects. */
+export function commitErrorCode(error: GroupError | undefined): number {
+  if (error === "record-too-large") return ErrorCodes.INVALID_COMMIT_OFFSET_SIZE;
+  return groupErrorCode(error === "groups-full" ? "offsets-full" : error);
+}
+
+const FULL_KINDS: Readonly<Partial<Record<GroupError, BudgetedKind>>> = {
+  "groups-full": "groups",
+  "members-full": "members",
+  "offsets-full": "offsets",
+  "share_state-full": "share_state",
+};
+
+const TOO_LARGE = {
+  reason: `the group's subscriptions and assignments are too large for one record batch of ${GROUPS_TOPIC}`,
+  remedy: `Raise the limit with \`weir config set topic ${GROUPS_TOPIC} max.message.bytes=SIZE\`. The event \`group.not-stored\` has the size. Or use \`group.protocol=consumer\`, which stores each member by itself.`,
+};
+
+type StateServices = Pick<ApiServices, "clientState">;
+
+export function identifyOwner({ clientState }: StateServices, { connection, clientId }: RequestContext): StateOwner {
+  return clientState.identify(connection, clientId);
+}
+
+/**
+ * Explains an error whose code does not name the cause: to the operator, and to the client if `part` has a message. `part` is the part of
+ * the response that has the code. It is returned.
+ */
+export function explainGroupError<Part extends object>(
+  services: StateServices,
+  context: RequestContext,
+  error: GroupError | undefined,
+  part: Part,
+): Part {
+  if (error === undefined) return part;
+  const kind = FULL_KINDS[error];
+  const full = kind && { reason: services.clientState.budgets[kind].explain(identifyOwner(services, context)) };
+  const explanation = error === "record-too-large" ? TOO_LARGE : full;
+  if (explanation === undefined) return part;
+  attachExplanation(part, explanation);
+  return "errorMessage" in part ? Object.assign(part, { errorMessage: explanation.reason }) : part;
 }
 
 /** `group.version` 1 is finalised and `group.coordinator.rebalance.protocols` names the consumer protocol. */

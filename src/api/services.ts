@@ -96,6 +96,7 @@ export interface ApiServices {
   /** The offset ranges of each partition that are in the object store. */
   readonly ranges: CommittedRangesPort;
   readonly waiters: FetchWaiters;
+  readonly clientState: ClientState;
   readonly fetchInterval: FetchInterval;
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;

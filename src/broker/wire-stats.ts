@@ -23,7 +23,7 @@ import type { HttpStatus } from "./wire-http.ts";
  * change the run of each simulator seed.
  */
 export function wireStats(
-  { world, metadata, owned, server, recovered }: ServingParts & { readonly recovered: Pick<RecoveredOpening, "left"> },
+  { world, metadata, owned, server, recovered, clientState }: ServingParts & { readonly recovered: Pick<RecoveredOpening, "left"> },
   cluster: Cluster,
   status: HttpStatus,
   groups: GroupCoordinator,
@@ -33,6 +33,7 @@ export function wireStats(
   const { wal, storage, ownership, partitions, handOver } = owned;
   const lagHistory = new LagHistory({ clock: world.clock, hasTopic: (topicId) => metadata.image.getTopicById(topicId) !== undefined });
   lag?.sampler.onSample((lags, atMs) => lagHistory.record(lags, atMs));
+  if (lag !== undefined) lag.sampler.onSkipped = (groupId) => lagHistory.drop(groupId);
   groups.onGroupDeleted = (groupId) => lagHistory.forget(groupId);
   return {
     lagHistory,
@@ -53,6 +54,7 @@ export function wireStats(
       ...describeStatus(status),
       recovered: { unopened: recovered.left.count, held: storage.heldStreamCount },
       connections: server.countClients(),
+      clientState: clientState.report(),
       walUsedBytes: wal.usedBlocks * WAL_BLOCK_BYTES,
       walCapacityBytes: wal.capacityBlocks * WAL_BLOCK_BYTES,
       latencyBoundsMs: LATENCY_BUCKETS_SECONDS.map((seconds) => seconds * 1000),

@@ -67,6 +67,7 @@ import { wireFencing, wireLease } from "./wal/wire-fencing.ts";
 import { type Mirror, wireMirror } from "./wal/wire-mirror.ts";
 import { type Replicas, wireReplicas } from "./wal/wire-replicas.ts";
 import { chooseFirstSide, wireSides } from "./wal/wire-sides.ts";
+import { observeClientState } from "./wire-client-state.ts";
 import { type Membership, wireCluster, wireMembership } from "./wire-cluster.ts";
 import { wireConsole } from "./wire-console.ts";
 import { wireCoordinators, wireRegistry } from "./wire-coordinators.ts";
@@ -352,6 +353,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const lag = wireLag(parts, coordinators, cluster, server.applications);
   services.add("begun", lag?.sampler);
   services.add("begun", lag?.findings);
+  observeClientState(parts, coordinators, lag);
   const stats = wireStats({ ...parts, recovered }, cluster, status, coordinators.groups, lag);
   services.add("handed-over", stats?.sampler);
   services.add("begun", stats?.faults);

@@ -126,7 +126,15 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
 /** The memory for state that clients create, for a process that may use `limitBytes`. Decision 0071 has the measurements. */
 export function deriveClientStateLimits(limitBytes: number): ClientStateLimits {
   const share = (parts: number): number => Math.floor(limitBytes / parts);
-  return { producers: share(8), transactional_ids: share(8), groups: share(8), members: share(8), offsets: share(8), total: share(4) };
+  return {
+    producers: share(8),
+    transactional_ids: share(8),
+    groups: share(6),
+    members: share(6),
+    offsets: share(6),
+    share_state: share(6),
+    total: share(5),
+  };
 }
 
 /**

@@ -8,7 +8,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { StateBudget } from "./state/state-budget.ts";
-import { MAX_OWNERS, type OwnerName, type StateClient, type StateOwner, StateOwners } from "./state/state-owners.ts";
+import { joinNames, MAX_OWNERS, type OwnerName, type StateClient, type StateOwner, StateOwners, toFamily } from "./state/state-owners.ts";
 
 /** The kinds with a budget, each with its name in messages and what an application should do about a rejection. */
 const BUDGETED_KINDS = {
@@ -17,6 +17,7 @@ const BUDGETED_KINDS = {
   groups: ["groups", "Reuse group ids, and delete the groups that are no longer used"],
   members: ["group members", "Close the consumers that are no longer used"],
   offsets: ["committed offsets", "Reuse group ids, and delete the groups that are no longer used"],
+  share_state: ["partitions of share groups", "Reuse share groups, and delete those that are no longer used"],
 } as const;
 
 export type BudgetedKind = keyof typeof BUDGETED_KINDS;
@@ -27,6 +28,8 @@ const REJECTED_MS = 300_000;
 const LOG_INTERVAL_MS = 60_000;
 /** An application that was not rejected is named only if it has this share of a kind. Loaded state may be anybody's. */
 const NAMED_SHARE = 1 / 4;
+/** Below this share of its limit, a kind names no application. */
+const SEARCHED_SHARE = 1 / 2;
 
 export interface ClientStateOptions {
   readonly clock: Clock;
@@ -41,7 +44,7 @@ export interface ObservedKind {
   /** A limit is missing if there is none. `rejections` counts since the start. */
   read(): Pick<KindUsage, "items" | "bytes" | "limitItems" | "limitBytes" | "rejections">;
   /** Lists who has the items. An owner may appear several times. */
-  listOwners?(): Iterable<readonly [owner: StateOwner, items: number]>;
+  listOwners?(): Iterable<readonly [owner: OwnerName, items: number]>;
 }
 
 export interface KindUsage {
@@ -53,6 +56,14 @@ export interface KindUsage {
   readonly rejections?: number | undefined;
   /** Of the applications that were rejected in the last 5 minutes, or else of all, the one that has most. */
   readonly application?: (OwnerName & { readonly items: number; readonly isRejected: boolean }) | undefined;
+}
+
+interface Holding {
+  name: OwnerName;
+  items: number;
+  /** The bytes if the kind has a budget, or else the items. */
+  weight: number;
+  isRejected: boolean;
 }
 
 interface Rejections {
@@ -80,7 +91,10 @@ export class ClientState {
     const kinds = Object.keys(BUDGETED_KINDS) as BudgetedKind[];
     this.budgets = Object.fromEntries(kinds.map((kind) => [kind, open(kind)])) as Record<BudgetedKind, StateBudget>;
     this.#all = Object.values(this.budgets);
-    this.#owners = new StateOwners(options.clock, (owner) => this.#all.some(({ bytesByOwner }) => bytesByOwner[owner] !== 0));
+    this.#owners = new StateOwners(
+      options.clock,
+      (owner) => this.#all.some(({ bytesByOwner }) => bytesByOwner[owner] !== 0) || this.#wasRejected(owner),
+    );
     this.#declareMetrics(options.metrics);
   }
 
@@ -98,6 +112,12 @@ export class ClientState {
     return this.#measure().map((usage) => ({ ...usage, application: this.#findApplication(usage) }));
   }
 
+  /** Such an owner keeps its number, so that no other application inherits its rejection. */
+  #wasRejected(owner: StateOwner): boolean {
+    const sinceMs = this.#options.clock.monotonicMs() - REJECTED_MS;
+    return this.#rejections.values().some(({ lastMs }) => (lastMs.get(owner) ?? sinceMs) > sinceMs);
+  }
+
   #sumBytes(): number {
     let bytes = 0;
     for (const budget of this.#all) bytes += budget.bytes;
@@ -113,32 +133,34 @@ export class ClientState {
     return [...budgeted, total, ...Array.from(this.#observed, ([kind, source]) => ({ kind, ...source.read() }))];
   }
 
-  *#listOwners(kind: string): Iterable<readonly [owner: StateOwner, items: number, weight: number]> {
-    for (const [owner, items] of this.#observed.get(kind)?.listOwners?.() ?? []) yield [owner, items, items];
-    for (const [name, { itemsByOwner, bytesByOwner }] of Object.entries(this.budgets)) {
-      if (kind !== name && kind !== "total") continue;
-      for (let owner = 0; owner < MAX_OWNERS; owner++)
-        if (bytesByOwner[owner]! > 0) yield [owner, itemsByOwner[owner]!, bytesByOwner[owner]!];
+  *#listHoldings(kind: string): Iterable<Holding> {
+    for (const [name, items] of this.#observed.get(kind)?.listOwners?.() ?? []) yield { name, items, weight: items, isRejected: false };
+    const nowMs = this.#options.clock.monotonicMs();
+    const rejectedMs = this.#rejections.get(kind)?.lastMs;
+    for (const [budgeted, { itemsByOwner, bytesByOwner }] of Object.entries(this.budgets)) {
+      if (kind !== budgeted && kind !== "total") continue;
+      for (let owner = 0; owner < MAX_OWNERS; owner++) {
+        const isRejected = nowMs - (rejectedMs?.get(owner) ?? Number.NEGATIVE_INFINITY) < REJECTED_MS;
+        const name = isRejected || bytesByOwner[owner]! > 0 ? this.#owners.tryGetName(owner) : undefined;
+        if (name !== undefined) yield { name, items: itemsByOwner[owner]!, weight: bytesByOwner[owner]!, isRejected };
+      }
     }
   }
 
-  #findApplication({ kind, items: allItems, bytes }: KindUsage): KindUsage["application"] {
-    const nowMs = this.#options.clock.monotonicMs();
-    const rejected = [...(this.#rejections.get(kind)?.lastMs ?? [])].filter(([, atMs]) => nowMs - atMs < REJECTED_MS);
-    const rejectedOwners = new Set(rejected.map(([owner]) => owner));
-    const families = new Map<string, { name: OwnerName; items: number; weight: number; isRejected: boolean }>();
-    for (const [owner, items, weight] of [...this.#listOwners(kind), ...rejected.map(([owner]) => [owner, 0, 0] as const)]) {
-      const name = this.#owners.tryGetName(owner);
-      if (name === undefined) continue;
-      const family = families.getOrInsertComputed(this.#owners.getFamily(owner), () => ({ name, items: 0, weight: 0, isRejected: false }));
-      if (family.name.host !== name.host) family.name = { ...family.name, host: "*" };
-      family.items += items;
-      family.weight += weight;
-      family.isRejected ||= rejectedOwners.has(owner);
+  #findApplication(usage: KindUsage): KindUsage["application"] {
+    const { kind, items, bytes = items, limitItems, limitBytes = limitItems ?? 0, rejections = 0 } = usage;
+    // The search costs milliseconds, and the console asks every few seconds.
+    if (bytes < limitBytes * SEARCHED_SHARE && rejections === 0) return undefined;
+    const families = new Map<string, Holding>();
+    for (const holding of this.#listHoldings(kind)) {
+      const family = families.getOrInsert(toFamily(holding.name), { ...holding, items: 0, weight: 0 });
+      family.name = joinNames(family.name, holding.name);
+      family.items += holding.items;
+      family.weight += holding.weight;
+      family.isRejected ||= holding.isRejected;
     }
     const [most] = [...families.values()].sort((a, b) => Number(b.isRejected) - Number(a.isRejected) || b.weight - a.weight);
-    const allWeight = this.#observed.has(kind) ? allItems : bytes!;
-    if (most === undefined || (!most.isRejected && most.weight < allWeight * NAMED_SHARE)) return undefined;
+    if (most === undefined || (!most.isRejected && most.weight < bytes * NAMED_SHARE)) return undefined;
     return { ...most.name, items: most.items, isRejected: most.isRejected };
   }
 
@@ -157,7 +179,8 @@ export class ClientState {
   #explain(kind: BudgetedKind, owner: StateOwner): string {
     const [noun, remedy] = BUDGETED_KINDS[kind];
     const count = this.budgets[kind].itemsByOwner[owner];
-    return `The broker's memory for ${noun} is full, and this application has added ${count} of them. ${remedy}, or give the broker more memory.`;
+    const added = count === 0 ? "" : `, and this application has added ${count} of them`;
+    return `The broker's memory for ${noun} is full${added}. ${remedy}, or give the broker more memory.`;
   }
 
   #declareMetrics(metrics: Metrics): void {

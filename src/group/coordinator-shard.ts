@@ -36,6 +36,7 @@ import type { GroupHost, GroupView, StoredGroup } from "./classic/group-host.ts"
 import { StoredGroups } from "./classic/stored-groups.ts";
 import { type GroupPresence, HELD_JOIN_MS } from "./group-gate.ts";
 import { type GroupKinds, serveKinds } from "./group-kinds.ts";
+import { GroupMemory } from "./group-memory.ts";
 import { REBALANCED } from "./group-metrics.ts";
 import {
   buildBatches,
@@ -88,6 +89,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
   readonly offsets = new OffsetStore();
   readonly pending = new PendingOffsets();
   readonly kinds: GroupKinds;
+  readonly memory: GroupMemory;
   /** The offset at which the load ended, and its monotonic time. */
   loaded: { readonly endOffset: number; readonly atMs: number } | undefined;
   readonly #transactional: TransactionalCommits;
@@ -111,6 +113,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
     this.#options = options;
     this.#log = log;
     this.#answers = new PendingAnswers(options.timers, options.settings.commitTimeoutMs);
+    const { offsets, pending } = this;
+    const state = { groups: this.#groups, stored: this.#stored, offsets, pending };
+    this.memory = new GroupMemory({ ...state, clientState: options.clientState });
     this.kinds = serveKinds({
       ...options,
       groups: this.#groups,
@@ -118,6 +123,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       wallMs: () => this.wallMs(),
       write: (records, apply) => this.#write(records, apply),
       whenDurable: () => this.whenDurable(),
+      onResized: (groupId) => this.memory.update(groupId),
     });
     this.#transactional = new TransactionalCommits({
       ...options,
@@ -126,12 +132,15 @@ export class CoordinatorShard implements GroupHost, LogShard {
       findError: (request) => this.#findTransactionalError(request),
       putPending: (producerId, groupId, at, committed) => {
         this.#applyOffset(groupId, at, committed, producerId);
+        this.memory.update(groupId);
         options.metrics.commits.add(1);
       },
-      endTransaction: (producerId, isCommit) => this.#endTransaction(producerId, isCommit),
+      endTransaction: (producerId, isCommit) => {
+        const groupIds = pending.listGroups(producerId);
+        this.#endTransaction(producerId, isCommit);
+        for (const groupId of groupIds) this.memory.update(groupId);
+      },
     });
-    const { offsets, pending } = this;
-    const state = { groups: this.#groups, stored: this.#stored, offsets, pending };
     this.#rewrite = new LogRewrite(options.rewrites, log, new GroupStateRecords(state, (records) => this.#build(records)));
   }
 
@@ -192,6 +201,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     // The commits that were replayed from the log are not news.
     this.offsets.rewinds = [];
     for (const group of this.#groups.values()) {
+      this.memory.update(group.groupId);
       if (group.kind !== "classic") continue;
       group.startSessions();
       // In a rebalance all members can still commit their offsets. The last ones to rejoin are then rejected.
@@ -263,6 +273,14 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- membership ---
 
   join(request: JoinRequest): Promise<JoinAnswer> {
+    const { groupId, memberId, groupInstanceId: instanceId, owner } = request;
+    const full = this.memory.admitMember({ groupId, memberId, instanceId }, owner);
+    const answer = full === undefined ? this.#join(request) : Promise.resolve(refuseJoin("", full));
+    this.memory.update(groupId);
+    return answer;
+  }
+
+  #join(request: JoinRequest): Promise<JoinAnswer> {
     const { groupId, memberId } = request;
     const known = this.#groups.get(groupId);
     if (known?.kind === "consumer" && known.size > 0) return this.kinds.consumer.join(known, request);
@@ -309,6 +327,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     if (group?.kind === "consumer") return this.kinds.consumer.leaveMany(group, identities);
     if (group?.kind !== "classic") return identities.map((identity) => ({ ...identity, error: "unknown-member" as const }));
     const results = group.leave(identities);
+    this.memory.update(groupId);
     return group.state === "Empty" ? this.whenDurable().then((failure) => failure ?? results) : results;
   }
 
@@ -327,6 +346,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     if (known?.kind === "classic" && (known.state === "Stable" || known.state === "PreparingRebalance")) known.keepAlive(request.memberId);
     // The WAL stays full. This commit times out like those before it, but leaves no batch in memory.
     if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
+    const full = this.memory.admitOffsets(request);
+    if (full !== undefined) return Promise.resolve(full);
     this.history.noteCommit(groupId, known?.getMembership(request.memberId), request.offsets);
     return this.putOffsets(groupId, request.offsets, request.retentionMs, request.memberId);
   }
@@ -338,6 +359,18 @@ export class CoordinatorShard implements GroupHost, LogShard {
     retentionMs?: bigint,
     memberId = "",
   ): ReturnType<CoordinatorShard["commit"]> {
+    const { sizeBytes } = this.offsets.getSummary(groupId);
+    const answer = this.#putOffsets(groupId, offsets, retentionMs, memberId);
+    if (sizeBytes === 0 || sizeBytes !== this.offsets.getSummary(groupId).sizeBytes) this.memory.update(groupId);
+    return answer;
+  }
+
+  #putOffsets(
+    groupId: string,
+    offsets: CommitRequest["offsets"],
+    retentionMs: bigint | undefined,
+    memberId: string,
+  ): ReturnType<CoordinatorShard["commit"]> {
     const nowMs = this.wallMs();
     const expireTimestampMs = retentionMs === undefined ? undefined : BigInt.asIntN(64, BigInt(nowMs) + retentionMs);
     const { settings, maxBatchBytes, crc32c, metrics } = this.#options;
@@ -346,7 +379,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const batch = expireTimestampMs === undefined ? tryBuildOffsetBatch(groupId, accepted, nowMs, maxBatchBytes(), crc32c) : undefined;
     const batches = batch
       ? [batch]
-      : this.#build(accepted.map((at) => encodeOffset(groupId, at, toCommitted(at, nowMs, expireTimestampMs))));
+      : this.#build(
+          accepted.map((at) => encodeOffset(groupId, at, toCommitted(at, nowMs, expireTimestampMs))),
+          maxBatchBytes(),
+        );
     if (batches === undefined) return Promise.resolve("record-too-large");
     // The group's own string is the key of its offsets, so their map compares no characters.
     const group = this.#getOrCreate(groupId);
@@ -372,7 +408,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
   commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const answer = this.#answers.create<TransactionalCommitResult>();
     // The commit rejects if the log is closed or storage has failed. The shard closes in both cases.
-    this.#transactional.commit(request, answer, onApplied).catch(() => answer.resolve("not-coordinator"));
+    this.#transactional
+      .commit(request, answer, onApplied)
+      .catch(() => answer.resolve("not-coordinator"))
+      .then(() => this.memory.update(request.groupId), this.#options.onBug);
     return answer.promise;
   }
 
@@ -386,7 +425,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const known = this.#groups.get(request.groupId);
     const { isNewClient, generation } = request;
     if (known === undefined && generation >= 0) return isNewClient ? "group-not-found" : "illegal-generation";
-    const error = known && this.#findCommitError(known, request, { isTransactional: true, isNewClient });
+    const error =
+      (known && this.#findCommitError(known, request, { isTransactional: true, isNewClient })) ?? this.memory.admitOffsets(request);
     if (error === undefined) this.history.noteCommit(request.groupId, known?.getMembership(request.memberId), request.offsets);
     return error === "stale-member-epoch" && !isNewClient ? "illegal-generation" : error;
   }
@@ -440,6 +480,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.#write(records, () => {
       for (const at of offsets) this.#applyOffset(groupId, at, undefined);
       this.#groups.delete(groupId);
+      this.memory.update(groupId);
       group.end("unknown-member");
       this.#options.onGroupDeleted?.(groupId);
       this.#options.logger.info("group.deleted", why, { group: groupId, offsets: offsets.length });
@@ -452,6 +493,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       gone.map(([groupId, at]) => encodeOffsetTombstone(groupId, at)),
       () => {
         for (const [groupId, at] of gone) this.#applyOffset(groupId, at, undefined);
+        for (const groupId of new Set(gone.map(([each]) => each))) this.memory.update(groupId);
       },
     );
   }
@@ -521,6 +563,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     if (this.#state === "closed") return;
     this.#state = "closed";
     this.#log.close();
+    this.memory.close();
     for (const group of this.#groups.values()) group.end("not-coordinator");
     for (const kind of Object.values(this.kinds)) kind.close();
     for (const deadline of this.#storeDeadlines) deadline.cancel();
@@ -546,14 +589,16 @@ export class CoordinatorShard implements GroupHost, LogShard {
     apply?.();
     for (const { key, value } of records) {
       const groupId = readGroupKey(key);
-      if (groupId !== undefined) this.#stored.note(groupId, value);
+      if (groupId === undefined) continue;
+      this.#stored.note(groupId, value);
+      if (this.#groups.has(groupId)) this.memory.update(groupId);
     }
     this.#log.append(batches, done);
     return undefined;
   }
 
-  #build(records: readonly GroupRecord[]) {
-    return buildBatches(records, this.wallMs(), this.#options.maxBatchBytes(), this.#options.crc32c);
+  #build(records: readonly GroupRecord[], maxSingleBytes = this.#options.maxGroupBytes()) {
+    return buildBatches(records, this.wallMs(), this.#options.maxBatchBytes(), this.#options.crc32c, maxSingleBytes);
   }
 
   // --- what groups ask of their host ---
@@ -591,12 +636,14 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const deadline = this.timers.create(() => finish("not-available"));
     deadline.start(this.#options.settings.commitTimeoutMs);
     this.#storeDeadlines.add(deadline);
-    const failure = this.#append([encodeGroup(group, assignments)], () => finish(undefined));
+    const record = encodeGroup(group, assignments);
+    const failure = this.#append([record], () => finish(undefined));
     if (failure === undefined) return;
     this.#options.logger.error("group.not-stored", "the state of the group is too large for one batch; it was not written", {
       group: group.groupId,
       members: group.roster.size,
-      maxBatchBytes: this.#options.maxBatchBytes(),
+      sizeBytes: record.value?.length,
+      maxBatchBytes: this.#options.maxGroupBytes(),
     });
     finish(failure);
   }
@@ -617,7 +664,12 @@ export class CoordinatorShard implements GroupHost, LogShard {
     this.#options.logger.info("group.rebalanced", REBALANCED, { group: groupId, generation, protocolName, members: roster.size });
   }
 
+  onPendingExpired({ groupId }: GroupView): void {
+    this.memory.update(groupId);
+  }
+
   onMembersExpired({ groupId, generation }: GroupView, memberIds: readonly string[], why: string): void {
+    this.memory.update(groupId);
     const { logger, metrics } = this.#options;
     metrics.expiredMembers.add(memberIds.length);
     const message = `a group member was removed: it ${why}`;

@@ -10,6 +10,7 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { TimeSlices } from "../base/time-slices.ts";
 import { runSteps, type Steps } from "../base/work/steps.ts";
+import { LARGE_BATCH_BYTES } from "../config/limits.ts";
 import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites } from "../coordinator/log-rewrite.ts";
@@ -20,6 +21,8 @@ import { ShardSet } from "../coordinator/shard-set.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../coordinator/share-state-port.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { ClientState } from "../flow/client-state.ts";
+import type { StateOwner } from "../flow/state/state-owners.ts";
 import type { NewTopic } from "../metadata/cluster-metadata.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
 import { readSubscription } from "../protocol/consumer-protocol.ts";
@@ -32,6 +35,7 @@ import { CoordinatorShard } from "./coordinator-shard.ts";
 import { describeGroup } from "./describe-group.ts";
 import type { GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
 import type { GroupKinds } from "./group-kinds.ts";
+import type { Joiner } from "./group-memory.ts";
 import { declareGroupMetrics, type GroupCounts, type GroupMetrics } from "./group-metrics.ts";
 import {
   type ClientZone,
@@ -53,6 +57,7 @@ import {
   type TransactionalCommitRequest,
 } from "./group-types.ts";
 import { GroupHistory } from "./history/group-history.ts";
+import { listRunningFirst } from "./lag/lag-order.ts";
 import { isRefusal, LEFT_STATIC_EPOCH, type LeavingHeartbeat } from "./members/member-types.ts";
 import { GroupMoves, type MovePorts } from "./moves/group-moves.ts";
 import { type GetSampled, readLags, withoutGaps } from "./offsets/group-lag.ts";
@@ -63,6 +68,7 @@ import { type ShareOffset, StateCalls } from "./share/state-calls.ts";
 
 export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
   readonly random: Random;
+  readonly clientState: Pick<ClientState, "budgets">;
   /** Verifies a transaction before its offsets are accepted. */
   readonly gate: TransactionGate;
   readonly shareState: ShareStatePort;
@@ -91,6 +97,13 @@ export interface FetchedOffset {
   readonly committed: CommittedOffset | undefined;
   /** True if an open transaction may change the offset, and the client requires stable offsets (KIP-447). */
   readonly isUnstable: boolean;
+}
+
+interface Entry {
+  readonly use: GroupUse;
+  readonly topics: UsedTopics;
+  /** What the request may add to the broker's memory. `isShared` says that the topics get share state. */
+  readonly adds?: Pick<Joiner, "memberId" | "instanceId"> & { readonly owner: StateOwner | undefined; readonly isShared: boolean };
 }
 
 /** The shard of a request. It is a promise if the request must wait, or may be rejected. */
@@ -168,7 +181,8 @@ export class GroupCoordinator {
       countOffsets: () => this.#sum((shard) => shard.offsets.count),
       countPending: () => this.#sum((shard) => shard.pending.count),
       countLoading: () => this.#shards.openingCount + this.#sum((shard) => (shard.state === "loading" ? 1 : 0)),
-      readLags: () => readLags(this.#shards.all(), options.metadata, options.partitions, this.getSampled),
+      readLags: () =>
+        readLags(listRunningFirst([...this.#shards.all()], clock.wallMs()), options.metadata, options.partitions, this.getSampled),
     };
     this.#metrics = declareGroupMetrics(metrics, counts, !config.getBoolean("exporter.metrics.enable"));
     metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
@@ -232,6 +246,7 @@ export class GroupCoordinator {
         history: this.history,
         rewrites: this.#rewrites,
         maxBatchBytes: () => readMaxBatchBytes(this.#options, GROUPS_TOPIC),
+        maxGroupBytes: () => this.#readMaxGroupBytes(),
         image: () => metadata.image,
         topicsVersion: () => this.#topicWatch.version,
         onGroupDeleted: (groupId) => this.onGroupDeleted?.(groupId),
@@ -239,6 +254,17 @@ export class GroupCoordinator {
       },
       log,
     );
+  }
+
+  /**
+   * A classic group is one record, with the subscriptions of all its members. The default limit for producers' batches would keep 40 members
+   * with 400 topics from forming a group. So a group may have 4 MiB, unless the topic has a limit of its own.
+   */
+  #readMaxGroupBytes(): number {
+    const { metadata, config } = this.#options;
+    const maxBatchBytes = readMaxBatchBytes(this.#options, GROUPS_TOPIC);
+    if (metadata.image.getTopic(GROUPS_TOPIC)?.configs.has("max.message.bytes") === true) return maxBatchBytes;
+    return Math.max(maxBatchBytes, Math.min(LARGE_BATCH_BYTES, config.sizeLimits.largestBatchBytes));
   }
 
   /** Loads all non-empty partitions that this broker leads. Until a partition is loaded, its requests get the error "loading". */
@@ -292,13 +318,24 @@ export class GroupCoordinator {
    * Runs a request on a group of one of the types in `group-kinds.ts`. A request that joins the group or changes its offsets must pass
    * `entry`.
    */
-  async ask<Answer>(
-    groupId: string,
-    request: (kinds: GroupKinds) => Answer | Promise<Answer>,
-    entry?: { readonly use: GroupUse; readonly topics: UsedTopics },
-  ): Promise<Answer | Refusal> {
+  async ask<Answer>(groupId: string, request: (kinds: GroupKinds) => Answer | Promise<Answer>, entry?: Entry): Promise<Answer | Refusal> {
     const shard = await (entry === undefined ? this.#shards.shardOf(groupId) : this.#admit(groupId, entry.use, () => entry.topics));
-    return shard instanceof CoordinatorShard ? request(shard.kinds) : { error: shard, message: "" };
+    if (!(shard instanceof CoordinatorShard)) return { error: shard, message: "" };
+    if (entry?.adds === undefined) return request(shard.kinds);
+    const { owner, isShared, memberId, instanceId } = entry.adds;
+    const shared = isShared && entry.topics !== "any" ? this.#countPartitions(entry.topics) : undefined;
+    const full = shard.memory.admitMember({ groupId, memberId, instanceId, shared }, owner);
+    if (full !== undefined) return { error: full, message: "" };
+    try {
+      return await request(shard.kinds);
+    } finally {
+      shard.memory.update(groupId);
+    }
+  }
+
+  #countPartitions(names: Iterable<string>): ReadonlyMap<string, number> {
+    const topics = [...names].flatMap((name) => this.#options.metadata.image.getTopic(name) ?? []);
+    return new Map(topics.map(({ topicId, partitionCount }) => [topicId, partitionCount]));
   }
 
   // --- membership ---
@@ -316,10 +353,16 @@ export class GroupCoordinator {
   }
 
   /** Handles a heartbeat of the consumer protocol (KIP-848). `onApplied` is as for `commit`. */
-  heartbeatConsumer(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
+  heartbeatConsumer(request: ConsumerHeartbeat, onApplied?: () => void, owner?: StateOwner): Promise<HeartbeatAnswer | Refusal> {
     const { memberEpoch, pattern = "", topics = [] } = request;
     const used = pattern === "" ? topics : "any";
-    return this.beat("consumer", request, ({ consumer }) => consumer.heartbeat(request, onApplied), memberEpoch === 0 ? used : undefined);
+    return this.beat(
+      "consumer",
+      request,
+      ({ consumer }) => consumer.heartbeat(request, onApplied),
+      memberEpoch === 0 ? used : undefined,
+      owner,
+    );
   }
 
   /**
@@ -331,12 +374,17 @@ export class GroupCoordinator {
     request: LeavingHeartbeat,
     heartbeat: (kinds: GroupKinds) => Promise<Answer | Refusal>,
     joinedTopics: UsedTopics | undefined,
+    owner?: StateOwner,
   ): Promise<Answer | Refusal> {
     const { groupId, memberId, memberEpoch, instanceId, asksForShutdown } = request;
     const answer = await this.ask(
       groupId,
       heartbeat,
-      joinedTopics && { use: memberEpoch > 0 ? "member" : "heartbeat", topics: joinedTopics },
+      joinedTopics && {
+        use: memberEpoch > 0 ? "member" : "heartbeat",
+        topics: joinedTopics,
+        adds: { owner, isShared: type === "share", memberId: memberEpoch === 0 ? memberId : undefined, instanceId },
+      },
     );
     if (!isRefusal(answer) || !isMoving(answer.error)) return answer;
     if (memberEpoch >= 0) this.#moves.hear(request);

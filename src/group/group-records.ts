@@ -114,17 +114,21 @@ const RESTATED_HEADER = "weir.restated";
 const RESTATED: readonly RecordHeader[] = [{ key: RESTATED_HEADER, value: null }];
 const NO_HEADERS: readonly RecordHeader[] = [];
 
-/** Packs the records in order into batches of at most `maxBatchBytes`. Returns undefined if a single record is too large. */
+/**
+ * Packs the records in order into batches of at most `maxBatchBytes`. A larger record gets a batch of its own, of at most `maxSingleBytes`.
+ * Returns undefined if a record is too large for that.
+ */
 export function buildBatches(
   records: readonly GroupRecord[],
   nowMs: number,
   maxBatchBytes: number,
   crc32c: Crc32c,
+  maxSingleBytes = maxBatchBytes,
 ): CheckedBatch[] | undefined {
   const sizeOf = ({ key, value }: GroupRecord): number => key.length + (value?.length ?? 0) + RECORD_HEADROOM_BYTES;
   const maxBytes = maxBatchBytes - BATCH_HEADROOM_BYTES;
   if (records.length > 0 && records.reduce((sum, record) => sum + sizeOf(record), 0) <= maxBytes) return [buildOne(records, nowMs, crc32c)];
-  if (records.some((record) => sizeOf(record) > maxBytes)) return undefined;
+  if (records.some((record) => sizeOf(record) > maxSingleBytes - BATCH_HEADROOM_BYTES)) return undefined;
   return Array.from(groupBySize(records, maxBytes, sizeOf), (together) => buildOne(together, nowMs, crc32c));
 }
 

@@ -1,8 +1,18 @@
 /** The requests and results of the group coordinator. Errors are values, which `api/group-answers.ts` maps to Kafka's codes. */
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { StateOwner } from "../flow/state/state-owners.ts";
+
+/** The broker's memory for this kind of state is full, and the group's application may add no more (`group-memory.ts`). */
+export type FullError = `${"groups" | "members" | "offsets" | "share_state"}-full`;
+
+/** The application that sends a request. A request without one is never rejected for memory. */
+export interface Owned {
+  readonly owner?: StateOwner | undefined;
+}
 
 /** Why a request to a group has failed. */
 export type GroupError =
+  | FullError
   /** This broker does not lead the group's partition of __consumer_offsets, or that topic does not exist. */
   | "not-coordinator"
   /** The partition is being loaded. */
@@ -72,7 +82,7 @@ export interface JoinOrigin {
   readonly reason?: string | undefined;
 }
 
-export interface JoinRequest extends ClientIdentity, ClientZone, JoinOrigin {
+export interface JoinRequest extends ClientIdentity, ClientZone, JoinOrigin, Owned {
   readonly groupId: string;
   /** It is "" if the client has no member id yet. */
   readonly memberId: string;
@@ -196,7 +206,7 @@ export interface OffsetToCommit extends CommittedPartition {
   readonly metadata: string;
 }
 
-export interface CommitRequest extends MemberIdentity {
+export interface CommitRequest extends MemberIdentity, Owned {
   readonly groupId: string;
   /** It is -1 if the client is not a member. */
   readonly generation: number;
@@ -206,7 +216,7 @@ export interface CommitRequest extends MemberIdentity {
 }
 
 /** A commit of offsets that take effect when the producer's transaction commits. */
-export interface TransactionalCommitRequest extends MemberIdentity {
+export interface TransactionalCommitRequest extends MemberIdentity, Owned {
   readonly groupId: string;
   /** It is -1 if the client is not a member. */
   readonly generation: number;

@@ -7,6 +7,7 @@ import type { Config } from "../config/config.ts";
 import type { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../coordinator/share-state-port.ts";
 import type { TimerQueue } from "../coordinator/timer-queue.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
@@ -44,6 +45,9 @@ export interface ShardOptions {
   readonly rewrites: LogRewrites;
   /** Returns the topic's current limit on the size of a batch. */
   maxBatchBytes(): number;
+  /** Returns the limit for a batch that has one record of a group. It is at least `maxBatchBytes`. */
+  maxGroupBytes(): number;
+  readonly clientState: Pick<ClientState, "budgets">;
   image(): ImageView;
   /** The version increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;

@@ -95,6 +95,19 @@ export interface FailingFields extends NamedPartition {
   readonly remedy: string | null;
 }
 
+/** One kind of state that clients make a broker keep. It has one of the two limits. A later release may send other kinds. */
+export interface ClientStateFields {
+  readonly kind: string;
+  readonly items: number;
+  readonly bytes?: number | undefined;
+  readonly limitItems?: number | undefined;
+  readonly limitBytes?: number | undefined;
+  /** The application that is rejected, or else has most. In its name, `*` stands for a part that varies. */
+  readonly application?:
+    | { readonly principal: string; readonly clientId: string; readonly host: string; readonly items: number; readonly isRejected: boolean }
+    | undefined;
+}
+
 export interface VitalFields {
   readonly version: string;
   /** The git commit of the broker's build. Brokers before version 0.2.0 do not send it. */
@@ -112,6 +125,8 @@ export interface VitalFields {
    */
   readonly recovered?: { readonly unopened: number; readonly held: number };
   readonly connections: number;
+  /** Missing before version 0.5.0. */
+  readonly clientState?: readonly ClientStateFields[];
   readonly walUsedBytes: number;
   readonly walCapacityBytes: number;
   /** Upper bounds of the latency buckets. One more bucket has no bound. */

@@ -2,6 +2,8 @@
  * Share sessions (KIP-932): the partitions that a member fetches at this broker, and the order of its requests. A session belongs to one
  * principal, and to the connection that used it last. When it ends, its member's records are released.
  */
+
+import type { OwnerName } from "../flow/state/state-owners.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../protocol/session-epoch.ts";
 import { streamKey } from "../storage/types.ts";
 import type { SharePartition } from "./share-partition.ts";
@@ -31,6 +33,8 @@ export class ShareSession {
   epoch = 1;
   /** A counter that rises with each request and when the session ends. A request with an earlier value acquires no more records. */
   turn = 0;
+  /** The application that has opened the session. */
+  opener: OwnerName | undefined;
   waiting: WaitingFetch | undefined;
   connection: AbortSignal | undefined;
   readonly onClosed: () => void;
@@ -80,6 +84,8 @@ export class ShareSession {
 }
 
 export class ShareSessions {
+  /** How often a session was rejected at the limit. */
+  rejections = 0;
   readonly #sessions = new Map<string, ShareSession>();
   readonly #maxSessions: number;
   readonly #onEnded: (session: ShareSession) => void;
@@ -108,7 +114,10 @@ export class ShareSessions {
     if (closed.aborted || (session !== undefined && session.principal !== principal)) return "no-session";
     if (session === undefined) {
       if (epoch !== OPENING_EPOCH) return "no-session";
-      if (this.#sessions.size >= this.#maxSessions) return "too-many";
+      if (this.#sessions.size >= this.#maxSessions) {
+        this.rejections++;
+        return "too-many";
+      }
       session = new ShareSession(groupId, memberId, principal, (ended) => this.end(ended));
       this.#sessions.set(key, session);
     } else if (epoch === OPENING_EPOCH) session.clear();

@@ -159,6 +159,7 @@ function makeBroker(clock: ManualClock, progress: { readonly end: number }) {
   const options = {
     ...parts,
     history: { listDepartures: () => [] },
+    config: { memoryBytes: Number.POSITIVE_INFINITY },
     nodeId: 1,
     clock,
     onBug,

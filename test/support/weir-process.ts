@@ -93,7 +93,11 @@ export class WeirProcess {
   /** Starts and waits until it serves. Throws with the log when it ends or stays unready. */
   static async start(options: WeirOptions): Promise<WeirProcess> {
     const weir = WeirProcess.spawn(options);
-    await weir.waitReady(options.readyTimeoutMs ?? 30_000);
+    // With `machine.brokers`, the other brokers of the machine may start later, or never.
+    await weir.waitReady(
+      options.readyTimeoutMs ?? 30_000,
+      options.settings?.["machine.brokers"] === undefined ? "strict&machine" : "strict",
+    );
     return weir;
   }
 
@@ -126,10 +130,10 @@ export class WeirProcess {
     return new WeirProcess(child, host, kafkaPort, httpPort);
   }
 
-  private async waitReady(timeoutMs: number): Promise<void> {
+  private async waitReady(timeoutMs: number, query: string): Promise<void> {
     const started = performance.now();
     for (;;) {
-      if (await this.isReady("strict&machine")) break;
+      if (await this.isReady(query)) break;
       if (this.child.exitCode !== null || this.child.signalCode !== null) {
         await this.exited;
         throw new Error(`weir ended with ${this.child.exitCode ?? this.child.signalCode} before it was ready:\n${this.logTail()}`);

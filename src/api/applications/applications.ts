@@ -106,6 +106,10 @@ export class Applications {
     );
   }
 
+  get size(): number {
+    return this.#all.size;
+  }
+
   countConnection(): void {
     this.requestsWithoutRecords += CONNECTION_REQUESTS;
   }

@@ -4,8 +4,10 @@
  */
 import type { ErrorCause } from "../../protocol/causes/error-causes.ts";
 import { tryReadOldCause } from "../../protocol/causes/old-wordings.ts";
+import type { Explanation } from "./explanation.ts";
 
 const reasons = new WeakMap<object, string>();
+const explanations = new WeakMap<object, Explanation>();
 const causes = new WeakMap<object, ErrorCause>();
 
 /** Attaches a reason for operators to read. No code may depend on the text, and it must quote nothing from a record. */
@@ -15,6 +17,15 @@ export function attachReasonText(part: object, reason: string): void {
 
 export function findReasonText(part: object): string | undefined {
   return reasons.get(part);
+}
+
+/** Like `attachReasonText`, but it replaces the usual reason and remedy of the error code. */
+export function attachExplanation(part: object, explanation: Explanation): void {
+  explanations.set(part, explanation);
+}
+
+export function findExplanation(part: object): Explanation | undefined {
+  return explanations.get(part);
 }
 
 export function attachCause(part: object, cause: ErrorCause): void {

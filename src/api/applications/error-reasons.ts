@@ -14,7 +14,7 @@ import { type ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { ProduceRequest } from "../../protocol/messages/produce.ts";
 import { BATCH_HEADER_BYTES, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
 import { AclResource, type Denial, nameOf, Operation } from "../../security/authorizer.ts";
-import { findCause, findReasonText } from "./error-notes.ts";
+import { findCause, findExplanation, findReasonText } from "./error-notes.ts";
 import type { FoundError } from "./error-subjects.ts";
 import type { Explanation } from "./explanation.ts";
 import { explainUnknownMember, type MemberRequest } from "./member-reasons.ts";
@@ -105,6 +105,8 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
 
 export function explainError(circumstances: Circumstances): Explanation {
   const { error, transaction } = circumstances;
+  const attached = findExplanation(error.part);
+  if (attached !== undefined) return attached;
   const lost =
     transaction && explainLostEpoch(error.code, transaction, { ...circumstances, plainReason: describeByMessage(circumstances) });
   if (lost !== undefined) return lost;

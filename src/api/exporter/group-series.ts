@@ -8,6 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
+import { listRunningFirst } from "../../group/lag/lag-order.ts";
 import type { LagSampler } from "../../group/lag/lag-sampler.ts";
 import type { Place } from "../../group/lag/partition-probes.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
@@ -16,7 +17,7 @@ import type { Replicas } from "../topics/replicas.ts";
 import type { ExporterSeries } from "./exporter-series.ts";
 
 export interface GroupSources {
-  readonly clock: Pick<Clock, "schedule">;
+  readonly clock: Pick<Clock, "schedule" | "wallMs">;
   readonly listShards: () => Iterable<Pick<CoordinatorShard, "isServing" | "state" | "groups" | "offsets">>;
   readonly sampler: Pick<LagSampler, "readBounds" | "getPartition">;
 }
@@ -69,25 +70,24 @@ export async function addGroups(series: ExporterSeries, sources: GroupSources, s
 }
 
 /** Adds the member counts, and returns the committed offsets. A shard that is loading is skipped, because its offsets would be stale. */
-async function collectGroups(series: ExporterSeries, { listShards }: GroupSources, { image, slices }: Scrape): Promise<Commits[]> {
+async function collectGroups(series: ExporterSeries, { listShards, clock }: GroupSources, { image, slices }: Scrape): Promise<Commits[]> {
   const commits: Commits[] = [];
   const topics = new Map<string, TopicView | undefined>();
-  for (const shard of [...listShards()]) {
-    if (!shard.isServing || shard.state !== "active") continue;
-    for (const group of [...shard.groups()]) {
-      const consumergroup = group.groupId;
-      series.add("kafka_consumergroup_members", { consumergroup }, group.kind === "classic" ? group.roster.size : group.size);
-      for (const [name, stored] of shard.offsets.ofGroup(consumergroup)) {
-        const topic = topics.getOrInsertComputed(name, () => image.getTopic(name));
-        if (topic === undefined) continue;
-        const offsets = new Map<number, number>();
-        for (const [partition, { topicId, offset }] of stored) {
-          if (offset !== -1n && (topicId === topic.topicId || topicId === ZERO_UUID)) offsets.set(partition, Number(offset));
-        }
-        commits.push({ consumergroup, topic, offsets });
+  const shards = [...listShards()].filter(({ isServing, state }) => isServing && state === "active");
+  // If there are too many series, the last ones are left out.
+  for (const { shard, group } of [...listRunningFirst(shards, clock.wallMs())]) {
+    const consumergroup = group.groupId;
+    series.add("kafka_consumergroup_members", { consumergroup }, group.kind === "classic" ? group.roster.size : group.size);
+    for (const [name, stored] of shard.offsets.ofGroup(consumergroup)) {
+      const topic = topics.getOrInsertComputed(name, () => image.getTopic(name));
+      if (topic === undefined) continue;
+      const offsets = new Map<number, number>();
+      for (const [partition, { topicId, offset }] of stored) {
+        if (offset !== -1n && (topicId === topic.topicId || topicId === ZERO_UUID)) offsets.set(partition, Number(offset));
       }
-      if (slices?.isOver === true) await slices.next();
+      commits.push({ consumergroup, topic, offsets });
     }
+    if (slices?.isOver === true) await slices.next();
   }
   return commits;
 }

@@ -7,6 +7,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
+import type { OwnerName } from "../../flow/state/state-owners.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import { type FetchTarget, isSameTopic } from "./fetch-read.ts";
 import { type PartitionName, type PartitionResult, SessionPartitions } from "./session-partitions.ts";
@@ -15,6 +16,8 @@ export interface FetchSession {
   readonly id: number;
   readonly principal: string;
   readonly usesTopicIds: boolean;
+  /** The application that has opened the session. */
+  readonly opener?: OwnerName | undefined;
   readonly createdMs: number;
   lastUsedMs: number;
   /** The epoch that the next request must carry. */
@@ -85,6 +88,10 @@ export class FetchSessions {
     return this.#sessions.size;
   }
 
+  listOpeners(): Iterable<readonly [OwnerName, number]> {
+    return this.#sessions.values().flatMap(({ opener }) => (opener === undefined ? [] : [[opener, 1] as const]));
+  }
+
   get evictions(): number {
     return this.#evictions;
   }
@@ -124,7 +131,7 @@ export class FetchSessions {
 
   /** Creates a session from the response to a full fetch. Returns its id, or NO_SESSION if there is no room. */
   create(
-    { principal, usesTopicIds }: Pick<FetchSession, "principal" | "usesTopicIds">,
+    { principal, usesTopicIds, opener }: Pick<FetchSession, "opener" | "principal" | "usesTopicIds">,
     targets: readonly FetchTarget[],
     results: readonly PartitionResult[],
   ): number {
@@ -136,7 +143,7 @@ export class FetchSessions {
     partitions.remember(results);
     const id = this.#newId();
     const epoch = nextSessionEpoch(OPENING_EPOCH);
-    this.#sessions.set(id, { id, principal, usesTopicIds, createdMs: nowMs, lastUsedMs: nowMs, epoch, partitions });
+    this.#sessions.set(id, { id, principal, usesTopicIds, opener, createdMs: nowMs, lastUsedMs: nowMs, epoch, partitions });
     return id;
   }
 

@@ -30,6 +30,7 @@
  * Not done: followers' fields (log start offset, directory id, high watermark).
  */
 
+import { toOwnerName } from "../../flow/state/state-owners.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
@@ -59,7 +60,7 @@ import { measureRead, type RecordCountServices, RecordCounts } from "../topics/r
 
 type Services = FetchWaitServices &
   RecordCountServices &
-  Pick<ApiServices, "admin" | "fetchInterval" | "quotas" | "random" | "relay" | "storage">;
+  Pick<ApiServices, "admin" | "clientState" | "fetchInterval" | "quotas" | "random" | "relay" | "storage">;
 
 const REPLICAS_FROM_VERSION = 11;
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
@@ -82,7 +83,12 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     super(services);
     const { config, clock, random, metrics, waiters } = services;
     this.#counts = new RecordCounts(services);
-    this.#sessions = new FetchSessions(clock, random, config.getNumber("max.incremental.fetch.session.cache.slots"));
+    const limitItems = config.getNumber("max.incremental.fetch.session.cache.slots");
+    this.#sessions = new FetchSessions(clock, random, limitItems);
+    services.clientState.observe("fetch_sessions", {
+      read: () => ({ items: this.#sessions.size, limitItems }),
+      listOwners: () => this.#sessions.listOpeners(),
+    });
     this.#relayed = services.relay && new RelayedFetch(services, services.relay);
     this.#ignored = new IgnoredReplicas(clock);
     this.#maxBytes = config.getNumber("fetch.max.bytes");
@@ -207,7 +213,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (fetch.kind === "full") {
       const { principal } = context.connection;
       response.sessionId = this.#sessions.create(
-        { principal, usesTopicIds: context.apiVersion >= 13 },
+        { principal, usesTopicIds: context.apiVersion >= 13, opener: toOwnerName(context.connection, context.clientId) },
         fetch.targets,
         read.reads.map(toResult),
       );

@@ -8,21 +8,19 @@
  * waiting.
  */
 
-import type { GroupError } from "../../group/group-types.ts";
-import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newOffsetCommitResponse,
   type OffsetCommitRequest,
   type OffsetCommitResponse,
   offsetCommitApi,
 } from "../../protocol/messages/offset-commit.ts";
-import { groupErrorCode } from "../group-answers.ts";
+import { commitErrorCode, explainGroupError, identifyOwner } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "groups" | "metadata">;
 
 export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitRequest, OffsetCommitResponse> {
   readonly api = offsetCommitApi;
@@ -47,12 +45,14 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
           generation: request.generationIdOrMemberEpoch,
           retentionMs: retentionTimeMs === -1n ? undefined : retentionTimeMs,
           offsets,
+          owner: identifyOwner(this.services, context),
         },
         apiVersion >= 9,
         context.onApplied,
       );
       answers.forEach((answer, index) => {
         answer.errorCode = commitErrorCode(typeof results === "string" ? results : results[index]);
+        if (typeof results === "string" && results !== "record-too-large") explainGroupError(this.services, context, results, answer);
       });
     }
     return newOffsetCommitResponse({ topics });
@@ -61,9 +61,4 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
 
 export function refuseCommit({ topics }: OffsetCommitRequest, errorCode: number): OffsetCommitResponse {
   return newOffsetCommitResponse({ topics: topics.map((topic) => refuseTopic(topic, errorCode)) });
-}
-
-/** Maps an error to the code that Kafka returns for a commit that its log rejects. */
-function commitErrorCode(error: GroupError | undefined): number {
-  return error === "record-too-large" ? ErrorCodes.INVALID_COMMIT_OFFSET_SIZE : groupErrorCode(error);
 }

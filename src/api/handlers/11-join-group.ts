@@ -9,13 +9,13 @@
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type JoinGroupRequest, type JoinGroupResponse, joinGroupApi, newJoinGroupResponse } from "../../protocol/messages/join-group.ts";
-import { clientHostOf, groupErrorCode } from "../group-answers.ts";
+import { clientHostOf, explainGroupError, groupErrorCode, identifyOwner } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata" | "zoneTraffic">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "config" | "groups" | "metadata" | "zoneTraffic">;
 
 export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, JoinGroupResponse> {
   readonly api = joinGroupApi;
@@ -39,6 +39,7 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
       clientHost: clientHostOf(context),
       zone: this.services.zoneTraffic.clientZones.find(context),
       connectionId: context.connection.id,
+      owner: identifyOwner(this.services, context),
       reason: request.reason ?? undefined,
       protocolType,
       protocols,
@@ -48,7 +49,7 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
       supportsSkippingAssignment: apiVersion >= 9,
     });
     const hide = hideForeignTopics(this.services, context, protocolType);
-    return newJoinGroupResponse({
+    const response = newJoinGroupResponse({
       errorCode: groupErrorCode(answer.error),
       generationId: answer.generation,
       protocolType: answer.protocolType ?? null,
@@ -62,6 +63,7 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
         metadata: hide("subscription", member.metadata),
       })),
     });
+    return explainGroupError(this.services, context, answer.error, response);
   }
 
   #findRefusal({ groupId, sessionTimeoutMs, memberId, groupInstanceId }: JoinGroupRequest): number {

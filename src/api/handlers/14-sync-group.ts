@@ -9,13 +9,13 @@
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { newSyncGroupResponse, type SyncGroupRequest, type SyncGroupResponse, syncGroupApi } from "../../protocol/messages/sync-group.ts";
-import { groupErrorCode } from "../group-answers.ts";
+import { explainGroupError, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "groups" | "metadata">;
 
 export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, SyncGroupResponse> {
   readonly api = syncGroupApi;
@@ -41,11 +41,12 @@ export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, Sy
       protocolName: protocolName ?? undefined,
       assignments: new Map(request.assignments.map((each) => [each.memberId, each.assignment])),
     });
-    return newSyncGroupResponse({
+    const response = newSyncGroupResponse({
       errorCode: groupErrorCode(answer.error),
       protocolType: answer.protocolType ?? null,
       protocolName: answer.protocolName ?? null,
       assignment: hideForeignTopics(this.services, context, answer.protocolType)("assignment", answer.assignment),
     });
+    return explainGroupError(this.services, context, answer.error, response);
   }
 }

@@ -23,14 +23,14 @@ import {
   txnOffsetCommitApi,
 } from "../../protocol/messages/txn-offset-commit.ts";
 import { isMember } from "../../security/authorizer.ts";
-import { groupErrorCode } from "../group-answers.ts";
+import { commitErrorCode, explainGroupError, groupErrorCode, identifyOwner } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { toProducerId } from "../transaction-answers.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "config" | "gate" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "config" | "gate" | "groups" | "metadata">;
 
 const KNOWS_LOADING_FROM = 2;
 const KNOWS_ABORTABLE_FROM = 4;
@@ -62,6 +62,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
       const result = await this.#commit(request, context, offsets);
       answers.forEach((answer, index) => {
         answer.errorCode = codeOf(result, index, apiVersion);
+        if (typeof result === "string" && result !== "record-too-large") explainGroupError(this.services, context, result, answer);
       });
     }
     return newTxnOffsetCommitResponse({ topics });
@@ -69,10 +70,11 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
 
   async #commit(
     request: TxnOffsetCommitRequest,
-    { apiVersion, connection, onApplied }: RequestContext,
+    context: RequestContext,
     offsets: readonly OffsetToCommit[],
   ): Promise<TransactionalCommitResult> {
     const { groups, config, authorizer } = this.services;
+    const { apiVersion, connection, onApplied } = context;
     if (request.groupId === "") return { gateCode: ErrorCodes.INVALID_GROUP_ID };
     const addsPartition = apiVersion >= ADDS_PARTITION_FROM;
     const isOfMember = isMember(authorizer, connection);
@@ -90,6 +92,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
       isVerified: addsPartition || isOfMember || config.getBoolean("transaction.partition.verification.enable"),
       isNewClient: apiVersion >= FIRST_WITH_TOPIC_IDS,
       offsets,
+      owner: identifyOwner(this.services, context),
     };
     return groups.commitTransactional(commit, onApplied);
   }
@@ -126,7 +129,7 @@ function codeOf(result: TransactionalCommitResult, index: number, apiVersion: nu
 }
 
 function rawCodeOf(result: TransactionalCommitResult, index: number): number {
-  if (typeof result === "string") return result === "record-too-large" ? ErrorCodes.INVALID_COMMIT_OFFSET_SIZE : groupErrorCode(result);
+  if (typeof result === "string") return commitErrorCode(result);
   if (!("gateCode" in result)) return groupErrorCode(result[index]);
   // Maps the transaction coordinator's errors to those that group clients know (AddPartitionsToTxnManager,
   // CoordinatorOperationExceptionHelper).

@@ -16,12 +16,21 @@ import {
   newConsumerGroupHeartbeatResponse,
 } from "../../protocol/messages/consumer-group-heartbeat.ts";
 import type { ApiError } from "../answers.ts";
-import { clientHostOf, type ErrorFields, groupErrorCode, isBlank, isConsumerProtocolServed, withMessage } from "../group-answers.ts";
+import {
+  clientHostOf,
+  type ErrorFields,
+  explainGroupError,
+  groupErrorCode,
+  identifyOwner,
+  isBlank,
+  isConsumerProtocolServed,
+  withMessage,
+} from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, mayMatch, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata" | "zoneTraffic">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "config" | "groups" | "metadata" | "zoneTraffic">;
 
 /** The first version in which the client generates the member id. */
 const FIRST_WITH_CLIENT_MEMBER_ID = 1;
@@ -62,8 +71,11 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
       owned: toOwned(request),
       viewer: this.services.authorizer.isEnabled ? this.#describeViewer(context) : undefined,
     };
-    const answer = await this.services.groups.heartbeatConsumer(heartbeat, context.onApplied);
-    if (isRefusal(answer)) return newConsumerGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
+    const answer = await this.services.groups.heartbeatConsumer(heartbeat, context.onApplied, identifyOwner(this.services, context));
+    if (isRefusal(answer)) {
+      const response = newConsumerGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
+      return explainGroupError(this.services, context, answer.error, response);
+    }
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer;
     return newConsumerGroupHeartbeatResponse({
       memberId,

@@ -14,12 +14,20 @@ import {
   shareGroupHeartbeatApi,
 } from "../../protocol/messages/share-group-heartbeat.ts";
 import { causeFieldOf } from "../answers.ts";
-import { clientHostOf, describeUnserved, groupErrorCode, isBlank, withMessage } from "../group-answers.ts";
+import {
+  clientHostOf,
+  describeUnserved,
+  explainGroupError,
+  groupErrorCode,
+  identifyOwner,
+  isBlank,
+  withMessage,
+} from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata" | "zoneTraffic">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "groups" | "metadata" | "zoneTraffic">;
 
 /** The maximum length of a member id, which is that of a UUID in its usual form. */
 const LONGEST_MEMBER_ID = 36;
@@ -55,8 +63,12 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
           topics: request.subscribedTopicNames ?? undefined,
         }),
       request.memberEpoch < 0 ? undefined : (request.subscribedTopicNames ?? undefined),
+      identifyOwner(this.services, context),
     );
-    if (isRefusal(answer)) return newShareGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
+    if (isRefusal(answer)) {
+      const response = newShareGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
+      return explainGroupError(this.services, context, answer.error, response);
+    }
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer;
     const topicPartitions = Array.from(assignment ?? [], ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }));
     return newShareGroupHeartbeatResponse({

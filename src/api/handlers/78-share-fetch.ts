@@ -10,6 +10,7 @@
  * Unlike Kafka, markers and empty batches are never acquired, and aborted batches are not sent.
  */
 
+import { toOwnerName } from "../../flow/state/state-owners.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
@@ -87,6 +88,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     // The error is delayed, as in Kafka, because an immediate retry would not find room for a session either.
     if (session === "too-many") await services.waiters.wait([], 1, Math.max(0, request.maxWaitMs), context.connection.closed);
     if (typeof session === "string") return refuse(SESSION_ERRORS[session]);
+    session.opener ??= toOwnerName(context.connection, context.clientId);
     if (epoch !== CLOSING_EPOCH && !this.#update(session, request)) {
       shares.sessions.end(session);
       return refuse({

@@ -21,7 +21,7 @@ import {
   type StreamsGroupHeartbeatResponse,
   streamsGroupHeartbeatApi,
 } from "../../protocol/messages/streams-group-heartbeat.ts";
-import { clientHostOf, type ErrorFields, groupErrorCode, isBlank } from "../group-answers.ts";
+import { clientHostOf, type ErrorFields, explainGroupError, groupErrorCode, identifyOwner, isBlank } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
@@ -31,7 +31,7 @@ import { StreamsTopics } from "../topics/streams-topics.ts";
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas" | "zoneTraffic"
+  "clientState" | "authorizer" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas" | "zoneTraffic"
 >;
 
 export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {
@@ -56,8 +56,12 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
         return durable;
       },
       request.topology === null ? undefined : [...listNamedTopics(request.topology)],
+      identifyOwner(services, context),
     );
-    if (isRefusal(answer)) return newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));
+    if (isRefusal(answer)) {
+      const response = newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));
+      return explainGroupError(services, context, answer.error, response);
+    }
     if (answer.topology !== undefined && hasForeignTopic(services, context, answer.topology))
       return newStreamsGroupHeartbeatResponse(describeError(PERMISSIONS[88].topic.refusal));
     const { memberId, memberEpoch } = request;

@@ -19,12 +19,12 @@ import {
 } from "../../protocol/messages/alter-share-group-offsets.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { toOffset } from "../answers.ts";
-import { describeCode, describeRefusal } from "../group-answers.ts";
+import { describeCode, describeRefusal, explainGroupError, identifyOwner } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "groups" | "metadata">;
 
 export class AlterShareGroupOffsetsHandler extends BaseHandler<Services, AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse> {
   readonly api = alterShareGroupOffsetsApi;
@@ -62,9 +62,11 @@ export class AlterShareGroupOffsetsHandler extends BaseHandler<Services, AlterSh
       });
       taken.push({ topicName: name, topicId, partitions });
     }
-    const entry = { use: "administration", topics: taken.map(({ topicName }) => topicName) } as const;
+    const adds = { owner: identifyOwner(this.services, context), isShared: true, memberId: undefined };
+    const entry = { use: "administration", topics: taken.map(({ topicName }) => topicName), adds } as const;
     const refusal = await this.services.groups.ask(groupId, ({ share }) => share.alterOffsets(groupId, [...starts.values()]), entry);
-    return newAlterShareGroupOffsetsResponse(refusal === undefined ? { responses: [...refused, ...taken] } : describeRefusal(refusal));
+    if (refusal === undefined) return newAlterShareGroupOffsetsResponse({ responses: [...refused, ...taken] });
+    return explainGroupError(this.services, context, refusal.error, newAlterShareGroupOffsetsResponse(describeRefusal(refusal)));
   }
 }
 

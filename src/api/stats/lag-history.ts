@@ -45,10 +45,15 @@ export class LagHistory {
     }
   }
 
-  /** The group was deleted. */
-  forget(groupId: string): void {
+  /** Frees the group's history. */
+  drop(groupId: string): void {
     for (const row of this.#rows.get(groupId)?.values() ?? []) this.#table.removeRow(row);
     this.#rows.delete(groupId);
+  }
+
+  /** The group was deleted. */
+  forget(groupId: string): void {
+    this.drop(groupId);
     this.#deletionSteps.set(groupId, Math.floor(this.#options.clock.wallMs() / STEP_MS));
   }
 

@@ -4,6 +4,7 @@ import type { BrokerReportFields, FailureReport } from "../../protocol/broker-re
 import type { ConditionCause } from "../../protocol/causes/conditions.ts";
 import { readConditions } from "../../protocol/causes/old-wordings.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
+import { judgeClientState } from "./state-attention.ts";
 import { DEGRADATION_OUTLOOKS, judgeRecovered, judgeWaiting, partitionsHave, SIDE_OUTLOOKS } from "./wal-attention.ts";
 
 export interface Attention {
@@ -77,7 +78,16 @@ export interface ClusterFacts {
           number,
           Pick<
             VitalFields,
-            "problems" | "isReady" | "warnings" | "conditions" | "recovered" | "failing" | "rejecting" | "walUsedBytes" | "walCapacityBytes"
+            | "clientState"
+            | "problems"
+            | "isReady"
+            | "warnings"
+            | "conditions"
+            | "recovered"
+            | "failing"
+            | "rejecting"
+            | "walUsedBytes"
+            | "walCapacityBytes"
           >
         >;
       }
@@ -226,6 +236,8 @@ function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cl
   }
   for (const { text, cause } of readConditions(vitals).warnings)
     note("warning", "broker-warning", `Broker ${id} warns: ${text}.`, cause && SIDE_OUTLOOKS[cause]);
+  for (const { severity, message, remedy } of judgeClientState(id, vitals.clientState ?? []))
+    note(severity, "client-state-full", message, remedy);
   const share = vitals.walUsedBytes / vitals.walCapacityBytes;
   if (share < FULL_WAL_SHARE) return;
   const remedy = "Uploads do not keep up. Check the object store, or use a larger WAL.";

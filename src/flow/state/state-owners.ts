@@ -56,6 +56,22 @@ function toPattern(clientId: string): string {
 
 const toKey = (...parts: string[]): string => JSON.stringify(parts);
 
+/** Returns the name of an application on all its hosts and with all its client ids. */
+export function toFamily({ principal, clientId }: OwnerName): string {
+  return toKey(principal, toPattern(clientId));
+}
+
+/** Returns the name of a client, for state that is too little to need a number. */
+export function toOwnerName({ principal, host }: StateClient, clientId: string | null): OwnerName {
+  return { principal, host, clientId: cutText(clientId ?? "", MAX_NAME_CHARS) };
+}
+
+/** Returns one name for two members of a family. */
+export function joinNames(left: OwnerName, right: OwnerName): OwnerName {
+  const clientId = left.clientId === right.clientId ? left.clientId : toPattern(left.clientId);
+  return { principal: left.principal, clientId, host: left.host === right.host ? left.host : ANY };
+}
+
 export class StateOwners {
   readonly #clock: Clock;
   readonly #hasState: (owner: StateOwner) => boolean;
@@ -87,12 +103,6 @@ export class StateOwners {
   tryGetName(owner: StateOwner): OwnerName | undefined {
     const entry = this.#byOwner[owner];
     return entry && { principal: entry.principal, clientId: entry.clientId, host: entry.host };
-  }
-
-  /** Returns a text that is the same for an application on all its hosts. */
-  getFamily(owner: StateOwner): string {
-    const { principal = "", clientId = "" } = this.#byOwner[owner] ?? {};
-    return toKey(principal, toPattern(clientId));
   }
 
   #find(client: StateClient, clientId: string, nowMs: number): Entry {

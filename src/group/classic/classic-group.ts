@@ -539,6 +539,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
 
   #onPendingExpired(memberId: string): void {
     if (this.#removePending(memberId) && this.#state === "PreparingRebalance" && this.#hasAllJoined()) this.#completeJoin();
+    this.#host.onPendingExpired(this);
   }
 
   #canRebalance(): boolean {

@@ -35,6 +35,8 @@ export interface GroupHost {
   onRebalanceJoined(group: GroupView): void;
   /** Is called when the assignment of a generation is stored, and has been sent to the members. */
   onRebalanceCompleted(group: GroupView): void;
+  /** Is called when a client has not come back with the member id that it was given. */
+  onPendingExpired(group: GroupView): void;
   onMembersExpired(group: GroupView, memberIds: readonly string[], why: string): void;
 }
 

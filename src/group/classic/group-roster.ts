@@ -38,10 +38,16 @@ export class GroupRoster {
   /** The number of members that support each protocol. */
   readonly #supporters = new Map<string, number>();
   #awaitingJoinCount = 0;
+  #sizeBytes = 0;
   leaderId: string | undefined;
 
   get size(): number {
     return this.#members.size;
+  }
+
+  /** The bytes of the members' ids and subscriptions. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
 
   get awaitingJoinCount(): number {
@@ -181,6 +187,8 @@ export class GroupRoster {
   }
 
   #countProtocols(member: Member, change: 1 | -1): void {
+    const protocolBytes = member.protocols.reduce((sum, { name, metadata }) => sum + name.length + metadata.length, 0);
+    this.#sizeBytes += change * (member.memberId.length + member.clientId.length + protocolBytes);
     for (const name of new Set(member.protocols.map((protocol) => protocol.name))) {
       const count = (this.#supporters.get(name) ?? 0) + change;
       if (count === 0) this.#supporters.delete(name);

@@ -242,6 +242,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     const records = [...group.tombstones(), encodeGroup(classic, assignments, rebalances ? null : undefined)];
     return write(records, () => {
       groups.set(groupId, classic);
+      this.options.onResized?.(groupId);
       group.end();
       classic.startSessions();
       if (rebalances) classic.rebalance("the group was converted to the classic protocol");

@@ -9,6 +9,7 @@ import { collectInSlices, forEachInSlices, sortInSlices } from "../../base/colle
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
+import type { Config } from "../../config/config.ts";
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { TopicRulesCache } from "../../partition/topic-rules.ts";
@@ -20,10 +21,11 @@ import { LAG_SERIES_MAX } from "../group-metrics.ts";
 import { StateCalls, type StateCallsOptions } from "../share/state-calls.ts";
 import { type ConsumerRoundOptions, checkConsumers } from "./consumer-round.ts";
 import { FetchProbes, type FetchProbesOptions } from "./fetch-probes.ts";
+import { pickWatched, rankGroup } from "./lag-order.ts";
 import { type Bounds, LAG_WORK, PartitionProbes, type PartitionProbesOptions, type Place, type Search } from "./partition-probes.ts";
 import { Position } from "./position.ts";
 import type { DepartureSource } from "./progress.ts";
-import { byLongestLag, type TopicLag, WatchedGroup } from "./watched-group.ts";
+import { byUrgency, type TopicLag, WatchedGroup } from "./watched-group.ts";
 import { WatchedPartition } from "./watched-partition.ts";
 
 /** The shortest interval between two sampling rounds. */
@@ -39,6 +41,8 @@ const LONGEST_PAUSE_MS = 50_000;
 const SHARE_STATE_MS = 3_000;
 /** The number of lags from which the listeners are called. So no call blocks the event loop with the lags of all groups. */
 const LAGS_PER_CALL = 200;
+/** The share of the broker's memory for watching groups without members. The others are measured only on request. */
+const IDLE_MEMORY_SHARE = 1 / 48;
 
 export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets" | "pending" | "loaded">;
 
@@ -47,6 +51,7 @@ export interface LagSamplerOptions
     PartitionProbesOptions,
     FetchProbesOptions,
     Pick<StateCallsOptions, "shareState" | "shareOwners"> {
+  readonly config: Pick<Config, "memoryBytes">;
   readonly topicRules: Pick<TopicRulesCache, "get">;
   readonly listShards: () => Iterable<LagShard>;
   readonly history: ConsumerRoundOptions["history"] & DepartureSource;
@@ -78,6 +83,10 @@ interface Planned {
 }
 
 export class LagSampler {
+  /** Is called when a group without members no longer fits into the rounds. It is set once. */
+  onSkipped: ((groupId: string) => void) | undefined;
+  /** The pairs of group and topic that the last round has left out for that reason. */
+  skippedCount = 0;
   readonly #options: LagSamplerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #probes: PartitionProbes;
@@ -147,12 +156,8 @@ export class LagSampler {
   async sample(): Promise<void> {
     const { listShards, clock } = this.#options;
     const slices = new TimeSlices(clock, LAG_WORK);
-    const subjects: Subject[] = [];
     const loaded = [...listShards()].filter((shard) => shard.loaded !== undefined);
-    for (const shard of [...listShards()]) {
-      if (shard.isServing) for (const group of shard.groups()) subjects.push(this.#toSubject(shard, group));
-      if (slices.isOver) await slices.next();
-    }
+    const subjects = await this.#pickSubjects(slices);
     if (this.#groups.size === 0) return;
     const measurement = this.#measurements + 1;
     if (this.#groups.size > subjects.length) this.#forgetGroups(new Set(subjects.map(({ watched }) => watched)));
@@ -164,14 +169,31 @@ export class LagSampler {
     const atMs = clock.wallMs();
     const lags: TopicLag[] = [];
     let toldCount = 0;
-    await forEachInSlices(slices, subjects, ({ watched }, at) => {
-      watched.sumTopics(atMs, lags);
+    await forEachInSlices(slices, subjects, (subject, at) => {
+      subject.watched.sumTopics(atMs, lags, rankGroup(subject));
       if (this.#tasks.isClosed || (lags.length - toldCount < LAGS_PER_CALL && at < subjects.length - 1)) return;
       for (const listener of this.#listeners) listener(lags.slice(toldCount), atMs);
       toldCount = lags.length;
     });
-    const ordered = lags.length <= LAG_SERIES_MAX ? lags : await sortInSlices(slices, lags, byLongestLag);
+    const ordered = lags.length <= LAG_SERIES_MAX ? lags : await sortInSlices(slices, lags, byUrgency);
     if (!this.#tasks.isClosed) this.#lags = ordered;
+  }
+
+  async #pickSubjects(slices: TimeSlices): Promise<Subject[]> {
+    const { listShards, config } = this.#options;
+    const all: Omit<Subject, "watched">[] = [];
+    for (const shard of [...listShards()]) {
+      if (shard.isServing) for (const group of shard.groups()) all.push({ shard, group });
+      if (slices.isOver) await slices.next();
+    }
+    const { picked, skipped } = await pickWatched(all, config.memoryBytes * IDLE_MEMORY_SHARE, slices);
+    let skippedCount = 0;
+    await forEachInSlices(slices, skipped, ({ shard, group }) => {
+      skippedCount += group.kind === "share" ? group.index.initialized.size : shard.offsets.ofGroup(group.groupId).size;
+      if (this.#groups.has(group.groupId)) this.onSkipped?.(group.groupId);
+    });
+    this.skippedCount = skippedCount;
+    return collectInSlices(slices, picked, ({ shard, group }) => this.#toSubject(shard, group));
   }
 
   /** Rounds begin at multiples of SAMPLE_MS, so each step of a chart has one. */

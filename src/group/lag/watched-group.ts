@@ -15,9 +15,13 @@ export interface TopicLag {
   readonly lag: number;
   /** How long the oldest unread record has waited, or undefined if that is not known yet. */
   readonly lagMs: number | undefined;
+  /** The group's rank in `lag-order.ts`. */
+  readonly rank?: number;
 }
 
-export const byLongestLag = (left: TopicLag, right: TopicLag): number => (right.lagMs ?? 0) - (left.lagMs ?? 0);
+/** Running groups come first, and among them those that lag longest. */
+export const byUrgency = (left: TopicLag, right: TopicLag): number =>
+  (right.rank ?? 0) - (left.rank ?? 0) || (right.lagMs ?? 0) - (left.lagMs ?? 0);
 
 /** A topic that no member reads counts as abandoned this long after the group's last commit. */
 const ABANDONED_MS = 86_400_000;
@@ -55,7 +59,7 @@ export class WatchedGroup {
   }
 
   /** Appends to `sums`. A topic is left out while the end of one of its partitions is not known, or a lag of 0 could be outdated. */
-  sumTopics(wallMs: number, sums: TopicLag[]): void {
+  sumTopics(wallMs: number, sums: TopicLag[], rank = 0): void {
     for (const [topic, { topicId, positions }] of this.topics) {
       let lag = 0;
       const lagsMs: (number | undefined)[] = [];
@@ -64,7 +68,7 @@ export class WatchedGroup {
         lagsMs.push(position.getLagMs(wallMs));
       }
       if (lag === 0 && positions.some(({ partition }) => partition.isSilent)) continue;
-      if (!Number.isNaN(lag)) sums.push({ groupId: this.groupId, topic, topicId, lag, lagMs: findGreatestLagMs(lagsMs) });
+      if (!Number.isNaN(lag)) sums.push({ groupId: this.groupId, topic, topicId, lag, lagMs: findGreatestLagMs(lagsMs), rank });
     }
   }
 

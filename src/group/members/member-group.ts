@@ -7,6 +7,7 @@
  */
 
 import type { Timer } from "../../coordinator/timer-queue.ts";
+import { estimateBytes } from "../group-sizes.ts";
 import type { CommitKind, CommittedPartition, Committer, GroupError, GroupRecord, GroupType, OffsetFetcher } from "../group-types.ts";
 import { type AwaitedMember, type HistoryGroup, type Membership, sendsHeartbeats } from "../history/history-types.ts";
 import { GroupZones } from "../zones/group-zones.ts";
@@ -50,6 +51,8 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
   #epochRecord: W["epoch"];
   #targetEpoch = FIRST_EPOCH;
   #targetTimestampMs = 0;
+  #memberBytes = 0;
+  #ownBytes: number | undefined = 0;
 
   constructor(groupId: string, blanks: Blanks<W>) {
     this.groupId = groupId;
@@ -101,6 +104,17 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
 
   get size(): number {
     return this.#members.size;
+  }
+
+  /** The estimated memory of the members' subscriptions, targets and assignments. */
+  get memberBytes(): number {
+    return this.#memberBytes;
+  }
+
+  /** The estimated memory of the records that only this group type has. */
+  get ownBytes(): number {
+    this.#ownBytes ??= estimateBytes([...this.ownChanges()]);
+    return this.#ownBytes;
   }
 
   members(): Iterable<Member<W>> {
@@ -165,6 +179,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
         this.#targetTimestampMs = Math.max(0, common.value?.timestampMs ?? 0);
         return;
       case "target":
+        this.#memberBytes += estimateBytes(common.value) - estimateBytes(this.#targets.get(common.memberId));
         if (common.value === undefined) this.#targets.delete(common.memberId);
         else this.#targets.set(common.memberId, common.value);
         return;
@@ -176,6 +191,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
         this.#applyProgress(common.memberId, common.value);
         return;
       default:
+        this.#ownBytes = undefined;
         this.applyOwn(change as W["own"]);
     }
   }
@@ -186,7 +202,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     const member = this.#members.get(memberId);
     if (member === undefined) return;
     this.#count(memberId, member.subscription, -1);
-    this.countProgress(memberId, member.progress, -1);
+    this.#countProgress(memberId, member.progress, -1);
     this.#members.delete(memberId);
   }
 
@@ -204,13 +220,19 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     const known = this.#members.get(memberId);
     if (known === undefined && progress === undefined) return;
     const { subscription, progress: before } = known ?? this.#putMember(memberId, this.#blanks.subscription);
-    this.countProgress(memberId, before, -1);
+    this.#countProgress(memberId, before, -1);
     const next = progress ?? this.#blanks.progress;
     this.#members.set(memberId, { memberId, subscription, progress: next });
-    this.countProgress(memberId, next, 1);
+    this.#countProgress(memberId, next, 1);
+  }
+
+  #countProgress(memberId: string, progress: W["progress"], change: 1 | -1): void {
+    if (progress !== this.#blanks.progress) this.#memberBytes += change * estimateBytes(progress);
+    this.countProgress(memberId, progress, change);
   }
 
   #count(memberId: string, subscription: W["subscription"], change: 1 | -1): void {
+    this.#memberBytes += change * (memberId.length + estimateBytes(subscription));
     this.countSubscription(memberId, subscription, change);
     const { instanceId } = subscription;
     if (instanceId === undefined) return;

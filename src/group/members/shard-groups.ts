@@ -48,6 +48,8 @@ export interface ShardGroupsOptions {
    */
   write(records: readonly GroupRecord[], apply: () => void): Promise<GroupError | undefined>;
   whenDurable(): Promise<GroupError | undefined>;
+  /** Is called after a change that may alter how much memory the group takes. */
+  onResized?(groupId: string): void;
 }
 
 /** The group of a request, and the records that must be written first if it replaces another group. */
@@ -183,6 +185,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
       groups.set(group.groupId, group);
       if (former !== undefined && former !== group) this.onReplaced(former, group);
       for (const change of changes) group.apply(change);
+      this.options.onResized?.(group.groupId);
       onApplied();
       this.#noteIfSettled(group);
     });

@@ -23,7 +23,7 @@ export type GetSampled = (
   partition: number,
 ) => { readonly end: number; readonly gaps: readonly Gap[] | undefined } | undefined;
 
-type OffsetsOfShard = { readonly offsets: Pick<OffsetStore, "groupIds" | "entries"> };
+type GroupInShard = { readonly shard: { readonly offsets: Pick<OffsetStore, "entries"> }; readonly group: { readonly groupId: string } };
 
 /**
  * Yields the number of records that each group can still read. Records that retention or DeleteRecords has removed do not count (case U4).
@@ -33,29 +33,28 @@ type OffsetsOfShard = { readonly offsets: Pick<OffsetStore, "groupIds" | "entrie
  * "no offset". A partition whose log is not open here is measured to its committed end, or to the end that its leader has last reported.
  */
 export function* readLags(
-  shards: Iterable<OffsetsOfShard>,
+  groups: Iterable<GroupInShard>,
   metadata: Pick<ClusterMetadata, "image">,
   partitions: Pick<PartitionRegistry, "find">,
   getSampled?: GetSampled,
 ): Generator<GroupLag> {
   const { image } = metadata;
-  for (const { offsets } of shards) {
-    for (const groupId of offsets.groupIds()) {
-      for (const [{ topic, partition }, committed] of offsets.entries(groupId)) {
-        const topicId = image.getTopic(topic)?.topicId;
-        if (topicId === undefined || (committed.topicId !== ZERO_UUID && committed.topicId !== topicId)) continue;
-        const offset = Number(committed.offset);
-        const bounds = findBounds(topicId, partition, image, partitions);
-        if (offset < 0 || bounds === undefined) continue;
-        const end = Math.max(bounds.end, getSampled?.(topicId, partition)?.end ?? 0);
-        const next = Math.max(bounds.start, offset);
-        yield {
-          groupId,
-          topic,
-          partition,
-          lag: withoutGaps(Math.max(0, end - next), next, { topicId, partition }, { metadata, partitions }, getSampled),
-        };
-      }
+  for (const { shard, group } of groups) {
+    const { groupId } = group;
+    for (const [{ topic, partition }, committed] of shard.offsets.entries(groupId)) {
+      const topicId = image.getTopic(topic)?.topicId;
+      if (topicId === undefined || (committed.topicId !== ZERO_UUID && committed.topicId !== topicId)) continue;
+      const offset = Number(committed.offset);
+      const bounds = findBounds(topicId, partition, image, partitions);
+      if (offset < 0 || bounds === undefined) continue;
+      const end = Math.max(bounds.end, getSampled?.(topicId, partition)?.end ?? 0);
+      const next = Math.max(bounds.start, offset);
+      yield {
+        groupId,
+        topic,
+        partition,
+        lag: withoutGaps(Math.max(0, end - next), next, { topicId, partition }, { metadata, partitions }, getSampled),
+      };
     }
   }
 }

@@ -1,10 +1,30 @@
 /** The committed offsets in memory, by group, topic and partition. An offset that was never committed is absent, and never 0 (case B2). */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import { OFFSET_BYTES, OFFSET_TOPIC_BYTES } from "../group-sizes.ts";
 import type { CommittedOffset } from "../group-types.ts";
 
 export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, CommittedOffset>>;
 
-const NOTHING: GroupOffsets = new Map();
+export interface OffsetSummary {
+  /** The number of topics. */
+  readonly size: number;
+  readonly count: number;
+  /** The estimated memory. */
+  readonly sizeBytes: number;
+  /** A wall-clock time, or 0. */
+  readonly lastCommitMs: number;
+  /** True if an offset has replaced an earlier one. */
+  readonly isRepeated: boolean;
+}
+
+class Topics extends Map<string, Map<number, CommittedOffset>> implements OffsetSummary {
+  count = 0;
+  sizeBytes = 0;
+  lastCommitMs = 0;
+  isRepeated = false;
+}
+
+const NOTHING = new Topics();
 
 /** A committed offset that a lower one has replaced. */
 export interface Rewind extends TopicPartition {
@@ -16,7 +36,7 @@ export interface Rewind extends TopicPartition {
 export class OffsetStore {
   /** While this is set, `put` adds to it each offset that goes backwards. Its owner empties it. */
   rewinds: Rewind[] | undefined;
-  readonly #groups = new Map<string, Map<string, Map<number, CommittedOffset>>>();
+  readonly #groups = new Map<string, Topics>();
   /** The topic ids with which each topic name was committed, even if those offsets were removed since. They reveal a deleted topic. */
   readonly #topicIds = new Map<string, Set<string>>();
   /** The topic of the last `put`. The next offset usually has the same one. */
@@ -32,25 +52,38 @@ export class OffsetStore {
     return this.#groups.get(groupId) ?? NOTHING;
   }
 
+  getSummary(groupId: string): OffsetSummary {
+    return this.#groups.get(groupId) ?? NOTHING;
+  }
+
   get(groupId: string, { topic, partition }: TopicPartition): CommittedOffset | undefined {
     return this.#groups.get(groupId)?.get(topic)?.get(partition);
   }
 
   put(groupId: string, { topic, partition }: TopicPartition, committed: CommittedOffset): void {
-    const partitions = this.#groups.get(groupId)?.get(topic) ?? this.#addTopic(groupId, topic);
+    const topics = this.#groups.get(groupId) ?? this.#groups.getOrInsert(groupId, new Topics());
+    const partitions = topics.get(topic) ?? this.#addTopic(topics, topic);
     const before = partitions.get(partition);
     partitions.set(partition, committed);
+    if (before === undefined) this.#resize(topics, 1, OFFSET_BYTES + committed.metadata.length);
+    else topics.sizeBytes += committed.metadata.length - before.metadata.length;
+    topics.lastCommitMs = Math.max(topics.lastCommitMs, committed.commitTimestampMs);
+    topics.isRepeated ||= before !== undefined && before.commitTimestampMs !== committed.commitTimestampMs;
     const { topicId, offset } = committed;
-    if (before === undefined) this.#count += 1;
-    else if (offset < before.offset && topicId === before.topicId)
+    if (before !== undefined && offset < before.offset && topicId === before.topicId)
       this.rewinds?.push({ groupId, topic, partition, from: before.offset, to: offset });
     if (topic !== this.#last.topic || topicId !== this.#last.topicId) this.#noteTopic(topic, topicId);
   }
 
-  #addTopic(groupId: string, topic: string): Map<number, CommittedOffset> {
-    const partitions = new Map<number, CommittedOffset>();
-    this.#groups.getOrInsertComputed(groupId, () => new Map()).set(topic, partitions);
-    return partitions;
+  #addTopic(topics: Topics, topic: string): Map<number, CommittedOffset> {
+    topics.sizeBytes += OFFSET_TOPIC_BYTES;
+    return topics.getOrInsert(topic, new Map());
+  }
+
+  #resize(topics: Topics, count: number, bytes: number): void {
+    this.#count += count;
+    topics.count += count;
+    topics.sizeBytes += bytes;
   }
 
   #noteTopic(topic: string, topicId: string): void {
@@ -78,8 +111,10 @@ export class OffsetStore {
   remove(groupId: string, { topic, partition }: TopicPartition): void {
     const topics = this.#groups.get(groupId);
     const partitions = topics?.get(topic);
-    if (topics === undefined || partitions === undefined || !partitions.delete(partition)) return;
-    this.#count -= 1;
+    const committed = partitions?.get(partition);
+    if (topics === undefined || partitions === undefined || committed === undefined) return;
+    partitions.delete(partition);
+    this.#resize(topics, -1, -OFFSET_BYTES - committed.metadata.length - (partitions.size === 0 ? OFFSET_TOPIC_BYTES : 0));
     if (partitions.size === 0) topics.delete(topic);
     if (topics.size === 0) this.#groups.delete(groupId);
   }

@@ -47,6 +47,20 @@ export class PendingOffsets {
     return this.#countByGroup.has(groupId);
   }
 
+  countOf(groupId: string): number {
+    return this.#countByGroup.get(groupId) ?? 0;
+  }
+
+  /** Returns the groups for which the producer has pending offsets. */
+  listGroups(producerId: number): ReadonlySet<string> {
+    return new Set(
+      this.#byProducer
+        .get(producerId)
+        ?.values()
+        .map(({ groupId }) => groupId),
+    );
+  }
+
   put(producerId: number, groupId: string, at: TopicPartition, committed: CommittedOffset): void {
     const place = placeOf(groupId, at);
     this.#remove(producerId, place);

@@ -25,6 +25,7 @@ export class ShareGroup extends MemberGroup<ShareWords> {
   readonly protocolType = "share";
   readonly #topicCounts = new Map<string, number>();
   #index = NO_STATES;
+  #stateCount = 0;
 
   constructor(groupId: string) {
     super(groupId, BLANKS);
@@ -43,6 +44,11 @@ export class ShareGroup extends MemberGroup<ShareWords> {
   /** It is the object NO_STATES while the group has no record of its index. */
   get index(): StateIndex {
     return this.#index;
+  }
+
+  /** The number of partitions that have state, or are getting it. */
+  get stateCount(): number {
+    return this.#stateCount;
   }
 
   /** Returns the number of members that subscribe to each topic. */
@@ -74,6 +80,8 @@ export class ShareGroup extends MemberGroup<ShareWords> {
 
   protected applyOwn({ value }: ShareWords["own"]): void {
     this.#index = value ?? NO_STATES;
+    const topics = [...this.#index.initialized.values(), ...this.#index.initializing.values()];
+    this.#stateCount = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
     this.isMetadataStale = true;
   }
 

@@ -201,6 +201,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     if (topologyEpoch !== known)
       return refuse("invalid-request", `Topology epoch ${topologyEpoch} does not match the group's current topology epoch ${known}.`);
     group.description = description;
+    this.options.onResized?.(groupId);
     return undefined;
   }
 

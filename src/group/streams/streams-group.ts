@@ -1,6 +1,7 @@
 /** The state of one Kafka Streams group: its stored records, and what members report that is not stored. No IO and no decisions. */
 import type { Timer } from "../../coordinator/timer-queue.ts";
 import type { TopologyDescription } from "../../protocol/messages/streams-group-topology-description-update.ts";
+import { estimateBytes } from "../group-sizes.ts";
 import type { CommitKind, CommittedPartition, Committer, GroupError, GroupRecord, OffsetFetcher } from "../group-types.ts";
 import { type Blanks, FIRST_EPOCH, MemberGroup } from "../members/member-group.ts";
 import { type ConfiguredTopology, configureTopology, type GetTopic } from "./configured-topology.ts";
@@ -41,7 +42,8 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   shutdownBy: string | undefined;
   /** Changes when an endpoint or its tasks change. */
   endpointsEpoch = 0;
-  description: TopologyDescription | undefined;
+  #description: TopologyDescription | undefined;
+  #descriptionBytes = 0;
   /** The wall-clock time at which a member was last asked for the description. */
   descriptionAskedMs: number | undefined;
   readonly taskOffsets = new Map<string, TaskOffsets>();
@@ -55,6 +57,19 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
 
   constructor(groupId: string) {
     super(groupId, BLANKS);
+  }
+
+  get description(): TopologyDescription | undefined {
+    return this.#description;
+  }
+
+  set description(description: TopologyDescription | undefined) {
+    this.#description = description;
+    this.#descriptionBytes = estimateBytes(description);
+  }
+
+  override get ownBytes(): number {
+    return super.ownBytes + this.#descriptionBytes;
   }
 
   get state(): "Empty" | "NotReady" | "Assigning" | "Reconciling" | "Stable" {

@@ -155,6 +155,7 @@ export class StateShard implements LogShard {
     if (state.isFenced(holder)) return "holder-fenced";
     if (!state.hasVersion(version)) return "version-fenced";
     if (this.#writer.isBackedUp) return "not-available";
+    state.writtenMs = this.#options.clock.latestWallMs();
     state.ranges.merge(change.startOffset, change.ranges);
     this.#writer.addUpdate(state, change.ranges, state.raiseHolder(holder));
     this.#options.writes.add(1);

@@ -11,6 +11,7 @@ import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import type { StoredState } from "./stored-state.ts";
 
 const MAX_SERIES = 5_000;
+const HOUR_MS = 3_600_000;
 
 export interface StoredLagOptions {
   readonly metrics: Metrics;
@@ -19,10 +20,15 @@ export interface StoredLagOptions {
 }
 
 export function exposeLag(options: StoredLagOptions, listStates: () => readonly StoredState[]): void {
-  const help = `Records that a share group has not finished, at the broker that stores its state. At most ${MAX_SERIES} series, the largest.`;
+  const help = `Records that a share group has not finished, at the broker that stores its state. At most ${MAX_SERIES} series, first those of the groups that were active last.`;
   options.metrics.observedSeries("weir_share_lag", help, ["group", "topic", "partition"], () => {
-    const series = listStates().flatMap((state) => measure(options, state) ?? []);
-    return series.sort((a, b) => b.value - a.value).slice(0, MAX_SERIES);
+    const found = listStates().flatMap((state) => {
+      const series = measure(options, state);
+      return series === undefined ? [] : [{ series, hour: Math.floor(state.writtenMs / HOUR_MS) }];
+    });
+    // Abandoned groups have the largest lags, and must not hide the running ones.
+    found.sort((a, b) => b.hour - a.hour || b.series.value - a.series.value);
+    return found.slice(0, MAX_SERIES).map(({ series }) => series);
   });
 }
 

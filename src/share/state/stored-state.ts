@@ -18,6 +18,8 @@ export class StoredState implements StateVersion {
   readonly createdMs: number;
   readonly ranges = new StoredRanges();
   snapshotEpoch = 0;
+  /** The wall-clock time at which a leader last wrote to it at this coordinator, or 0. */
+  writtenMs = 0;
   holder = FIRST_HOLDER;
   /** The encoded key of its updates, made on first use. */
   updateKey: Uint8Array | undefined;

@@ -1,6 +1,7 @@
 /** One shard of the group coordinator over a log in memory, and all that it knows as text. */
 
 import { TimerQueue } from "../../../src/coordinator/timer-queue.ts";
+import type { ClientState } from "../../../src/flow/client-state.ts";
 import type { AnyGroup, AnyMemberGroup } from "../../../src/group/any-group.ts";
 import { encodeChange } from "../../../src/group/consumer/consumer-group-records.ts";
 import { PatternMatches } from "../../../src/group/consumer/pattern-matches.ts";
@@ -9,6 +10,7 @@ import { CoordinatorShard } from "../../../src/group/coordinator-shard.ts";
 import { declareGroupMetrics, type GroupCounts } from "../../../src/group/group-metrics.ts";
 import { GroupHistory } from "../../../src/group/history/group-history.ts";
 import { CrashingLog, LOG_TOPIC_ID, loadFully, NOTHING, type Remains, show } from "../coordinator/crashing-log.ts";
+import { makeClientState } from "../support/client-state.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeShareOwners, FakeShareState } from "../support/fake-share-ports.ts";
@@ -38,13 +40,16 @@ export interface Surroundings {
   readonly random: SeededRandom;
   readonly shareState: FakeShareState;
   readonly shareOwners: FakeShareOwners;
+  readonly clientState: ClientState;
 }
 
 export function newSurroundings(rewriteAboveBytes: number, commitTimeoutMs = 1_000_000): Surroundings {
+  const clock = new ManualClock();
   return {
     rewriteAboveBytes,
     commitTimeoutMs,
-    clock: new ManualClock(),
+    clock,
+    clientState: makeClientState(clock),
     metadata: new FakeMetadata(),
     random: new SeededRandom(7),
     shareState: new FakeShareState(),
@@ -92,6 +97,8 @@ export class ShardHarness {
         decompress: decompressForTest,
         rewrites,
         maxBatchBytes: () => 1 << 20,
+        maxGroupBytes: () => 1 << 20,
+        clientState: around.clientState,
         image: () => metadata.image,
         topicsVersion: () => watch.version,
         patterns: new PatternMatches(clock, watch),

@@ -73,6 +73,7 @@ export interface HarnessParts {
   readonly shareOwners?: ShareOwnersPort;
   readonly deadLetters?: DeadLetterPort;
   readonly shareMetrics?: Metrics;
+  readonly stateLimits?: Partial<ClientStateLimits>;
   readonly groupPeers?: MovePorts["peers"];
 }
 
@@ -172,6 +173,7 @@ export class ApiHarnessOver<Held extends Storage> {
       logger,
       metrics: NO_METRICS,
       onBug,
+      clientState: makeClientState(clock, parts.stateLimits, logger),
       storeUsage: new StoreUsage(),
       zoneTraffic,
       metadata,

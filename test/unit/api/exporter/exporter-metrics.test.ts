@@ -35,12 +35,17 @@ async function scrape({ partitionCount = 2, ownerOf = () => 1, committedTopicId 
   };
   const offsets = new OffsetStore();
   for (let partition = 0; partition < partitionCount; partition++)
-    offsets.put("g", { topic: "orders", partition }, { topicId: committedTopicId, offset: 20n } as never);
+    offsets.put("g", { topic: "orders", partition }, {
+      topicId: committedTopicId,
+      offset: 20n,
+      metadata: "",
+      commitTimestampMs: 0,
+    } as never);
   const shard = { isServing: true, state: "active", offsets, groups: () => [{ groupId: "g", kind: "streams", size: 4 }], ...scene.shard };
   const metrics = new PrometheusMetrics();
   declareExporterMetrics(metrics, {
     nodeId: 1,
-    clock: { schedule: () => ({ cancel() {} }) },
+    clock: { schedule: () => ({ cancel() {} }), wallMs: () => 0 },
     metadata: { image },
     admin: { isDown: () => false },
     partitions: { find: () => undefined, isFrozen: () => false },
@@ -72,7 +77,7 @@ test("a silent leader's partitions have the last known lag, which is never negat
     const timer = setImmediate(run);
     return { cancel: () => clearImmediate(timer) };
   };
-  const clock = { schedule };
+  const clock = { wallMs: () => 0, schedule };
   const sampler = {
     getPartition: (_: string, partition: number) => (partition === 1 ? { end: 25 } : undefined),
     readBounds: (leaderId: number) => (leaderId === 2 ? Promise.resolve([[0, 30, 30]]) : new Promise(() => {})),

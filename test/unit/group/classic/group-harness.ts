@@ -62,6 +62,8 @@ export class FakeHost implements GroupHost {
     this.completed += 1;
   }
 
+  onPendingExpired(): void {}
+
   onMembersExpired(_group: GroupView, memberIds: readonly string[]): void {
     this.expired.push(...memberIds);
   }

@@ -15,7 +15,9 @@ test("the lag in time is the age of the first unread record, also within a compr
   const heard: unknown[] = [];
   world.lag.sampler.onSample((lags, atMs) => heard.push([lags, atMs]));
   expect(await world.sample()).toEqual([2, 2 * HOUR_MS]);
-  expect(heard).toEqual([[[{ groupId: "g", topic: "t", topicId: world.topicId, lag: 2, lagMs: 2 * HOUR_MS }], world.h.clock.wallMs()]]);
+  expect(heard).toEqual([
+    [[{ groupId: "g", topic: "t", topicId: world.topicId, lag: 2, lagMs: 2 * HOUR_MS, rank: expect.any(Number) }], world.h.clock.wallMs()],
+  ]);
   await world.commit(3);
   expect(await world.sample()).toEqual([0, 0]);
 });

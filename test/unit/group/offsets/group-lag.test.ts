@@ -28,7 +28,8 @@ function committed(offset: number, topicId = ZERO_UUID) {
 function lagsOf(...commits: readonly [string, string, number, ReturnType<typeof committed>][]): readonly GroupLag[] {
   const offsets = new OffsetStore();
   for (const [groupId, topic, partition, value] of commits) offsets.put(groupId, { topic, partition }, value);
-  return [...readLags([{ offsets }], metadata, partitions)];
+  const groups = Array.from(offsets.groupIds(), (groupId) => ({ shard: { offsets }, group: { groupId } }));
+  return [...readLags(groups, metadata, partitions)];
 }
 
 describe("readLags", () => {

@@ -1,0 +1,59 @@
+/** Says which kinds of client state are near their limit at one broker, and which application has most. It does no IO. */
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import type { ClientStateFields } from "../../protocol/stats-report.ts";
+
+/** The alert WeirClientStateFull has the same threshold. */
+const NEARLY_FULL_SHARE = 0.8;
+
+const NOUNS: Readonly<Record<string, string>> = {
+  producers: "producer entries",
+  members: "group members",
+  offsets: "committed offsets",
+  share_state: "partitions of share groups",
+  total: "items of client state",
+};
+
+/** What happens at each limit that is a number. */
+const OUTLOOKS: Readonly<Record<string, string>> = {
+  connections: "At the limit, new connections wait. Close unused clients, or set max.connections.per.ip.",
+  applications: "At the limit, `weir cluster clients` forgets the oldest ones. Give the clients of an application the same client id.",
+  fetch_sessions: "At the limit, consumers fetch without a session, which costs more. Raise max.incremental.fetch.session.cache.slots.",
+  share_sessions:
+    "At the limit, further members of share groups receive no records. Close unused consumers, or raise group.share.max.share.sessions.",
+  lag_series: "Above the limit, groups without members have no lag metrics. Delete the groups that are no longer used.",
+};
+const MEMORY_OUTLOOK =
+  "At the limit, an application that keeps adding state is rejected, and the others go on. Make it reuse its producers and ids, delete unused groups, or give the broker more memory.";
+
+export interface StateAttention {
+  readonly severity: "warning" | "info";
+  readonly message: string;
+  readonly remedy: string;
+}
+
+const getShare = ({ items, bytes = 0, limitItems, limitBytes }: ClientStateFields): number =>
+  limitBytes === undefined ? items / (limitItems || Number.POSITIVE_INFINITY) : bytes / limitBytes;
+
+export function judgeClientState(broker: number, kinds: readonly ClientStateFields[]): StateAttention[] {
+  const full = kinds.filter((each) => getShare(each) >= NEARLY_FULL_SHARE || each.application?.isRejected === true);
+  const isTotalExplained = full.some(({ kind, limitBytes }) => kind !== "total" && limitBytes !== undefined);
+  return full.flatMap((usage): StateAttention[] => {
+    const { kind, items, bytes = 0, limitItems, limitBytes, application } = usage;
+    const remedy = limitBytes === undefined ? OUTLOOKS[kind] : MEMORY_OUTLOOK;
+    if (remedy === undefined || (kind === "total" && isTotalExplained)) return [];
+    // A table of many different applications is normal.
+    if (kind === "applications" && application === undefined) return [];
+    const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
+    const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";
+    const message = `Broker ${broker} has ${items} ${NOUNS[kind] ?? kind.replaceAll("_", " ")}, ${limit}.${shared}${describe(application)}`;
+    const isHarmful = limitBytes !== undefined || (kind === "share_sessions" && getShare(usage) >= 1);
+    return [{ severity: isHarmful ? "warning" : "info", message, remedy }];
+  });
+}
+
+function describe(application: ClientStateFields["application"]): string {
+  if (application === undefined) return "";
+  const { clientId, principal, host, items, isRejected } = application;
+  const name = `${JSON.stringify(clientId)} of ${principal} at ${host === "*" ? "several hosts" : host}`;
+  return ` The application ${name} has added ${items} of them${isRejected ? ", and is rejected" : ""}.`;
+}

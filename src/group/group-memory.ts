@@ -1,0 +1,146 @@
+/**
+ * Charges the groups of one shard to the broker's budgets for client state (`flow/client-state.ts`), and decides whether a request may add
+ * to them.
+ *
+ * A group belongs to the first application that adds to it at this coordinator. What it had before, for example from a load, stays without
+ * an owner. `update` compares a group with what was last charged for it, so a missed call is corrected by the next one.
+ */
+
+import type { ClientState } from "../flow/client-state.ts";
+import { type StateOwner, UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
+import type { AnyGroup } from "./any-group.ts";
+import type { StoredGroups } from "./classic/stored-groups.ts";
+import { GROUP_BYTES, MEMBER_BYTES, OFFSET_BYTES, PENDING_OFFSET_BYTES, SHARE_STATE_BYTES } from "./group-sizes.ts";
+import type { CommitRequest, FullError } from "./group-types.ts";
+import { estimateWatchedBytes } from "./lag/lag-order.ts";
+import type { OffsetStore } from "./offsets/offset-store.ts";
+import type { PendingOffsets } from "./offsets/pending-offsets.ts";
+
+const KINDS = ["groups", "members", "offsets", "share_state"] as const;
+type Kind = (typeof KINDS)[number];
+
+/** The items and the bytes of each of `KINDS`. */
+type Size = readonly number[];
+const NOTHING: Size = KINDS.flatMap(() => [0, 0]);
+
+interface Account {
+  owner: StateOwner;
+  size: Size;
+  /** The size that the group had when it got its owner. */
+  unowned: Size;
+}
+
+export interface GroupMemorySources {
+  readonly clientState: Pick<ClientState, "budgets">;
+  readonly groups: ReadonlyMap<string, AnyGroup>;
+  readonly stored: StoredGroups;
+  readonly offsets: OffsetStore;
+  readonly pending: PendingOffsets;
+}
+
+export interface Joiner {
+  readonly groupId: string;
+  /** It is undefined if the request adds no member. */
+  readonly memberId: string | undefined;
+  readonly instanceId?: string | undefined;
+  /** The partition count of each topic for which a share group needs state, by topic id. */
+  readonly shared?: ReadonlyMap<string, number> | undefined;
+}
+
+export class GroupMemory {
+  readonly #sources: GroupMemorySources;
+  readonly #accounts = new Map<string, Account>();
+  #isClosed = false;
+
+  constructor(sources: GroupMemorySources) {
+    this.#sources = sources;
+  }
+
+  /** A member that the group has already is always admitted. Call `update` when the request has ended. */
+  admitMember({ groupId, memberId, instanceId, shared }: Joiner, owner: StateOwner = UNKNOWN_OWNER): FullError | undefined {
+    const group = this.#sources.groups.get(groupId);
+    const isNew = memberId !== undefined && (group === undefined || !hasMember(group, memberId, instanceId));
+    let states = 0;
+    for (const [topicId, count] of shared ?? []) {
+      const { initialized, initializing } = group?.kind === "share" ? group.index : {};
+      if (initialized?.has(topicId) !== true && initializing?.has(topicId) !== true) states += count;
+    }
+    return this.#admit(groupId, owner, { members: isNew ? MEMBER_BYTES : 0, share_state: states * SHARE_STATE_BYTES });
+  }
+
+  /** A commit that only replaces offsets is always admitted. Call `update` when the request has ended. */
+  admitOffsets({ groupId, offsets, owner = UNKNOWN_OWNER }: Pick<CommitRequest, "groupId" | "offsets" | "owner">): FullError | undefined {
+    let bytes = 0;
+    for (const at of offsets) if (this.#sources.offsets.get(groupId, at) === undefined) bytes += OFFSET_BYTES;
+    return bytes === 0 ? undefined : this.#admit(groupId, owner, { offsets: bytes });
+  }
+
+  #admit(groupId: string, asking: StateOwner, wanted: Partial<Record<Kind, number>>): FullError | undefined {
+    const { groups, clientState } = this.#sources;
+    const owner = this.#accounts.get(groupId)?.owner || asking;
+    for (const kind of KINDS) {
+      const bytes = kind === "groups" && !groups.has(groupId) ? GROUP_BYTES.classic : (wanted[kind] ?? 0);
+      if (bytes > 0 && !clientState.budgets[kind].admit(owner, bytes)) return `${kind}-full`;
+    }
+    const account = this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING });
+    if (account.owner !== owner) Object.assign(account, { owner, unowned: account.size });
+    return undefined;
+  }
+
+  /** Call it after a group has changed, or was deleted. Its cost does not depend on the size of the group. */
+  update(groupId: string): void {
+    if (this.#isClosed) return;
+    const group = this.#sources.groups.get(groupId);
+    if (group !== undefined) {
+      const account = this.#accounts.get(groupId) ?? { owner: UNKNOWN_OWNER, size: NOTHING, unowned: NOTHING };
+      if (account.size === NOTHING) this.#accounts.set(groupId, account);
+      this.#charge(account, this.#measure(group));
+      return;
+    }
+    const account = this.#accounts.get(groupId);
+    if (account !== undefined) this.#charge(account, NOTHING);
+    this.#accounts.delete(groupId);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const account of this.#accounts.values()) this.#charge(account, NOTHING);
+    this.#accounts.clear();
+  }
+
+  #measure(group: AnyGroup): Size {
+    const { stored, offsets, pending } = this.#sources;
+    const { groupId } = group;
+    const isClassic = group.kind === "classic";
+    const members = group.size + (isClassic ? group.pendingJoinCount : 0);
+    const [committed, open] = [offsets.getSummary(groupId), pending.countOf(groupId)];
+    // The sampler has its own limit for groups without members.
+    const watchedBytes = members > 0 ? estimateWatchedBytes(group, committed) : 0;
+    // The stored record of a classic group repeats the subscriptions, and has the assignments.
+    const storedBytes = isClassic && members > 0 ? (stored.get(groupId)?.length ?? 0) : 0;
+    const memberBytes = members * MEMBER_BYTES + watchedBytes + (isClassic ? group.roster.sizeBytes + storedBytes : group.memberBytes);
+    const groupBytes = GROUP_BYTES[group.kind] + 2 * groupId.length + (isClassic ? 0 : group.ownBytes);
+    const offsetBytes = committed.sizeBytes + open * PENDING_OFFSET_BYTES;
+    const states = group.kind === "share" ? group.stateCount : 0;
+    return [1, groupBytes, members, memberBytes, committed.count + open, offsetBytes, states, states * SHARE_STATE_BYTES];
+  }
+
+  #charge(account: Account, size: Size): void {
+    const { owner, unowned, size: before } = account;
+    const ofUnowned = (at: number): number => Math.min(size[at]!, unowned[at]!) - Math.min(before[at]!, unowned[at]!);
+    for (let at = 0; at < size.length; at += 2) {
+      const [items, bytes] = [size[at]! - before[at]!, size[at + 1]! - before[at + 1]!];
+      if (items === 0 && bytes === 0) continue;
+      const budget = this.#sources.clientState.budgets[KINDS[at / 2]!];
+      budget.add(UNKNOWN_OWNER, ofUnowned(at), ofUnowned(at + 1));
+      budget.add(owner, items - ofUnowned(at), bytes - ofUnowned(at + 1));
+      account.size = size;
+    }
+  }
+}
+
+function hasMember(group: AnyGroup, memberId: string, instanceId: string | undefined): boolean {
+  if (group.kind !== "classic") return (group.getMember(memberId) ?? group.getStaticMember(instanceId)) !== undefined;
+  // The group rejects a member id that it has not given out.
+  return memberId !== "" || (instanceId !== undefined && group.roster.staticMemberId(instanceId) !== undefined);
+}

@@ -1,0 +1,144 @@
+import { expect, test } from "bun:test";
+import { findExplanation } from "../../../src/api/applications/error-notes.ts";
+import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
+import type { ClientStateLimits } from "../../../src/flow/client-state.ts";
+import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
+import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
+import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/messages/join-group.ts";
+import { offsetCommitApi } from "../../../src/protocol/messages/offset-commit.ts";
+import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../../../src/protocol/messages/share-group-heartbeat.ts";
+import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
+import { commitRequest, crash, SETTINGS } from "../api/groups-harness.ts";
+import { ApiHarness } from "../support/api-harness.ts";
+import { settle } from "../support/manual-clock.ts";
+import { SeededRandom } from "../support/seeded-random.ts";
+import { pickStep, World } from "./shard-world.ts";
+
+const LIMIT = 300_000;
+
+async function setUp(stateLimits: Partial<ClientStateLimits> = {}): Promise<ApiHarness> {
+  const h = new ApiHarness({ ...SETTINGS, "offsets.topic.num.partitions": "1" }, undefined, undefined, undefined, { stateLimits });
+  h.metadata.addTopic("t", 4);
+  for (const feature of ["group.version", "share.version"]) h.metadata.features.set(feature, 1);
+  await h.services.groups.findCoordinator("g");
+  return h;
+}
+
+async function ask<Request, Response>(
+  h: ApiHarness,
+  clientId: string,
+  api: ApiDefinition<Request, Response>,
+  version: number,
+  request: Request,
+) {
+  const handler = h.handler(api.key);
+  if (handler.kind !== "serial") throw new Error("the requests of groups are serial");
+  const response: Promise<Response> = handler.handle(request, { ...h.context(version), clientId });
+  await settle();
+  await h.clock.advance(1);
+  return response;
+}
+
+type Create = (h: ApiHarness, clientId: string, groupId: string) => Promise<{ readonly errorCode: number }>;
+
+const commit: Create = async (h, clientId, groupId) =>
+  (await ask(h, clientId, offsetCommitApi, 9, commitRequest(1n, { groupId }))).topics[0]!.partitions[0]!;
+
+function join(h: ApiHarness, clientId: string, groupId: string, metadataBytes = 10) {
+  const protocols = [{ name: "range", metadata: new Uint8Array(metadataBytes) }];
+  const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 };
+  return ask(h, clientId, joinGroupApi, 3, newJoinGroupRequest({ groupId, protocolType: "other", protocols, ...timeouts }));
+}
+
+const beatConsumer: Create = (h, clientId, groupId) => {
+  const joining = { memberId: "m", rebalanceTimeoutMs: 60_000, subscribedTopicNames: ["t"], topicPartitions: [] };
+  return ask(h, clientId, consumerGroupHeartbeatApi, 1, newConsumerGroupHeartbeatRequest({ groupId, ...joining }));
+};
+
+const beatShare: Create = (h, clientId, groupId) =>
+  ask(h, clientId, shareGroupHeartbeatApi, 1, newShareGroupHeartbeatRequest({ groupId, memberId: "m", subscribedTopicNames: ["t"] }));
+
+const { POLICY_VIOLATION, GROUP_MAX_SIZE_REACHED } = ErrorCodes;
+
+test.each([
+  ["offsets", "a commit", commit, POLICY_VIOLATION],
+  ["groups", "a commit", commit, POLICY_VIOLATION],
+  ["groups", "a heartbeat", beatConsumer, GROUP_MAX_SIZE_REACHED],
+  ["members", "a join", join, GROUP_MAX_SIZE_REACHED],
+  ["members", "a heartbeat", beatConsumer, GROUP_MAX_SIZE_REACHED],
+  ["share_state", "a heartbeat", beatShare, GROUP_MAX_SIZE_REACHED],
+] as const)(
+  "at the limit of %s, %s that adds state is rejected only for the application that keeps growing",
+  async (kind, _, create, code) => {
+    const h = await setUp({ [kind]: LIMIT });
+    const budget = h.services.clientState.budgets[kind];
+    let response = { errorCode: 0 };
+    for (let count = 0; count < 1_000 && response.errorCode === 0; count++) response = await create(h, `careless-${count}`, `job-${count}`);
+    expect(response.errorCode).toBe(code);
+    expect(findExplanation(response)?.reason).toContain("is full, and this application has added");
+    if ("errorMessage" in response) expect(response.errorMessage).toBe(findExplanation(response)?.reason);
+    expect([budget.bytes > LIMIT, budget.bytes < 1.1 * LIMIT]).toEqual([true, true]);
+    expect((await create(h, "neighbour", "billing")).errorCode).toBe(0);
+    // A second JoinGroup without a member id would be a new member.
+    if (create !== join) expect((await create(h, "careless-0", "job-0")).errorCode).toBe(0);
+    const named = h.services.clientState.report().find((each) => each.kind === kind)?.application;
+    expect(named).toMatchObject({ clientId: "careless-*", isRejected: true });
+  },
+);
+
+test("a loaded group is counted, and only what is added to it belongs to an application", async () => {
+  const first = await setUp();
+  await commit(first, "app", "g");
+  const h = crash(first, { "offsets.topic.num.partitions": "1" });
+  expect(first.services.clientState.budgets.offsets.bytes).toBe(0);
+  h.services.groups.loadOwned();
+  await settle();
+  await join(h, "app", "g");
+  const { budgets } = h.services.clientState;
+  const owner = h.services.clientState.identify(h.connection, "app");
+  const counts = [budgets.offsets, budgets.members].map(({ items, itemsByOwner }) => [items, itemsByOwner[owner]]);
+  expect(counts).toEqual([
+    [1, 0],
+    [1, 1],
+  ]);
+});
+
+test.each([1, 2, 3])("every change of a group is charged at once, and a closed shard keeps nothing: seed %d", async (seed) => {
+  const [random, world] = [new SeededRandom(seed), new World(Number.MAX_SAFE_INTEGER)];
+  await world.h.shard.load();
+  const { shard, around } = world.h;
+  const { groups, members, offsets } = around.clientState.budgets;
+  const read = () => [groups, members, offsets].flatMap(({ items, bytes }) => [items, bytes]);
+  for (let number = 0; number < 400; number++) {
+    await pickStep(random, BigInt(number), world.openProducers)(world);
+    await settle();
+    const charged = read();
+    for (const { groupId } of shard.groups()) shard.memory.update(groupId);
+    expect(read()).toEqual(charged);
+    expect([groups.items, offsets.items]).toEqual([shard.groupCount, shard.offsets.count + [...shard.pending.all()].length]);
+    if (members.items === 0) expect(members.bytes).toBe(0);
+  }
+  shard.close();
+  expect(read()).toEqual([0, 0, 0, 0, 0, 0]);
+});
+
+async function formGroup(h: ApiHarness, metadataBytes: number) {
+  const { memberId, generationId } = await join(h, "sink", "g", metadataBytes);
+  return ask(h, "sink", syncGroupApi, 3, newSyncGroupRequest({ groupId: "g", memberId, generationId }));
+}
+
+test("a classic group above message.max.bytes forms, and is loaded again", async () => {
+  const h = await setUp();
+  expect((await formGroup(h, 1_200_000)).errorCode).toBe(0);
+  const { groups } = crash(h, { "offsets.topic.num.partitions": "1" }).services;
+  groups.loadOwned();
+  await settle();
+  expect(await groups.describe("g")).toMatchObject({ state: "Stable", members: [{ clientId: "sink" }] });
+});
+
+test("a group that is too large even then is told so, with the setting that helps", async () => {
+  const response = await formGroup(await setUp(), 5_000_000);
+  expect(response.errorCode).toBe(ErrorCodes.UNKNOWN_SERVER_ERROR);
+  expect(findExplanation(response)?.remedy).toContain(`weir config set topic ${GROUPS_TOPIC} max.message.bytes=`);
+});
