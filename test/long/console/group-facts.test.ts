@@ -89,7 +89,8 @@ check("the commands and the HTTP API show the same facts", async () => {
     /orders +1 +2 +0 +0/,
   ])
     expect(text).toMatch(fact);
-  const { trend: _, ...facts } = JSON.parse(await run("group", "describe", "twins", "--output", "json")).activity;
+  const facts = JSON.parse(await run("group", "describe", "twins", "--output", "json")).activity;
+  expect(facts.trend).toBeUndefined();
   const served = await (await fetch(`${origin()}/api/v1/groups/twins/activity`)).json();
   const { firstMs: _first, lastMs: _last, ...error } = facts.errors[0].error;
   expect(served).toMatchObject({ ...facts, errors: [{ error }], connections: 1 });

@@ -99,7 +99,7 @@ function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committed
   return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
-/** Which table `weir group describe` prints. The JSON output has the data of all of them. */
+/** Which table `weir group describe` prints. The JSON output has the data of all of them, but the trend only on request. */
 export type GroupTable = "partitions" | "members" | "history" | "subscriptions" | "trend";
 
 export async function describeGroup(session: BrokerSession, groupId: string, wanted: GroupTable = "partitions"): Promise<number> {
@@ -139,7 +139,9 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
       transaction: transaction && toTransactionJson(transaction, getApplications),
     }));
     const notes = { applications: applications.map(toNamed), findings, idleMembers, history: history && toHistoryJson(history) };
-    await print(escapeInvisible(renderJson({ ...group, members, partitions, ...notes, activity })));
+    // Scripts compare the output of two runs, so it has the numbers that change by themselves only on request.
+    const { trend: _, connections: __, ...steady } = activity;
+    await print(escapeInvisible(renderJson({ ...group, members, partitions, ...notes, activity: wanted === "trend" ? activity : steady })));
     return exitCode;
   }
   if (wanted === "history" && history === null) throw unsupported("report the history of a group");

@@ -52,7 +52,7 @@ export function addGroupSubcommands(program: Command, run: Run): void {
       .option("--members", "show current and target assignment of each member instead of offsets; --output json has both")
       .option("--history", "show all rebalances that the coordinator remembers instead of offsets")
       .option("--subscriptions", "show the subscribers and the assigned partitions of each topic instead of offsets")
-      .option("--trend", "show members, connections and errors over the last hour instead of offsets"),
+      .option("--trend", "show members, connections and errors over the last hour instead of offsets; --output json adds them"),
     "table, json, or csv for the offsets that `weir group reset --from-file` reads",
   ).action((groupId: string, flags: BrokerFlags & Partial<Record<(typeof TABLE_FLAGS)[number], boolean>>) => {
     const [table = "partitions", other] = TABLE_FLAGS.filter((name) => flags[name]);

@@ -4,9 +4,9 @@
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
-import type { ClientsRequest } from "../../../protocol/clients/clients-report.ts";
+import { type ClientsRequest, TOOL_CLIENT_IDS } from "../../../protocol/clients/clients-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
-import { type Application, type ApplicationError, isTool, listProblems } from "../clients/add-applications.ts";
+import { type Application, type ApplicationError, listProblems } from "../clients/add-applications.ts";
 import { readApplications } from "../clients/read-applications.ts";
 
 const READING_APIS: readonly (string | null)[] = [
@@ -28,6 +28,9 @@ const isOfReading = ({ api, group, topic }: ApplicationError): boolean => group 
 /** `count` also has the older errors of a kind that goes on. Earlier releases report no steps. */
 const countRecent = ({ count, steps }: ApplicationError): number => (steps === undefined ? count : Math.max(1, sumSteps(steps)));
 
+/** The errors of Weir's command line and console are those of their user, who has seen them. They say nothing about a group. */
+const isTool = ({ clientId }: Application): boolean => TOOL_CLIENT_IDS.includes(clientId);
+
 export class GroupErrors {
   readonly applications: readonly Application[];
   /** False if a broker has not reported all its applications, or the user may not see all. */
@@ -37,7 +40,7 @@ export class GroupErrors {
   constructor(applications: readonly Application[], isComplete: boolean) {
     this.applications = applications;
     this.isComplete = isComplete;
-    for (const application of applications) {
+    for (const application of applications.filter((each) => !isTool(each))) {
       for (const error of listProblems(application)) {
         const groups = error.group !== null ? [error.group] : isOfReading(error) ? application.groups : [];
         for (const group of groups) this.#byGroup.getOrInsertComputed(group, () => []).push({ application, error });
@@ -82,5 +85,5 @@ export async function readGroupErrors(
   const answers = wanted.length === 0 ? [failing] : [failing, await read({ ids: wanted, trends })];
   const byId = new Map(answers.flatMap((answer) => answer?.applications ?? []).map((each) => [each.id, each]));
   const isComplete = (mayBeRestricted || !failing.isRestricted) && answers.every((answer) => answer?.incompleteBrokers.length === 0);
-  return new GroupErrors([...byId.values().filter((each) => !isTool(each))], isComplete);
+  return new GroupErrors([...byId.values()], isComplete);
 }

@@ -3,6 +3,7 @@
  * A part that cannot be read is null.
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
+import { TOOL_CLIENT_IDS } from "../../../protocol/clients/clients-report.ts";
 import type { GroupHistoryFields, RecentFields, ReplacementFields, RewindFields } from "../../../protocol/lag/group-history.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import type { Application, ApplicationError } from "../clients/add-applications.ts";
@@ -51,7 +52,7 @@ export async function readGroupFacts(
   kafka: KafkaClient,
   { group, offsetTopics, applications, history }: KnownOfGroup,
 ): Promise<GroupFacts> {
-  const ids = applications.map(({ id }) => id);
+  const ids = applications.filter(({ clientId }) => !TOOL_CLIENT_IDS.includes(clientId)).map(({ id }) => id);
   const clientIds = new Set(applications.map(({ clientId }) => clientId));
   const seesMembers = ids.length > 0 && group.members.every(({ client }) => clientIds.has(client));
   const [found, subscriptions] = await Promise.all([
@@ -60,7 +61,7 @@ export async function readGroupFacts(
   ]);
   const topics = new Set([...offsetTopics, ...listMemberTopics(group)]);
   const errors = found.list(group.group, topics);
-  const own = found.applications.filter(({ groups }) => groups.includes(group.group));
+  const own = found.applications.filter(({ id }) => ids.includes(id));
   const nowMs = kafka.options.clock.wallMs();
   const timesMs = listStepTimes(Math.min(history?.sinceMs ?? nowMs, ...errors.map(({ error }) => error.firstMs)), nowMs);
   const ifComplete = (lists: (readonly number[] | undefined)[]) => toSeries(found.isComplete ? lists : [undefined], timesMs);

@@ -18,7 +18,7 @@ const RULES = {
   named: `getTopic createTopic forkTopic deleteTopic listPartitions addPartitions deleteRecords emptyTopic getTopicSettings changeTopicSettings
     undeleteTopic purgeDeletedTopic produceRecords readRecords readRecord downloadRecord exportRecords getTopicTable dropTopicTable
     getSubject getSchemaVersion diffSchemaVersions getRecordExample readHistory getGroup listGroupPartitions
-    listGroupMembers listGroupEvents readGroupHistory resetGroup commitGroupOffsets deleteGroup getDeadLetters returnDeadLetters
+    listGroupMembers listGroupEvents readGroupHistory readGroupActivity resetGroup commitGroupOffsets deleteGroup getDeadLetters returnDeadLetters
     createGroup copyGroup deleteGroupOffsets`,
   /** Only for the tenant's administrators, and only inside. */
   administered: "listUsers createUser changePassword deleteUser listRoles grantRole revokeRole listAcls addAcl removeAcl",

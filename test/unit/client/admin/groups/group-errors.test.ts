@@ -14,7 +14,8 @@ const coordinator = makeApplication({
 const leader = makeApplication({
   errors: [makeClientError({ api: "Fetch", topic: "orders", count: 10 }), makeClientError({ api: "Produce", topic: "orders", count: 100 })],
 });
-const applications = addApplications([coordinator, leader], 0);
+const tool = makeApplication({ clientId: "weir-cli", errors: [makeClientError({ group: "audit" })] });
+const applications = addApplications([coordinator, leader, tool], 0);
 
 test("a group has the errors that name it, and those of reading its topics at any broker", () => {
   const errors = new GroupErrors(applications, true);
