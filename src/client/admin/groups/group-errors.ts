@@ -1,6 +1,7 @@
 /**
  * Finds the errors of groups among those of the applications. An error belongs to a group if it names the group. An error of reading names
- * only a topic, and belongs to each group of its application that reads this topic.
+ * only a topic, and belongs to each group of its application that reads this topic. If the application has one group, that group has all
+ * such errors, because librdkafka leaves a topic that does not exist out of its subscription.
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
@@ -55,7 +56,9 @@ export class GroupErrors {
 
   /** Returns the errors of the last hour, the latest first. */
   list(group: string, topics: ReadonlySet<string>): GroupError[] {
-    const own = this.#byGroup.get(group)?.filter(({ error }) => error.group !== null || topics.has(error.topic!)) ?? [];
+    const isOwn = ({ application, error }: GroupError): boolean =>
+      error.group !== null || application.groups.length === 1 || topics.has(error.topic!);
+    const own = this.#byGroup.get(group)?.filter(isOwn) ?? [];
     return own.sort((left, right) => right.error.lastMs - left.error.lastMs);
   }
 

@@ -96,9 +96,9 @@ function Application({ application }: { application: ClientApplication }) {
         <TrendCard
           timesMs={trend.timesMs}
           charts={[
-            { label: "Errors", values: trend.errors },
+            { label: "Errors", values: trend.errors, isCount: true },
             { label: "Connections", values: trend.connections },
-            { label: "New producers", values: trend.newProducers },
+            { label: "New producers", values: trend.newProducers, isCount: true },
             { label: "Produced", values: trend.producedBytes, format: formatByteRate },
             { label: "Consumed", values: trend.fetchedBytes, format: formatByteRate },
             { label: "Requests", values: trend.requests, format: formatRate },

@@ -5,25 +5,27 @@ import "./clients.css";
 export interface TrendChart {
   readonly label: string;
   readonly values: readonly (number | null)[];
+  /** The values count events. The present step is then left out, because its count would look like a decline. */
+  readonly isCount?: boolean;
   /** Without it, the values are whole numbers. */
   readonly format?: (value: number) => string;
 }
 
 const WHOLE_STEPS = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
+/** A line needs two points. */
+const dropPresent = <Value,>(values: readonly Value[]) => (values.length > 2 ? values.slice(0, -1) : values);
+
 export function TrendCard({ timesMs, charts }: { timesMs: readonly number[]; charts: readonly TrendChart[] }) {
   return (
-    <Card
-      title="The last hour"
-      description="Each point covers 30 s, and the last one is not over. A broker that restarts forgets its part."
-    >
+    <Card title="The last hour" description="Each point covers 30 s. A broker that restarts forgets its part.">
       <div class="clients-trends">
-        {charts.map(({ label, values, format }) => (
+        {charts.map(({ label, values, isCount, format }) => (
           <TimeChart
             key={label}
             label={`${label} over time`}
-            timesMs={timesMs}
-            series={[{ label, values }]}
+            timesMs={isCount ? dropPresent(timesMs) : timesMs}
+            series={[isCount ? { label: `${label} in 30 s`, values: dropPresent(values) } : { label, values }]}
             height={120}
             {...(format === undefined ? { format: formatInteger, tickSteps: WHOLE_STEPS } : { format })}
           />

@@ -108,9 +108,9 @@ export function GroupActivity({ facts: { trend, rewinds, replacements } }: { fac
         charts={[
           { label: "Members", values: trend.members },
           { label: "Connections of its applications", values: trend.connections },
-          { label: "Errors", values: trend.errors },
-          ...(rewinds?.count ? [{ label: "Commits that went backwards", values: trend.rewinds }] : []),
-          ...(replacements?.count ? [{ label: "Replaced members", values: trend.replacements }] : []),
+          { label: "Errors", values: trend.errors, isCount: true },
+          ...(rewinds?.count ? [{ label: "Commits that went backwards", values: trend.rewinds, isCount: true }] : []),
+          ...(replacements?.count ? [{ label: "Replaced members", values: trend.replacements, isCount: true }] : []),
         ]}
       />
       <RecentCard

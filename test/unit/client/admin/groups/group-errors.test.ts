@@ -26,6 +26,11 @@ test("a group has the errors that name it, and those of reading its topics at an
   ]).toEqual([11, 0, 0]);
 });
 
+test("the only group of an application has its error for a misspelled topic", () => {
+  const application = makeApplication({ groups: ["billing"], errors: [makeClientError({ api: "Metadata", topic: "ordres" })] });
+  expect(new GroupErrors(addApplications([application], 0), true).count("billing", new Set(["orders"]))).toBe(1);
+});
+
 test("an error that has gone on for longer counts only with its last hour", () => {
   const errors = [makeClientError({ group: "billing", count: 900, steps: [2, 0, 3] })];
   expect(new GroupErrors(addApplications([makeApplication({ errors })], 0), true).count("billing", new Set())).toBe(5);
