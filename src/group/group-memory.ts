@@ -10,7 +10,7 @@ import type { ClientState } from "../flow/client-state.ts";
 import { type StateOwner, UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 import type { AnyGroup } from "./any-group.ts";
 import type { StoredGroups } from "./classic/stored-groups.ts";
-import { GROUP_BYTES, MEMBER_BYTES, OFFSET_BYTES, PENDING_OFFSET_BYTES, SHARE_STATE_BYTES } from "./group-sizes.ts";
+import { GROUP_BYTES, JOINED_GROUP_BYTES, MEMBER_BYTES, OFFSET_BYTES, PENDING_OFFSET_BYTES, SHARE_STATE_BYTES } from "./group-sizes.ts";
 import type { CommitRequest, FullError } from "./group-types.ts";
 import { estimateWatchedBytes } from "./lag/lag-order.ts";
 import type { OffsetStore } from "./offsets/offset-store.ts";
@@ -119,7 +119,8 @@ export class GroupMemory {
     // The stored record of a classic group repeats the subscriptions, and has the assignments.
     const storedBytes = isClassic && members > 0 ? (stored.get(groupId)?.length ?? 0) : 0;
     const memberBytes = members * MEMBER_BYTES + watchedBytes + (isClassic ? group.roster.sizeBytes + storedBytes : group.memberBytes);
-    const groupBytes = GROUP_BYTES[group.kind] + 2 * groupId.length + (isClassic ? 0 : group.ownBytes);
+    const joinedBytes = stored.get(groupId) === undefined ? 0 : JOINED_GROUP_BYTES;
+    const groupBytes = GROUP_BYTES[group.kind] + 2 * groupId.length + (isClassic ? joinedBytes : group.ownBytes);
     const offsetBytes = committed.sizeBytes + open * PENDING_OFFSET_BYTES;
     const states = group.kind === "share" ? group.stateCount : 0;
     return [1, groupBytes, members, memberBytes, committed.count + open, offsetBytes, states, states * SHARE_STATE_BYTES];

@@ -1,7 +1,9 @@
 /** Estimates of the memory that groups take, in bytes of the heap. Decision 0071 compares them with measurements. */
 import type { GroupType } from "./group-types.ts";
 
-export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 1_200, consumer: 1_600, share: 1_600, streams: 1_800 };
+export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 1_200, consumer: 2_400, share: 2_000, streams: 2_400 };
+/** A classic group that has had members keeps this in addition: its stored record, and the emptied tables of its members. */
+export const JOINED_GROUP_BYTES = 800;
 /** A member without its subscription and its assignment. */
 export const MEMBER_BYTES = 1_200;
 export const OFFSET_BYTES = 140;
@@ -9,7 +11,7 @@ export const OFFSET_BYTES = 140;
 export const OFFSET_TOPIC_BYTES = 500;
 export const PENDING_OFFSET_BYTES = 700;
 /** One partition of a share group. Its state is charged at the group's coordinator, although it is spread over all brokers. */
-export const SHARE_STATE_BYTES = 600;
+export const SHARE_STATE_BYTES = 750;
 
 const SLOT_BYTES = 8;
 const OBJECT_BYTES = 32;

@@ -11,6 +11,8 @@ import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import type { StoredState } from "./stored-state.ts";
 
 const MAX_SERIES = 5_000;
+/** A scrape measures at most this many states, because it does not yield to the event loop. */
+const MAX_MEASURED = 50_000;
 const HOUR_MS = 3_600_000;
 
 export interface StoredLagOptions {
@@ -22,7 +24,7 @@ export interface StoredLagOptions {
 export function exposeLag(options: StoredLagOptions, listStates: () => readonly StoredState[]): void {
   const help = `Records that a share group has not finished, at the broker that stores its state. At most ${MAX_SERIES} series, first those of the groups that were active last.`;
   options.metrics.observedSeries("weir_share_lag", help, ["group", "topic", "partition"], () => {
-    const found = listStates().flatMap((state) => {
+    const found = pickLatest(listStates()).flatMap((state) => {
       const series = measure(options, state);
       return series === undefined ? [] : [{ series, hour: Math.floor(state.writtenMs / HOUR_MS) }];
     });
@@ -30,6 +32,13 @@ export function exposeLag(options: StoredLagOptions, listStates: () => readonly 
     found.sort((a, b) => b.hour - a.hour || b.series.value - a.series.value);
     return found.slice(0, MAX_SERIES).map(({ series }) => series);
   });
+}
+
+function pickLatest(states: readonly StoredState[]): readonly StoredState[] {
+  if (states.length <= MAX_MEASURED) return states;
+  const written = states.filter(({ writtenMs }) => writtenMs > 0).sort((a, b) => b.writtenMs - a.writtenMs);
+  const unwritten = states.values().filter(({ writtenMs }) => writtenMs === 0);
+  return [...written.slice(0, MAX_MEASURED), ...unwritten.take(Math.max(0, MAX_MEASURED - written.length))];
 }
 
 function measure({ metadata: { image }, partitions }: StoredLagOptions, { key, ranges }: StoredState): Series | undefined {
