@@ -1,4 +1,4 @@
-/** The one HTTP application behind HTTP and HTTPS: the API and the pages. It is loaded for the first user. */
+/** The HTTP application with the API and the console's pages, for both HTTP and HTTPS. It is loaded at the first request that needs it. */
 
 import { Hono } from "hono";
 import { TrieRouter } from "hono/router/trie-router";
@@ -27,7 +27,7 @@ export async function makeConsoleApp(
   const foreignPages = new ForeignPages(services.config);
   const url = readConsoleUrl(services.config);
   const api = await makeApi(services, admit(services, logins, closed), logins, rest);
-  // The default router first tries to compile all routes into one regular expression, within the first request.
+  // TrieRouter is used because Hono's default router would try to compile all routes into one regular expression during the first request.
   const app = new Hono<ApiEnv>({ router: new TrieRouter() });
   // A request that fails before its authentication has no user.
   app.onError((error, { var: { user } }) => answerProblem(error, services, user));

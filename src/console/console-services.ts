@@ -30,8 +30,8 @@ export interface ConsoleServices extends Pick<UserClientsOptions, "version" | "p
   readonly authorizer: Authorizer;
   readonly registry: RegistryPort;
   getSchemaDecoder(): SchemaDecoder;
-  /** Loads the code of tables at its first call. */
+  /** Returns the built-in Iceberg catalog. The first call loads the code for Iceberg tables. */
   loadCatalog(): Promise<Pick<BuiltInCatalog, "readMetadataText" | "vendAccess">>;
-  /** A failed assertion ends the process. */
+  /** Reports a failed assertion, which ends the process. */
   readonly onBug: (error: unknown) => void;
 }

@@ -77,7 +77,7 @@ export interface HttpAuthenticatorOptions {
 /** The parts that exist once the broker serves. */
 export interface HttpAccessRules {
   readonly authorizer: Authorizer;
-  /** If false, nobody is admitted without a login, whatever anonymous users are allowed to do. */
+  /** If false, requests without a login are rejected, even if the ACLs allow the anonymous user something. */
   readonly takesAnonymous: boolean;
   /** Starts a SASL PLAIN exchange, which also takes a name and a password. */
   startLogin(): SaslExchange;
@@ -85,7 +85,7 @@ export interface HttpAccessRules {
   startTokenLogins(): readonly SaslExchange[];
   /** Returns why an authenticated caller may not log in. */
   findObjection?(principal: string): string | undefined;
-  /** Returns a different object after any change of a user. */
+  /** Returns an object that is replaced whenever any user changes, so that cached logins can be dropped. */
   getUsersToken(): object;
 }
 
@@ -185,7 +185,7 @@ export class HttpAuthenticator {
     return login === undefined ? WRONG : { kind: "known", by: "password", principal: login.principal };
   }
 
-  /** Checking a signature is cheap, so tokens are not cached, and none is accepted longer than it is valid. */
+  /** Checks a Bearer token. Results are not cached, because checking a signature is cheap. So no token is accepted after it has expired. */
   async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<Identity | Refused> {
     if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
@@ -209,7 +209,7 @@ export class HttpAuthenticator {
       return undefined;
     }
     this.#options.onLogin?.(hostOf(remote));
-    // A password that was changed meanwhile must be asked for again.
+    // The login is not cached if any user has changed during the check, because this password may no longer be valid.
     if (usersToken === rules.getUsersToken() && this.#remembered.size < MAX_REMEMBERED) {
       this.#remembered.set(key, { login: step, endsMs: this.#options.clock.monotonicMs() + REMEMBERED_MS });
     }

@@ -16,14 +16,17 @@ export function isForRegistry({ url }: Request, listener: HttpListenerName): boo
 /** Where `http.listener` serves the Iceberg catalog. */
 export const CATALOG_ROOT = "/iceberg";
 
-/** Also matches the first requests of a reader whose URI lacks that root, so that it learns of its mistake. */
+/**
+ * Returns whether a request is for the Iceberg catalog. That includes the first requests of a client whose catalog URI lacks `/iceberg`, so
+ * that it gets a helpful error.
+ */
 export function isForCatalog({ url }: Request, listener: HttpListenerName): boolean {
   const path = URL.parse(url, "http://localhost")?.pathname;
   return listener === "http" && (`${path}/`.startsWith(`${CATALOG_ROOT}/`) || path === "/v1/config" || path === "/v1/oauth/tokens");
 }
 
 const PROXY_PATHS = /^\/(?:consumers|(?:kafka\/)?v3)(?:\/|$)/;
-/** The console has views at some of these paths. */
+/** The paths that the REST Proxy shares with pages of the console. */
 const SHARED_PATHS = /^\/(?:brokers|topics(?:\/[^/]+(?:\/partitions(?:\/.*)?)?)?)\/?$/;
 
 /** The HTTP routes of Confluent's REST Proxy are at the root of `http.listener`. A read that accepts HTML is for the console. */
@@ -36,7 +39,7 @@ export function isForRestProxy({ url, method, headers }: Request): boolean {
 /** The request's body is a stream, and its signal aborts when the client disconnects. The response's body is read with backpressure. */
 export type HttpHandler = (request: Request, caller: HttpCaller) => Response | Promise<Response>;
 
-/** Serves the requests of both kinds of listeners. It never rejects. */
+/** Serves a request of a plain HTTP or an HTTPS listener. It never rejects. */
 export type ServeHttp = (request: Request, peer: Pick<HttpCaller, "remote" | "peerSubject">) => Promise<Response>;
 
 export interface HttpServer {

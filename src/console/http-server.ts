@@ -1,9 +1,9 @@
 /**
  * A broker's HTTP server, for operators and orchestrators:
  *
- *   /healthz   200 whenever the event loop responds; a broker reports no health problems, so it never responds 503
- *   /readyz    200 when clients are served, with what operators should know; 503 with one reason a line otherwise
- *              With `?strict`, which is for rolling restarts, also 503 while a part of the work fails
+ *   /healthz   200 whenever the event loop responds; it never responds 503
+ *   /readyz    200 when clients are served, with any warnings; 503 with one reason a line otherwise
+ *              With `?strict`, which is for rolling restarts, also 503 while the broker is impaired, as by failing uploads
  *              With `?machine`, also 503 while any broker of `brokers=N` fails `?strict`
  *              With `?topics`, which is for `weir health`, also 503 while a topic of `create.topics` is missing
  *   /metrics   Prometheus exposition text
@@ -42,18 +42,18 @@ import type { TenantView } from "./tenant-scrape.ts";
 export interface HttpSources {
   /** Returns why clients should go elsewhere for now. The list is empty when the broker is ready. */
   getReadinessProblems(): readonly string[];
-  /** What fails although clients are served, such as uploads. */
+  /** Returns the failures during which clients are still served, such as failing uploads. */
   getImpairments(): readonly string[];
-  /** Returns why other brokers of `brokers=N` are not ready or impaired. */
+  /** Returns why other brokers on this machine (`brokers=N`) are not ready, or are impaired. */
   listNeighbourProblems?(): Promise<readonly string[]>;
-  /** What operators should know although clients are served well. */
+  /** Returns the warnings for operators that do not affect clients. */
   getWarnings(): readonly string[];
   /** Why topics of `create.topics` do not exist. These are among the warnings too. */
   getMissingTopics?(): readonly string[];
-  /** With a view, it renders only a tenant's part. */
+  /** Renders the Prometheus metrics. With `view`, it renders only those of the tenants in it. */
   renderMetrics(view?: TenantView): Promise<string | ReadableStream<Uint8Array>>;
   readonly metricsContentType: string;
-  /** Returns undefined until the broker has registered. */
+  /** Lists the brokers that Prometheus should scrape. Returns undefined until this broker has registered in the cluster. */
   listTargets?(callerHost: string): readonly ScrapeTarget[] | undefined;
   /** Returns the handler of all other paths, or undefined until the broker serves. */
   getConsole(): HttpHandler | undefined;
@@ -61,7 +61,10 @@ export interface HttpSources {
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
 }
 
-/** The runtime's limit for a body. It is above every limit of `access/admission.ts`, whose rejection names the cause. */
+/**
+ * The limit for request bodies that is passed to Bun.serve. It is above every limit of `access/admission.ts`, so that the client gets that
+ * file's error, which names the cause.
+ */
 const MAX_BODY_BYTES = 2 ** 32;
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 const HIDDEN = "not ready; the log has the reasons, and so has this page for users who may describe the cluster";
@@ -78,7 +81,8 @@ async function answerReadiness({ authenticator, ...sources }: HttpSources, calle
   const isStrict = options.has("strict") || options.has("machine");
   const ofNeighbours = options.has("machine") ? ((await sources.listNeighbourProblems?.()) ?? []) : [];
   const [reasons, impairments] = [[...sources.getReadinessProblems(), ...missing, ...ofNeighbours], sources.getImpairments()];
-  // An impairment is often the cause of a reason, as an outage is for the end of the lease.
+  // If the broker is not ready, impairments are listed too, because they are often the cause. For example, an object store outage makes the
+  // lease expire.
   const problems = isStrict || reasons.length > 0 ? [...reasons, ...impairments] : [];
   const warnings = [...impairments, ...sources.getWarnings()];
   if (problems.length + warnings.length === 0 || authenticator === undefined) return answerProblems(problems, warnings);
@@ -178,7 +182,7 @@ export function startHttpServer(place: HttpPlace, sources: HttpSources, world: H
         maxRequestBodySize: MAX_BODY_BYTES,
         fetch(request: Request, server: Bun.Server<undefined>) {
           const { address = "gone", port = 0 } = server.requestIP(request) ?? {};
-          // The runtime's 10 s would cut off long polls and quiet event streams.
+          // Bun's default idle timeout of 10 s would cut off long polls and idle event streams.
           if (findOwnPath(request, name) === undefined) server.timeout(request, IDLE_MS / 1000);
           return serve(request, { remote: formatRemote(address, port) });
         },

@@ -1,6 +1,7 @@
 /**
- * Serves HTTPS on the same TLS listeners as Kafka's. They know the client's certificate, time out slow handshakes, and reload certificates.
- * The runtime's own HTTP server can do none of it. Its parser takes any stream as a connection.
+ * Serves HTTPS with the same TLS listener code as the Kafka listeners. That code provides the client's certificate, times out slow
+ * handshakes, and reloads certificates. Bun's own HTTP server can do none of that. The parser of `node:http` accepts any stream as a
+ * connection.
  */
 
 import { once } from "node:events";
@@ -11,7 +12,10 @@ import type { ConnectionEvents, TlsSettings, Transport, TransportConnection } fr
 import { HTTP_LISTENER_SETTINGS } from "../config/security/http-listeners.ts";
 import { type HttpPlace, type HttpServer, IDLE_MS, type ServeHttp } from "./http-listener.ts";
 
-/** Every application of a fleet keeps a connection to the registry, and they may all start at once. */
+/**
+ * The connection limits of each listener. The registry's are higher, because every application keeps a connection to it, and they may all
+ * start at once.
+ */
 const LIMITS = { http: { backlog: 128, maxConnections: 1000 }, registry: { backlog: 1024, maxConnections: 10_000 } } as const;
 
 export interface HttpWorld {
@@ -154,7 +158,7 @@ function toRequest(request: IncomingMessage, signal: AbortSignal): Request {
   const headers = new Headers();
   for (let at = 0; at < rawHeaders.length; at += 2) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!);
   const hasBody = method !== "GET" && method !== "HEAD" && (headers.has("content-length") || headers.has("transfer-encoding"));
-  // Code that needs the real host reads the Host header.
+  // The URL gets "localhost" as a placeholder. Code that needs the real host reads the Host header.
   const whole = url.startsWith("/") ? `https://localhost${url}` : url;
   return new Request(whole, { method, headers, signal, body: hasBody ? streamBody(request, signal) : null });
 }
@@ -189,11 +193,12 @@ async function send({ status, headers, body }: Response, response: ServerRespons
   gone.addEventListener("abort", stop);
   try {
     gone.throwIfAborted();
-    // A producer may wait for a report before it sends the next record.
+    // The responses of a streaming produce are sent without delay, because the producer may wait for a record's delivery report before it
+    // sends the next.
     const isReports = response.req.method === "POST" && headers.get("x-accel-buffering") === "no";
     const isLive = isReports || headers.get("content-type")?.startsWith("text/event-stream") === true;
     const next = async (): Promise<Uint8Array | undefined> => (await reader?.read())?.value;
-    // A response of one chunk gets a Content-Length, as from the runtime's server.
+    // Two chunks are read ahead, so that a response of one chunk gets a Content-Length, as it does from Bun's own server.
     const ahead = isLive || reader === undefined ? [] : [await next(), await next()];
     const isWhole = ahead.length > 0 && ahead[1] === undefined;
     response.writeHead(status, { ...Object.fromEntries(headers), ...(isWhole && { "content-length": ahead[0]?.length ?? 0 }) });

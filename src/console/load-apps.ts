@@ -2,8 +2,8 @@
  * Loads the code of the HTTP applications in short steps, because producers wait while the event loop evaluates a module
  * (docs/decisions/0050-the-console-stays-on-the-event-loop.md).
  *
- * Nearly all of that time builds zod schemas. So each library and each file of schemas is a step, and comes after those that it imports.
- * `test/unit/console/load-apps.test.ts` finds a file that is missing here.
+ * Nearly all of the loading time goes into building zod schemas. So each library and each file of schemas is one step, and is listed after
+ * those that it imports. `test/unit/console/load-apps.test.ts` fails if a file is missing here.
  */
 import type { Clock } from "../base/clock.ts";
 import { noteWork } from "../base/work/loop-work.ts";
@@ -13,14 +13,14 @@ import type { ConsoleServices } from "./console-services.ts";
 import type { HttpHandler } from "./http-listener.ts";
 
 /**
- * The pause between two steps. The requests that a step has delayed need several event-loop iterations and a WAL write. They finish before
- * the next step.
+ * The pause between two loading steps. It lets the Kafka requests that one step has delayed finish before the next. They need several
+ * event-loop iterations and a WAL write.
  */
 const REST_MS = 3;
 
 type Step = () => unknown;
 
-/** The first schema of a type costs as much as 50 later ones. */
+/** Makes a loading step that builds a throwaway zod schema, because the first schema of a type takes as long as 50 later ones. */
 const buildFirst = (build: (zod: typeof import("@hono/zod-openapi").z) => unknown): Step => {
   return async () => build((await import("@hono/zod-openapi")).z);
 };

@@ -1,4 +1,7 @@
-/** Tells a schema registry client that its URL lacks `/registry`. It would report a page or a bare 404 as "Unexpected character". */
+/**
+ * Tells a schema registry client that its URL lacks `/registry`. The client would report an HTML page or a bare 404 only as "Unexpected
+ * character".
+ */
 import type { MiddlewareHandler } from "hono";
 import type { ConsoleUrl } from "../config/security/console-url.ts";
 import { answerRegistryRefusal } from "./access/refusal.ts";

@@ -1,11 +1,17 @@
-/** Serves the console's static files from the executable. They hold no data of the cluster. `protect` adds the security headers. */
+/**
+ * Serves the console's static files from the executable. They hold no data of the cluster. `protect` in `access/refusal.ts` adds the
+ * security headers.
+ */
 import { readFileSync } from "node:fs";
 import type { Context } from "hono";
 import { VIEW_NAMES } from "../config/security/console-url.ts";
 import { toStyleSource } from "./access/refusal.ts";
 
 export interface PageFile {
-  /** "/" is the page of every view. The other paths are under /assets/ and contain a hash of their content. */
+  /**
+   * The URL path. "/" is the one HTML page, which is served for every view. The other paths are under /assets/ and contain a hash of their
+   * content.
+   */
   readonly path: string;
   readonly type: string;
   readonly gzipBase64: string;
@@ -23,7 +29,7 @@ function makePolicy(page: PageFile): string {
   );
 }
 
-/** The page names its assets with the prefix of `console.url`. That works with and without the proxy. */
+/** Adds the path prefix of `console.url` to the asset URLs in the HTML page. Those URLs work with and without the reverse proxy. */
 export function addPrefix(files: readonly PageFile[], prefix: string): readonly PageFile[] {
   return files.map((file) => {
     if (file.path !== "/" || prefix === "") return file;
@@ -46,7 +52,7 @@ export function answerPage(files: readonly PageFile[], { url, headers }: Request
   const { pathname } = new URL(url);
   const isView = VIEWS.test(pathname);
   const asset = isView ? undefined : files.find(({ path }) => path === pathname);
-  // A browser gets the page with its own "not found" view.
+  // For an unknown path, a browser still gets the HTML page, which then shows "not found".
   const file = asset ?? (isView || headers.get("accept")?.includes("text/html") ? files.find(({ path }) => path === "/") : undefined);
   if (file === undefined)
     return answerText(

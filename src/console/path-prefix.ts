@@ -1,6 +1,9 @@
 /** Removes the path prefix of `console.url` from an HTTP request, if a reverse proxy has not. Later code sees paths without it. */
 
-/** nginx turns %2F into a slash when it removes a prefix, and group and subject names have slashes. pages/kit/api.ts sends this header. */
+/**
+ * The header by which pages/kit/api.ts says that it has escaped %2F and %25 in the path twice. It does that because group and subject names
+ * may contain slashes, and nginx turns %2F into a slash when it removes a prefix.
+ */
 const ESCAPED_TWICE = "weir-escaped-twice";
 
 /** Returns the request without the prefix, or the redirect from "/weir" to "/weir/". */

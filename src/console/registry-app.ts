@@ -1,8 +1,8 @@
 /**
- * The schema registry over HTTP, on either listener. `../registry/` answers the requests, and checks the user's permissions. This file
- * loads neither the API nor the pages.
+ * The schema registry over HTTP, on `http.listener` or `schema.registry.listener`. `../registry/` handles the requests, and checks the
+ * user's permissions. This file does not load the console's API or pages.
  *
- * A fleet of applications shares one principal, and may start at once. So requests beyond the limit wait in a queue.
+ * Many applications may share one principal, and start at once. So requests beyond the limit of concurrent ones wait in a queue.
  */
 import { hostOf } from "../base/ip-address.ts";
 import { MAX_REGISTRY_REQUEST_BYTES } from "../protocol/registry-request.ts";
@@ -17,11 +17,17 @@ import type { ConsoleServices } from "./console-services.ts";
 import type { HttpCaller } from "./http-authenticator.ts";
 import { type HttpHandler, REGISTRY_ROOTS } from "./http-listener.ts";
 
-/** The maximum wait in the queue. With the 20 s of the registry, this is less than the 30 s after which Confluent's clients give up. */
+/**
+ * The maximum wait in the queue. Together with the registry's own limit of 20 s, it stays below the 30 s after which Confluent's clients
+ * give up.
+ */
 const MAX_QUEUE_WAIT_MS = 9000;
 const BODIES_BYTES = 32 * MAX_REGISTRY_REQUEST_BYTES;
 
-/** Go's Protobuf compiler rejects the entry of a map as a message, and its serializers have no setting that adds a parameter. */
+/**
+ * Adds `maps=short` to the query of Go clients. Go's Protobuf compiler rejects a schema that spells out a map's entry as a message, and
+ * Go's serializers have no setting to add the parameter themselves.
+ */
 function addMapsParameter(search: string, { headers }: Request): string {
   if (!/^(?:Go-http-client|franz-go)\b/.test(headers.get("user-agent") ?? "")) return search;
   return `${search}${search === "" ? "?" : "&"}maps=short`;
@@ -51,7 +57,7 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
     const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
     taken.defer(await (method === "GET" ? reads : others).wait(who, clock, MAX_QUEUE_WAIT_MS));
     await waitBeforeStep(clock, body.length);
-    // Only the console's pages have a cookie.
+    // A request with a cookie comes from the console's pages, which use subject names as they are stored, with the tenant's part.
     const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };
     return toRegistryResponse(await registry.ask(asked, { principal: login.principal, groups: login.groups, host }));
   }

@@ -39,7 +39,7 @@ export function listScrapeTargets(image: Image, { nodeId: ownId, nowMs, callerHo
     const isNoted = note !== undefined && (!runs || note.brokerEpoch === broker.brokerEpoch);
     const { machine, host, port } = isNoted ? note : guessAddress(image, nodeId, ownId);
     if (port === 0) continue;
-    // For a Prometheus on another machine, 127.0.0.1:8080 would be some other program.
+    // A loopback address is listed only if Prometheus runs on the same machine. Elsewhere, 127.0.0.1:8080 would be some other program.
     const isUsable = isLoopbackHost(host) ? isLoopbackHost(callerHost) && machine === own?.machine : !EVERY_INTERFACE.has(host);
     const address = formatHostAndPort(isUsable ? host : machine, port);
     // A broker with another node id may have taken the address of a stopped one.
@@ -60,9 +60,9 @@ function listExpected(image: Image, nowMs: number): ReadonlySet<number> {
 }
 
 /**
- * A broker of 0.4.0 does not store its HTTP address. It probably has this broker's configuration, and `brokers=N` counts all ports up
- * together. For example, if this broker has the ports 9092 and 8080, a broker with 9093 has 8081. If not even the host is known, the
- * result is a name that never resolves.
+ * Guesses the HTTP address of a broker that has not stored it, such as one of release 0.4.0. It probably has this broker's configuration,
+ * and `brokers=N` increments all ports together. For example, if this broker has the ports 9092 and 8080, a broker with 9093 has 8081. If
+ * not even the host is known, the result is a name that never resolves.
  */
 function guessAddress(image: Image, nodeId: number, ownId: number): HttpAddress {
   const [listener, ownListener] = [nodeId, ownId].map((id) => image.getBroker(id)?.listeners[0]);

@@ -18,7 +18,7 @@ interface Family {
 
 const SHOWN = /^(?:# (?:HELP|TYPE) )?(kafka_consumergroup_\w+|kafka_topic_partition\w+|weir_group_lag_\w+|weir_tenant_\w+)[ {]/;
 const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/gs;
-/** All tenants share one rendering for this long. Otherwise each scraper would cost the broker as much as the operator's. */
+/** How long all tenants share one rendering of the metrics. Otherwise each tenant's scrape would cost the broker as much as a full one. */
 const FRESH_MS = 5_000;
 
 export class TenantScrapes {

@@ -31,7 +31,8 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
     const { raw: request, path } = context.req;
     const isSession = SESSION_PATHS.includes(path);
     const { caller } = context.env;
-    // A browser may still send an old password that it was once given for /metrics.
+    // A request that logs in or out ignores the Authorization header. A browser may still send an old password there, which its user once
+    // entered for /metrics.
     const login = await logins.identify(request, isSession && request.method !== "GET" ? { ...caller, authorization: undefined } : caller);
     if (!isSession && !login.isValid()) throw logins.askForLogin(request);
     context.set("user", login);
@@ -65,7 +66,7 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
     } catch (error) {
       onEnd();
       body.cancel().catch(() => {});
-      // Otherwise the rejection would inherit the stream's headers.
+      // Otherwise the error response would inherit the headers of the event stream.
       context.res = undefined;
       throw error;
     }

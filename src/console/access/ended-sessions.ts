@@ -26,7 +26,10 @@ export class EndedSessions {
     return this.#ids.has(id);
   }
 
-  /** Never rejects. A broker that does not respond, or has an older release, accepts the cookie until it expires. */
+  /**
+   * Ends a session here, and notifies the other brokers. It never rejects. A broker that does not respond, or runs an older release,
+   * accepts the session's cookie until it expires.
+   */
   async end(id: string): Promise<void> {
     this.#ids.set(id, true);
     await Promise.allSettled(this.#listOthers().map((nodeId) => this.#peers.request(nodeId, LOGOUT, { id }, TELL_WITHIN_MS)));

@@ -17,7 +17,10 @@ export class ForeignPages {
   readonly #hosts: readonly string[];
   readonly #names: ReadonlySet<string | undefined>;
   readonly #isOpen: boolean;
-  /** A proxy that publishes /metrics of a loopback listener must not publish the console by accident. */
+  /**
+   * Whether requests that came through a proxy are rejected. A proxy that publishes /metrics of a loopback listener must not publish the
+   * console by accident.
+   */
   readonly #refusesProxies: boolean;
   readonly #what: string;
   readonly #hasAssets: boolean;
@@ -45,7 +48,10 @@ export class ForeignPages {
     return `set console.hosts=${[...this.#listed, host.toLowerCase()].join()} and restart the broker`;
   }
 
-  /** A foreign name can be made to resolve to this broker (DNS rebinding). An address cannot, and a login is not sent to a foreign name. */
+  /**
+   * Rejects requests for an unknown host name, because an attacker can make a name resolve to this broker (DNS rebinding). That is
+   * impossible with an IP address. A console with logins needs no such check, because browsers do not send its credentials to another name.
+   */
   #checkHost({ headers }: Request): Refusal | undefined {
     const host = headers.get("host") ?? "";
     const name = parseHost(host)?.hostname;
@@ -69,7 +75,8 @@ export class ForeignPages {
   }
 
   #checkOrigin({ method, url, headers }: Request): Refusal | undefined {
-    // Browsers send Origin for a script too. Assets hold no data, and without them no page could show this rejection.
+    // Assets are served to every origin, because browsers send Origin for a script too. Assets hold no data, and without them the console
+    // could not show the rejection of an API request.
     if (this.#hasAssets && method === "GET" && new URL(url).pathname.startsWith("/assets/")) return undefined;
     const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
     const isLink = method === "GET" && headers.get("sec-fetch-mode") === "navigate" && headers.get("sec-fetch-dest") === "document";

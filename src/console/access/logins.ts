@@ -23,7 +23,7 @@ export interface LoginParts {
   readonly authenticator: Pick<HttpAuthenticator, "identify" | "checkPassword">;
   readonly credentials: CredentialStore;
   readonly listener: HttpListenerName;
-  /** The listeners share it, so that a logout applies to both. */
+  /** The sessions that were logged out. The HTTP listeners share this set, so that a logout applies to all of them. */
   readonly endedSessions: EndedSessions;
 }
 
@@ -39,7 +39,10 @@ const SOME_UNKNOWN =
 
 export class Logins {
   readonly access: ConsoleAccess;
-  /** If false, everybody may do everything without a login. A proxy's own Authorization header then does no harm. */
+  /**
+   * Whether credentials are checked at all. If false, everybody may do everything without a login, and an Authorization header that a proxy
+   * adds is ignored.
+   */
   readonly takesLogins: boolean;
   /** Whether passwords are accepted, and the session cookies that stand for them. */
   readonly takesPasswords: boolean;
@@ -79,7 +82,7 @@ export class Logins {
     return this.#parts.credentials.users().length > 0;
   }
 
-  /** Returns a warning if the user's groups do not all take effect, and otherwise null. */
+  /** Returns a warning if ACLs cannot take all of the user groups of this login into account, and otherwise null. */
   findGroupsWarning({ groups }: Login): string | null {
     const { authorizer, metadata } = this.#services;
     if (groups === undefined || !authorizer.isEnabled) return null;
@@ -98,13 +101,13 @@ export class Logins {
     return `log in as a user of the cluster: on the login page, by HTTP Basic, with a token (Bearer) or with a client certificate`;
   }
 
-  /** Throws an ApiProblem for a wrong password or token. */
+  /** Returns who has sent the request. Throws an ApiProblem for a wrong password or token. */
   async identify(request: Request, caller: HttpCaller): Promise<Login> {
     const login = await this.#identify(request, caller);
     return { ...login, isValid: () => login.isValid() && this.findObjection(login.principal) === undefined };
   }
 
-  /** Returns why a member of a tenant may not log in. Its existing sessions are then invalid too. */
+  /** Returns the reason if `principal` is a member of a tenant and may not log in now. Its existing sessions are then invalid too. */
   findObjection(principal: string): string | undefined {
     return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal)?.reason;
   }
@@ -132,13 +135,13 @@ export class Logins {
     return new ApiProblem(401, "login-required", message, { remedy: this.remedy, headers: challenge(request) });
   }
 
-  /** Throws an ApiProblem. */
+  /** Throws an ApiProblem if the password is wrong, or if there were too many login attempts. */
   async checkPassword(request: Request, { remote }: HttpCaller, user: string, password: string): Promise<void> {
     const identity = await this.#parts.authenticator.checkPassword(remote, user, password);
     if (identity.kind === "refused") throw this.#toProblem(request, identity);
   }
 
-  /** Throws an ApiProblem. `cookie` is the value of Set-Cookie. */
+  /** Checks the password and starts a session, or throws an ApiProblem. The returned `cookie` is the value for Set-Cookie. */
   async logIn(request: Request, caller: HttpCaller, user: string, password: string): Promise<{ login: Login; cookie: string }> {
     const { config, clock } = this.#services;
     if (!this.takesLogins) throw new ApiProblem(409, "no-login", `the console is open, and has no login (${this.access.reason})`);
@@ -149,7 +152,7 @@ export class Logins {
     return { login, cookie: this.#formatCookie(request, value, lastsMs) };
   }
 
-  /** Throws an ApiProblem. `url` is the provider's login page. */
+  /** Starts a single sign-on, or throws an ApiProblem. The returned `url` is the identity provider's login page. */
   async beginSingleSignOn(request: Request, caller: HttpCaller): Promise<{ url: string; cookie: string }> {
     const { url, cookie } = await this.#needSingleSignOn().begin(hostOf(caller.remote));
     return { url, cookie: this.#formatCookie(request, cookie, ATTEMPT_MS) };
@@ -165,7 +168,7 @@ export class Logins {
     return { login, cookie: this.#formatCookie(request, value, lastsMs) };
   }
 
-  /** Returns the value of Set-Cookie. */
+  /** Ends the session. Returns the value for Set-Cookie that deletes the browser's cookie. */
   async logOut(request: Request, { session, principal, remoteAddress }: Login): Promise<string> {
     if (session !== undefined) {
       this.#services.logger.info("console.logout", `${JSON.stringify(principal)} logged out of the console`, {
@@ -202,7 +205,8 @@ export class Logins {
   }
 
   #formatCookie({ headers }: Request, value: string, lastsMs: number): string {
-    // Only the origin shows what the browser sees. A proxy may have terminated or added TLS, and removed the prefix.
+    // The cookie's Secure and Path attributes follow the Origin header, because only that shows the address that the browser uses. A proxy
+    // may have terminated or added TLS, and removed the path prefix of `console.url`.
     const origin = headers.get("origin");
     const secure = origin === null ? this.#services.config.httpListener?.tls !== undefined : origin.startsWith("https:");
     const path = origin === this.#url?.origin ? `${this.#url.prefix}/` : "/";
@@ -226,7 +230,9 @@ function toLogin(session: Session, { remote }: HttpCaller): Login {
   };
 }
 
-/** Browsers answer "Basic" with a dialog of their own, in front of the login page. */
+/**
+ * Returns the WWW-Authenticate header. Browsers get "Bearer", because for "Basic" they open their own dialog in front of the login page.
+ */
 function challenge({ headers }: Request): Record<string, string> {
   const isBrowser = headers.get("user-agent")?.startsWith("Mozilla/") === true;
   return { "www-authenticate": isBrowser ? 'Bearer realm="weir"' : 'Basic realm="weir", charset="UTF-8"' };

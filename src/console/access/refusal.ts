@@ -74,7 +74,7 @@ export function answerRefusal(request: Request, { status, code, title, message, 
 
 const REGISTRY_CODES: Readonly<Record<number, number>> = { 403: RegistryErrorCodes.FORBIDDEN, 429: RegistryErrorCodes.TOO_MANY_REQUESTS };
 
-/** Responds in the format that schema registry clients read. Java's client asks for text/html by default, so there is no HTML page. */
+/** Builds the error response for schema registry clients. It is never an HTML page, because Java's client asks for text/html by default. */
 export function answerRegistryRefusal(_request: Request, { status, message, remedy, headers }: PlainRefusal): Response {
   const answer = answerError(REGISTRY_CODES[status] ?? status, remedy === undefined ? message : `${message}: ${remedy}`);
   return toRegistryResponse(answer, headers);
@@ -114,7 +114,10 @@ const PROTECTIONS = Object.entries({
   "x-frame-options": "DENY",
 });
 
-/** Keeps other sites from framing or embedding a response, and caches from storing it. A header that the response has is kept. */
+/**
+ * Adds the headers that keep other sites from framing or embedding a response, and caches from storing it. A header that the response
+ * already has is not replaced.
+ */
 export function protect(response: Response): Response {
   for (const [name, value] of PROTECTIONS) if (!response.headers.has(name)) response.headers.set(name, value);
   return response;

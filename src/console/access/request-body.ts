@@ -4,12 +4,12 @@ import type { Config } from "../../config/config.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 
-/** The time that any request body may take. It gets one more second for each BYTES_PER_SECOND that have arrived. */
+/** The time that a request body may take to arrive. The limit grows by one second for each BYTES_PER_SECOND bytes that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
 export const READS_PER_ITERATION = 256;
 
-/** Returns the maximum size of a body with records. In JSON they may be base64. */
+/** Returns the maximum size of a request body with records. It allows for base64 in JSON, which makes the records a third larger. */
 export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil((sizeLimits.largestBatchBytes * 4) / 3) + 1024 ** 2;
 
 export interface BodyBounds {
@@ -19,7 +19,7 @@ export interface BodyBounds {
   charge(bytes: number): void;
 }
 
-/** Rejects with an ApiProblem. */
+/** Reads the whole body. Rejects with an ApiProblem if the body is too large, too slow or incomplete. */
 export async function readBody({ body, headers }: Request, { clock, maxBytes, charge }: BodyBounds): Promise<Uint8Array | null> {
   if (body === null) return null;
   let charged = 0;
@@ -28,7 +28,8 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
     if (bytes > charged) charge(bytes - charged);
     charged = Math.max(charged, bytes);
   };
-  // The declared length is charged at once, so that large bodies do not each get a part of the memory and all fail.
+  // The whole Content-Length counts against the memory limit at once. Otherwise several large bodies could each get a part of the memory,
+  // and all fail.
   admit(Number(headers.get("content-length")) || 0);
 
   const reader = body.getReader();
@@ -50,8 +51,8 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
       size += read.value.length;
       admit(size);
       bytes.add(read.value);
-      // While no read is pending, the runtime joins the chunks that arrive. Otherwise it delivers a million tiny ones in one event-loop
-      // iteration.
+      // Yields to the event loop now and then. While no read is pending, the runtime joins the chunks that arrive. Without the pause, it
+      // could deliver a million tiny chunks in one event-loop iteration.
       if (++reads % READS_PER_ITERATION === 0) await new Promise<void>((resolve) => clock.defer(resolve));
     }
   } catch (error) {

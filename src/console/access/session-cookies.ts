@@ -24,7 +24,7 @@ const TAG_BYTES = 16;
 
 export interface Session {
   readonly user: string;
-  /** Set only for single sign-on. */
+  /** The user groups that the identity provider has named. Only sessions from single sign-on have them. */
   readonly groups?: readonly string[] | undefined;
   readonly endsAtMs: number;
   isValid(): boolean;
@@ -37,9 +37,9 @@ export interface SessionCookiesOptions {
   readonly random: Random;
   readonly credentials: Pick<CredentialStore, "find" | "deriveKey">;
   readonly hasher: PasswordHasher;
-  /** A session's id is its nonce. */
+  /** The sessions that were logged out. A session's id is the nonce of its cookie. */
   readonly ended: Pick<EndedSessions, "has" | "end">;
-  /** Absent for the console's cookies. */
+  /** What the value is for, such as a token of the Iceberg catalog. It is valid only for that purpose. The console's cookies have none. */
   readonly purpose?: string;
 }
 
@@ -57,8 +57,8 @@ export class SessionCookies {
   }
 
   /**
-   * The caller has checked the password. With a wrong password, `tryOpen` rejects the cookie. Returns undefined if the user no longer
-   * exists.
+   * Returns the encrypted cookie value for a new session, or undefined if the user no longer exists. The caller must have checked the
+   * password. If the password is wrong, `tryOpen` rejects the cookie.
    */
   async seal(user: string, password: string, endsAtMs: number): Promise<string | undefined> {
     const { credentials, hasher } = this.#options;
@@ -72,7 +72,7 @@ export class SessionCookies {
     return this.#tryOpen(value)?.session;
   }
 
-  /** Returns a new value for the same credentials, or undefined if `value` is not valid. */
+  /** Returns a cookie value for the same credentials that expires at `endsAtMs`, or undefined if `value` is not valid. */
   tryRenew(value: string, endsAtMs: number): string | undefined {
     const opened = this.#tryOpen(value);
     return opened && this.#encrypt(opened.proof, endsAtMs);
@@ -106,7 +106,7 @@ export class SessionCookies {
     return isValid() ? { session: { user, endsAtMs, isValid, end: () => ended.end(nonce) }, proof: { user, key, clientKey } } : undefined;
   }
 
-  /** The credential that PLAIN checks a password against. */
+  /** Returns the user's SCRAM credential that SASL/PLAIN also checks passwords against. */
   #find(user: string) {
     const { credentials } = this.#options;
     const mechanism = SCRAM_MECHANISMS.findLast((each) => credentials.find(user, each) !== undefined);

@@ -1,4 +1,7 @@
-/** Rejects new HTTP requests when the broker stops, and waits for running changes, so that their callers learn the outcome. */
+/**
+ * Rejects new HTTP requests when the broker stops. It waits for running requests that change something, so that their callers learn the
+ * outcome.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { answerRefusal, type Refuse, STOPPING } from "./refusal.ts";
@@ -21,7 +24,7 @@ export class StopGate {
     const answered = answer();
     const refused = Promise.withResolvers<Response>();
     const refuse = (): void => refused.resolve(answerAs(request, STOPPING));
-    // A read may be a long poll, and can be repeated at another broker.
+    // A running read is rejected as soon as the broker stops. It may be a long poll, and the client can repeat it at another broker.
     if (request.method === "GET" || request.method === "HEAD") this.closed.addEventListener("abort", refuse);
     else this.#changes.add(answered);
     try {
@@ -42,7 +45,10 @@ export class StopGate {
     };
   }
 
-  /** Resolves when the open changes are answered, or `withinMs` after the first call. */
+  /**
+   * Stops accepting requests. Resolves when all running requests that change something have their responses, or `withinMs` after the first
+   * call.
+   */
   close(withinMs: number): Promise<void> {
     this.#finished ??= this.#finish(withinMs);
     return this.#finished;

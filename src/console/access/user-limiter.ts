@@ -18,7 +18,10 @@ export class UserLimiter {
     this.#most = most;
   }
 
-  /** Throws an ApiProblem at the limit. The caller releases the slots by calling the returned function once. */
+  /**
+   * Reserves `count` units for `user`, or throws an ApiProblem at the limit. The caller releases them by calling the returned function
+   * once.
+   */
   take(user: string, count = 1): () => void {
     const { each, all } = this.#most;
     if ((this.#held.get(user) ?? 0) + count > each) {
@@ -33,7 +36,7 @@ export class UserLimiter {
     };
   }
 
-  /** Takes one slot like `take`, but waits up to `withinMs` for it. The caller limits how many requests wait. */
+  /** Reserves one unit like `take`, but waits up to `withinMs` for it. The caller must limit how many requests wait. */
   async wait(user: string, clock: Clock, withinMs: number): Promise<() => void> {
     if (this.#hasRoom(user)) return this.take(user);
     const taken = Promise.withResolvers<() => void>();

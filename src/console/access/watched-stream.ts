@@ -2,8 +2,8 @@
 import type { Clock } from "../../base/clock.ts";
 
 /**
- * The interval between login checks. It is longer than that of a route that checks the login itself and tells its reader why the stream
- * ends.
+ * The interval between checks that the login is still valid. Some routes check the login themselves, and tell the client why the stream
+ * ends. This interval is longer than theirs, so that they notice first.
  */
 const CHECK_MS = 5000;
 const CHECKS_PER_HEARTBEAT = 3;
@@ -14,7 +14,7 @@ export interface StreamWatch {
   /** Aborts when the reader has disconnected, or the broker stops. */
   readonly signal: AbortSignal;
   isValid(): boolean;
-  /** Called once. */
+  /** Called once, when the stream ends for any reason. */
   onEnd(): void;
 }
 
@@ -40,7 +40,7 @@ export function watchStream(
   const check = (): void => {
     if (!isValid()) close();
     if (isOver) return;
-    // A comment line means nothing to the reader, also within an event.
+    // The heartbeat is a comment line (":"). Clients of server-sent events ignore it, even in the middle of an event.
     if (++quietChecks % CHECKS_PER_HEARTBEAT === 0 && isAtLineStart && output.desiredSize === 1) output.enqueue(Buffer.from(":\n"));
     timer = clock.schedule(CHECK_MS, check);
   };
@@ -52,7 +52,7 @@ export function watchStream(
       else signal.addEventListener("abort", close);
     },
     async pull() {
-      // A source that fails has logged why. The reader connects again.
+      // If the source stream fails, the response just ends, and the client reconnects. The source has logged the reason.
       const read = await reader.read().catch(() => undefined);
       if (isOver || read === undefined || read.done) return close();
       quietChecks = 0;

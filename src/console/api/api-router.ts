@@ -35,7 +35,7 @@ function describeIssue(issue: z.core.$ZodIssue): string {
   return `it must have at ${side} ${shown} ${issue.origin === "string" ? "characters" : "items"}`;
 }
 
-/** Each route that is added to it gets `tags`, and rejects the input that it does not declare. */
+/** Creates a router. Each route that is added to it gets the OpenAPI `tags`, and rejects input that the route does not declare. */
 export function makeRouter(tags: string[] = []): ApiRouter {
   const router = new OpenAPIHono<ApiEnv>({
     defaultHook(result) {
@@ -126,7 +126,7 @@ export const StreamEvent = z
   .object({ event: z.string().optional(), id: z.string().optional(), data: z.string().optional().describe("The event's data, as JSON.") })
   .openapi("StreamEvent");
 
-/** Spread into the responses of every route. */
+/** The error responses that every route has in the OpenAPI document. Each route spreads them into its `responses`. */
 export const PROBLEMS = {
   "4XX": answers(Problem, "The request is invalid or not allowed, or the resource does not exist."),
   431: { description: "The URL and the headers exceed 16 KiB together. This response has no body." },

@@ -42,7 +42,10 @@ const PARTS: Readonly<Record<string, readonly ((api: ApiRouter, services: Consol
   Tenants: [addTenantRoutes],
 };
 
-/** `identify` sets the user, or rejects the request. `rest` is awaited between the parts. */
+/**
+ * Builds the router of the whole API. `identify` sets the user of a request, or rejects the request. `rest` is awaited between the entries
+ * of PARTS, so that the event loop can run during the build.
+ */
 export async function makeApi(
   services: ConsoleServices,
   identify: MiddlewareHandler<ApiEnv>,

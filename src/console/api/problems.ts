@@ -47,20 +47,21 @@ const STATUSES: Statuses = [
   [/^throttling-quota-exceeded$/, 429],
 ];
 
-/** Only a plain remedy is used, because the client's other remedies name command-line options. */
+/** Returns a Trouble's remedy for the HTTP API. Only `plainRemedy` is used, because the other remedies name command-line options. */
 export function remedyOf(trouble: Trouble): { readonly remedy?: string } {
   return trouble instanceof KafkaTrouble && trouble.plainRemedy !== undefined ? { remedy: trouble.plainRemedy } : {};
 }
 
 type Services = Pick<ConsoleServices, "authorizer" | "logger" | "onBug">;
 
-/** If `user` is a member of a tenant, it gets a remedy that it can follow. */
+/** Converts any error to an ApiProblem. If `user` is a member of a tenant, the remedy is one that such a member can follow. */
 export function toProblem(error: unknown, services: Services, user?: User): ApiProblem {
   const problem = toUsualProblem(error, services);
   const tenant = user && services.authorizer.findTenant(user);
   if (tenant === undefined) return problem;
   const { status, code, message, field, headers } = problem;
-  // A member cannot see the cluster's health, to which the usual remedy refers.
+  // The usual remedy for "broker-unreachable" refers to the cluster's health, which a tenant's member cannot see. So the member gets the
+  // remedy for a timeout.
   const remedy = findMemberRemedy(
     tenant,
     { code: code === "broker-unreachable" ? "request-timed-out" : code, remedy: problem.remedy },

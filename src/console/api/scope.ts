@@ -1,4 +1,7 @@
-/** Checks ACLs to decide what a response shows or a page offers. These checks log no denial. Kafka's handlers enforce the ACLs. */
+/**
+ * Checks ACLs to decide what a response shows, or which actions the console offers. These checks log no denial. The Kafka request handlers
+ * enforce the ACLs.
+ */
 import { AclResource, CLUSTER_NAME, type Operation } from "../../security/authorizer.ts";
 import { toWho } from "../users/http-user.ts";
 import type { ApiEnv } from "./api-router.ts";

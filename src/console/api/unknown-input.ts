@@ -1,6 +1,7 @@
 /**
- * Rejects input that a route would ignore: unknown parameters, fields and `Weir-` headers, and a body where there is none. A mistyped
- * `dryRun` or `topics` must not turn into a larger change. Names that begin with `_` are ignored, as cache busters need it.
+ * Rejects input that a route would ignore: unknown parameters, fields and `Weir-` headers, and a body if the route takes none. Otherwise a
+ * mistyped `dryRun` or `topics` could cause a larger change than intended. Names that begin with `_` are ignored, because clients add them
+ * to bypass caches.
  */
 import { isUtf8 } from "node:buffer";
 import type { RouteConfig, z } from "@hono/zod-openapi";
@@ -9,7 +10,7 @@ import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import { ApiProblem } from "./problems.ts";
 
-/** The prefix of a record's own headers, which only the routes with `Weir-` headers accept. */
+/** The prefix of the HTTP headers that become headers of a produced record. They may have any name after it. */
 const RECORD_HEADER_PREFIX = "weir-header-";
 const SHOWN_NAME_LENGTH = 100;
 
@@ -40,7 +41,8 @@ function checkQuery({ search, searchParams }: URL, known: readonly string[], bod
     if (name.startsWith("_") || known.includes(name)) continue;
     throw unknown("parameter", name, known, { remedy: bodyFields.includes(name) ? `send ${name} in the body` : undefined });
   }
-  // The router leaves escapes that are not UTF-8 as they are, so `%FF` would count as three characters.
+  // Percent escapes that are not UTF-8 are rejected. The router would leave them as they are, so `%FF` would become three characters
+  // instead of one byte.
   for (const [escapes] of search.matchAll(/(?:%[\da-f]{2})+/gi)) {
     if (isUtf8(Buffer.from(escapes.replaceAll("%", ""), "hex"))) continue;
     const remedy = "send other bytes of a record as keyBase64 or valueBase64, in a body of type application/x-ndjson";

@@ -1,6 +1,6 @@
 /**
- * Iceberg's REST catalog for the tables of this cluster. It only reads, and every broker serves it. This file loads neither the API nor the
- * pages, and the code of tables only when a table is loaded.
+ * Iceberg's REST catalog for the tables of this cluster. It is read-only, and every broker serves it. This file does not load the console's
+ * API or pages. The code for Iceberg tables is loaded only when a client loads a table.
  */
 import { hostOf } from "../../base/ip-address.ts";
 import { readConsoleUrl } from "../../config/security/console-url.ts";

@@ -1,8 +1,9 @@
 /**
- * Authenticates Iceberg catalog clients: as the HTTP API does, or by a token of `POST /v1/oauth/tokens`. Iceberg's clients send a password
- * only there (RFC 6749, 4.4). Java's client then exchanges each token for the next (RFC 8693).
+ * Authenticates Iceberg catalog clients, either as the HTTP API does, or by a token from `POST /v1/oauth/tokens`. Iceberg's clients send a
+ * password only to that route (RFC 6749, 4.4). Java's client later exchanges each token for a new one (RFC 8693).
  *
- * A token is encrypted like a session cookie. So every broker accepts it, and it ends with the user's password. It opens only the catalog.
+ * A token is encrypted like a session cookie. So every broker accepts it, and it becomes invalid when the user's password changes. It gives
+ * access only to the catalog.
  */
 import { hostOf } from "../../base/ip-address.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
@@ -31,7 +32,7 @@ export class CatalogLogins {
     this.#tokens = new SessionCookies({ clock, random, credentials, ended, hasher: new PasswordHasher(), purpose: "iceberg" });
   }
 
-  /** Throws an ApiProblem. */
+  /** Returns who has sent the request. Throws an ApiProblem if the login is missing or invalid. */
   async identify(request: Request, caller: HttpCaller): Promise<Login> {
     const logins = this.#logins;
     const value = logins.takesLogins ? this.#unwrap(/^bearer +(\S+)/i.exec(caller.authorization ?? "")?.[1]) : undefined;
@@ -80,7 +81,7 @@ export class CatalogLogins {
     }
     const secret = form.get("client_secret");
     const client = secret === null ? parseBasic(caller.authorization ?? "") : { user: form.get("client_id") ?? "", password: secret };
-    // Java sends the password with an exchange if the token has expired.
+    // If its token has expired, Java's client sends the password with the token exchange. That is handled as a new login.
     if (grant === EXCHANGE && client === undefined) return this.#renew(form.get("subject_token") ?? "", endsAtMs);
     if (client === undefined || client.user === "") {
       throw new ApiProblem(401, "login-failed", "client_id must be a user of the cluster, and client_secret that user's password");
@@ -109,7 +110,10 @@ export class CatalogLogins {
     return renewed;
   }
 
-  /** A token stands for a password, so it counts only where passwords do. */
+  /**
+   * Returns a catalog token without its prefix, or undefined for any other token. Catalog tokens are issued for a password, so they are
+   * accepted only if passwords are.
+   */
   #unwrap(token: string | undefined): string | undefined {
     return this.#logins.takesPasswords && token?.startsWith(TOKEN_START) ? token.slice(TOKEN_START.length) : undefined;
   }

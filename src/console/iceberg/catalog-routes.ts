@@ -1,8 +1,8 @@
 /**
- * The routes of Iceberg's REST API that read. A table has the permissions of its topic: DESCRIBE to be seen, and READ to be loaded. For a
- * user without DESCRIBE it does not exist.
+ * The read routes of Iceberg's REST API. A table has the ACLs of its topic. DESCRIBE lets a user see it, and READ lets them load it. For a
+ * user without DESCRIBE, the table does not exist.
  *
- * Snapshot ids need 64 bits, so a table's metadata is passed on as text.
+ * A table's metadata is forwarded as text without parsing, because its snapshot ids need 64 bits.
  */
 
 import { filterInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
@@ -19,7 +19,7 @@ interface Call {
   readonly who: Who;
   readonly request: Request;
   readonly query: URLSearchParams;
-  /** Empty if the path has none. */
+  /** The table name in the request's path, or "" if the path has none. */
   readonly table: string;
 }
 
@@ -35,7 +35,7 @@ const TABLE = `${NAMESPACE}/tables/{table}`;
 const noContent = (): Response => new Response(null, { status: 204 });
 const quote = (name: string): string => JSON.stringify(name.slice(0, 250));
 
-/** Spelled as in `endpoints` of the configuration. */
+/** The routes that the catalog advertises. Each key is spelled as in the `endpoints` field of GET /v1/config. */
 const ENDPOINTS = new Map<string, Route>([
   [`GET ${NAMESPACES}`, listNamespaces],
   [`GET ${NAMESPACE}`, ({ services }) => Response.json({ namespace: [services.config.table.namespace], properties: {} })],
@@ -46,7 +46,7 @@ const ENDPOINTS = new Map<string, Route>([
   [`GET ${TABLE}/credentials`, loadCredentials],
 ]);
 
-/** Clients that do not read `endpoints` also send reports and ask for views. */
+/** All routes. Clients that ignore the advertised `endpoints` also send metrics reports and ask for views, so those have routes too. */
 export const ROUTES = new Map<string, Route>([
   ...ENDPOINTS,
   ["GET /v1/config", describeCatalog],
@@ -74,12 +74,15 @@ export async function answerRoute(services: ConsoleServices, who: Who, request: 
     const remedy = "set weir.table on a topic to create a table, produce records to change it, and use `weir table drop` to drop it";
     throw new ApiProblem(403, "read-only", "Weir's Iceberg catalog is read-only", { remedy });
   }
-  // Clients that look for a table expect an error about the table.
+  // If the path names a table, an unknown namespace is reported as an unknown table, because clients expect that error there.
   if (namespace !== undefined) checkNamespace(services, namespace, pattern.includes("/tables/") ? "no-such-table" : "no-such-namespace");
   return route({ services, who, request, table, query: new URL(request.url).searchParams });
 }
 
-/** The names of namespaces and tables need no escapes, so an escaped name matches none. SQL engines pass on the case that was typed. */
+/**
+ * Splits a path into its route pattern, namespace and table. Percent escapes are not decoded, because no valid name needs them. The table
+ * name is lowercased, because SQL engines send it as it was typed.
+ */
 function parsePath(path: string): { pattern: string; namespace?: string | undefined; table?: string | undefined } {
   const match = /^\/v1\/namespaces(?:\/([^/]+)(?:(\/[^/]+)(?:\/([^/]+)(.*))?)?)?$/.exec(path);
   if (match === null) return { pattern: path };
@@ -93,7 +96,10 @@ function checkNamespace({ config }: ConsoleServices, namespace: string, code: st
   throw new ApiProblem(404, code, `there is no namespace ${quote(namespace)}`, { remedy: `all tables are in ${config.table.namespace}` });
 }
 
-/** The bucket's address is only a default, because readers may reach it by another one. */
+/**
+ * Responds to GET /v1/config. The bucket's address is sent as a default and not as an override, because a client may reach the bucket at
+ * another address.
+ */
 function describeCatalog({ services }: Call): Response {
   return Response.json({ defaults: services.config.table.store.access, overrides: {}, endpoints: [...ENDPOINTS.keys()] });
 }
@@ -104,7 +110,7 @@ function listNamespaces({ services, query }: Call): Response {
   return Response.json({ namespaces: parent ? [] : [[services.config.table.namespace]] });
 }
 
-/** A page's token is its last name. */
+/** Lists the tables that the user may describe. The token for the next page is the last table name of this page. */
 async function listTables({ services, who, query }: Call): Promise<Response> {
   const [after, size] = [query.get("pageToken") ?? "", query.get("pageSize")];
   if (size !== null && !/^[1-9]\d{0,9}$/.test(size))
@@ -140,7 +146,10 @@ async function loadCredentials(call: Call): Promise<Response> {
   return Response.json({ "storage-credentials": await vend(call, await findTable(call, [Operation.DESCRIBE, Operation.READ])) });
 }
 
-/** Java's client renews the credentials at the path that they name. */
+/**
+ * Returns temporary credentials for the table's files in the bucket, if a role for that is configured. They name the path at which Java's
+ * client renews them.
+ */
 async function vend({ services, who, table }: Call, { location }: TablePointer) {
   const { credentialsRole, namespace, store } = services.config.table;
   if (credentialsRole === undefined || store.vendingSettings === undefined) return [];
@@ -149,7 +158,10 @@ async function vend({ services, who, table }: Call, { location }: TablePointer) 
   return [{ prefix: location, config: { ...access, ...renewal } }];
 }
 
-/** The request is not at fault, and a 404 would say that the table does not exist. */
+/**
+ * Reports a failure of the object store as status 500 or 503. The request is not at fault, and a 404 would mean that the table does not
+ * exist.
+ */
 function blameStore(error: unknown): never {
   if (!(error instanceof Trouble)) throw error;
   throw new ApiProblem(error.retryable ? 503 : 500, error.code, error.message, { remedy: error.remedy });
@@ -169,7 +181,10 @@ async function findTable({ services, who, table }: Call, needs: readonly Operati
   });
 }
 
-/** A pointer outlives its topic for a moment. The table of a shared topic is not shared. */
+/**
+ * Returns a table's metadata pointer and its topic. It returns undefined if the topic is deleted, because the pointer is removed a moment
+ * later. A tenant's member gets no table of a topic outside the tenant, even if that topic is shared with it.
+ */
 function getTable(
   { metadata: { image }, authorizer }: ConsoleServices,
   who: Call["who"],
@@ -180,7 +195,7 @@ function getTable(
   return pointer && topic && !isOutsideTenant(authorizer, who, topic.name) ? { pointer, topic: topic.name } : undefined;
 }
 
-/** Another broker may have just created the table, or committed to it. */
+/** Catches up with the metadata log, because another broker may have just created a table or committed a snapshot to it. */
 async function readOn({ metadata }: ConsoleServices): Promise<void> {
   if ((await metadata.readOn()) !== false) return;
   throw new ApiProblem(503, "store-unavailable", "this broker cannot read the metadata log now", { remedy: "try again" });

@@ -10,7 +10,7 @@ import { LocationProvider } from "preact-iso/router";
 import { Frame } from "./frame/frame.tsx";
 import { toBrowserUrl } from "./kit/prefix.ts";
 
-/** Links to other addresses leave the console. */
+/** Matches the URLs that the console's router handles itself. The browser loads all other links normally, such as /api/ and /metrics. */
 const VIEWS = new RegExp(`^(?:${toBrowserUrl("").replace(/[.[\]]/g, "\\$&")})?/(?!api/|metrics|readyz|healthz)`);
 
 document.getElementById("unloaded")?.remove();

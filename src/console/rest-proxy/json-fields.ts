@@ -11,7 +11,7 @@ import { MAX_STRUCTURE_BYTES } from "../api/records/parse-records.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const MAX_INT = 2 ** 31 - 1;
-/** The maximum number of names and values in a body. No valid body has as many. */
+/** The maximum number of top-level field names and values that are examined in a body. No valid body has that many. */
 const MAX_BODY_PIECES = 32;
 /** The maximum size of a body apart from its records. It has at most two schemas, and the registry accepts 2 MiB for each. */
 const MAX_OTHER_BYTES = 5 * 1024 ** 2;
@@ -92,7 +92,10 @@ export class Fields {
   }
 }
 
-/** Returns the first `most` pieces. */
+/**
+ * Collects at most `most` pieces of JSON from `steps`, and yields to the event loop in between. Undefined items only mark where it may
+ * yield.
+ */
 export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefined>, most: number): Promise<Buffer[]> {
   const slices = new TimeSlices(clock, "an import");
   const pieces: Buffer[] = [];
@@ -103,7 +106,10 @@ export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefine
   return pieces;
 }
 
-/** The items of the array `list` stay unparsed, so that the event loop can run between them. `others` are the other fields of the body. */
+/**
+ * Parses a request body, except for the items of its array field `list`. Those are returned unparsed, so that the event loop can run
+ * between them. `others` names the other allowed fields.
+ */
 export async function splitBody(
   clock: Clock,
   whole: Buffer,

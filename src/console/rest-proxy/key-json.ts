@@ -1,6 +1,6 @@
 /**
- * The bytes of a key in the format JSON, or with a JSON Schema. They choose the partition, so they must be those of Confluent's REST Proxy.
- * It writes 19.90 as 19.9, and an emoji as two escapes in upper case.
+ * Serializes a record key in the format JSON, or with a JSON Schema. Its bytes determine the partition, so they must equal those of
+ * Confluent's REST Proxy. That writes 19.90 as 19.9, and an emoji as two escapes in upper case.
  */
 import { type ExactJson, ExactNumber, parseExactJson, printExactJson } from "../../schema/exact-json.ts";
 import { toJavaNumber } from "../../schema/numbers.ts";

@@ -50,7 +50,7 @@ export function addMetadataRoutes(app: Hono<ProxyEnv>): void {
   app.get("/topics", async ({ env }) => Response.json((await listTopics(env)).map(({ name }) => name)));
   app.get("/topics/:topic", async ({ env, req }) => {
     const { name, partitions } = await readTopic(env, req.param("topic"));
-    // A producer need not have DESCRIBE_CONFIGS.
+    // The settings are left out if access is denied, because a producer need not have DESCRIBE_CONFIGS.
     const settings = await readConfigs(env.kafka, topicResource(name)).catch((error: unknown) =>
       error instanceof Trouble && error.code === "topic-authorization-failed" ? [] : Promise.reject(error),
     );
@@ -69,7 +69,7 @@ export function addMetadataRoutes(app: Hono<ProxyEnv>): void {
   for (const root of V3_ROOTS) addV3Routes(app, `${root}/clusters` as const);
 }
 
-/** The resources of v3 link to each other. Only links that are served are given. */
+/** Adds the metadata routes of API v3. Its resources link to each other, and only links to routes that Weir serves are included. */
 function addV3Routes(app: Hono<ProxyEnv>, clusters: `${(typeof V3_ROOTS)[number]}/clusters`): void {
   const open = ({ env: { services }, req }: Context<ProxyEnv>) => {
     const { clusterId } = services.metadata.image;

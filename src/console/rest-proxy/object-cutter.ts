@@ -27,7 +27,7 @@ export class ObjectCutter {
     }
   }
 
-  /** Throws a ProxyError where something else follows an object. */
+  /** Yields each object that `bytes` completes. Throws a ProxyError if anything but white space is between the objects. */
   *cut(bytes: Buffer): Generator<Buffer> {
     let start = 0;
     for (let at = 0; at < bytes.length; at++) {

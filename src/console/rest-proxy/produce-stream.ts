@@ -1,6 +1,6 @@
 /**
- * The streaming mode of the REST Proxy's API v3. Records arrive while the request is open, and their reports leave in the same order.
- * What has arrived during one write becomes the next one. After an error of the whole stream, its report is the last one.
+ * The streaming mode of the REST Proxy's API v3. Records arrive while the request is open, and their delivery reports are sent in the same
+ * order. The records that arrive during one write form the next write. An error that ends the whole stream is sent as the last report.
  */
 import type { Clock } from "../../base/clock.ts";
 import { GrowingBytes } from "../access/growing-bytes.ts";
@@ -20,9 +20,9 @@ export interface StreamBounds {
   readonly maxRecordBytes: number;
   /** Aborts when the client has disconnected, or the broker stops. */
   readonly signal: AbortSignal;
-  /** Releases all memory that was charged. */
+  /** Releases all memory that the stream has counted against the limit for request bodies. */
   release(): void;
-  /** May be called more than once. */
+  /** Called when the stream ends. It may be called more than once. */
   onEnd(): void;
 }
 
@@ -57,7 +57,7 @@ class ReadAhead {
       .read()
       .catch(() => undefined)
       .then(async (read) => {
-        // As in `readBody`, the runtime joins tiny chunks meanwhile.
+        // Yields to the event loop now and then, as `readBody` does, so that the runtime joins tiny chunks meanwhile.
         if (++this.#reads % READS_PER_ITERATION === 0) await new Promise<void>((resolve) => this.#clock.defer(resolve));
         this.#reading = undefined;
         this.#isOver = read?.value === undefined;

@@ -15,7 +15,7 @@ import type { NamedTopic } from "./topic-names.ts";
 const SCHEMA_FIELDS = RECORD_PARTS.flatMap((part) => [`${part}_schema`, `${part}_schema_id`]);
 const CONTENT_TYPE = /^application\/(?:json|octet-stream|vnd\.kafka(?:\.(binary|json|avro|protobuf|jsonschema))?(?:\.v[12])?\+json)$/;
 
-/** A string is JSON that a schema will encode. */
+/** A parsed record that is not written yet. A key or value of type string is JSON that a schema will encode. */
 type Draft = Record<RecordPart, Uint8Array | string | null> & { readonly name: string; readonly partition: number | undefined };
 
 export interface RequestV2 extends NamedTopic {
@@ -67,7 +67,7 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
       : { partition: result.partition, offset: result.offset, error_code: null, error: null },
   );
   if (!results.every((result) => result instanceof ProxyError)) return Response.json({ offsets, ...ids });
-  // Many clients look only at the status.
+  // If all records have failed, the response gets the first error's HTTP status, because many clients look only at that.
   const first = results[0]!;
   return Response.json({ ...first.toJSON(), offsets, ...ids }, { status: first.status, headers: first.headers });
 }
@@ -103,7 +103,7 @@ function readSchema(body: Fields, part: RecordPart, format: string, drafts: read
   throw new ProxyError(code, `the records have ${part}s, so the format ${format.toLowerCase()} needs ${part}_schema or ${part}_schema_id`);
 }
 
-/** Replaces the JSON in the drafts, and returns the schema's id. */
+/** Encodes the JSON keys or values of the drafts in place, and returns the schema's id. */
 async function encodePart(schemas: ProxySchemas, named: NamedSchema, drafts: readonly Draft[]): Promise<number> {
   const { part } = named;
   const found = await schemas.find(named);

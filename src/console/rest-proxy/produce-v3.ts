@@ -35,7 +35,7 @@ const Timestamp = z.iso.datetime({ offset: true });
 const MAX_TIME_MS = 8.64e15;
 
 export interface Target extends NamedTopic {
-  /** The id is not checked, so that producers can keep the id of their former cluster. */
+  /** The cluster id in the request's path. It is not checked, so that producers can keep the id of their former cluster. */
   readonly clusterId: string;
 }
 
@@ -94,12 +94,12 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
   const { items } = await splitBody(clock, body, "entries", [], MAX_RECORDS);
   const maxJsonBytes = getMaxJsonBytes(call, target.storedName, true);
   const slices = new TimeSlices(clock, "an import");
-  // Parsed JSON takes up to a hundred times its size, so only the drafts are kept.
+  // Only each entry's draft record is kept, because its parsed JSON takes up to a hundred times the size of the text.
   const entries = new Map<string, Draft | ProxyError>();
   for (const json of items) {
     if (slices.isOver) await slices.next();
     const name = `entry ${entries.size + 1}`;
-    // This entry cannot fail alone, because its id is not known.
+    // An oversized entry fails the whole request. It is not parsed, so its id is not known for a report of its own.
     if (json.length > maxJsonBytes) throw tooMuchJson(name, json);
     await waitBeforeStep(clock, json.length);
     const fields = new Fields(parseJson(json, name), name, ["id", ...RECORD_FIELDS]);
@@ -188,7 +188,7 @@ async function encodeParts(call: ProxyCall, topic: NamedTopic, part: RecordPart,
 /** A number is read as seconds. Returns NaN if the value is not a time. */
 function parseTimeMs(time: ExactJson): number {
   const seconds = time instanceof ExactNumber && time.text.length < 64 ? trySplitDecimal(time.text) : undefined;
-  // Multiplying the double would lose a millisecond of 1.001.
+  // The decimal point is shifted in the text, because 1.001 * 1000 as a double would round down to 1000 ms.
   if (seconds !== undefined) return Math.floor(Number(`${seconds.sign}0${seconds.digits}e${3 - seconds.scale}`));
   // Python's str() writes a space for the T, and Java's SimpleDateFormat writes +0200.
   const iso = typeof time === "string" ? time.replace(" ", "T").replace(/([+-]\d\d)(\d\d)$/, "$1:$2") : "";

@@ -1,8 +1,8 @@
 /**
- * The produce routes of Confluent's REST Proxy, by its public API reference. They are at the root of `http.listener`, because many clients
- * take only a host and a port. `isForRestProxy` tells them from the console's pages.
+ * The produce routes of Confluent's REST Proxy, as its public API reference describes them. They are at the root of `http.listener`,
+ * because many clients take only a host and a port. `isForRestProxy` distinguishes them from the console's pages.
  *
- * A fleet of producers shares one principal. So requests beyond the limit wait in a queue, as at the registry.
+ * Many producers may share one principal. So requests beyond the limit of concurrent ones wait in a queue, as at the schema registry.
  */
 import { type Context, Hono } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
@@ -32,9 +32,11 @@ const NO_CONSUMERS =
 const NO_ROUTE =
   "Weir serves only the REST Proxy's routes that produce, and those that list clusters, topics and partitions: /api/v1 has the rest";
 
-/** A route's share of the limits. It is all released when its response ends. */
+/**
+ * How a route reads its input within the limits on requests, streams and memory. All that it reserves is released when its response ends.
+ */
 interface Admission {
-  /** Also waits for the request's place in the queue. */
+  /** Reads the whole body, and then waits in the queue until the request may run. */
   readBody(): Promise<Buffer>;
   openStream(): StreamBounds;
 }
@@ -70,7 +72,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       release();
       for (const giveBack of places.splice(0)) giveBack();
     };
-    // A stream that was cancelled may still finish a write.
+    // Nothing is reserved after the request has ended. A cancelled stream may still finish a write, and nobody would release that memory.
     const charge = (bytes: number): void => void (ended.signal.aborted || charges.push(bodies.take(who, bytes)));
     const takeTurn = async (): Promise<void> => void places.push(await running.wait(who, clock, MAX_QUEUE_WAIT_MS));
     let isStream = false;
@@ -90,7 +92,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       },
       openStream() {
         places.push(streams.take(who));
-        // The records of a write that has begun must get their reports.
+        // A stopping broker waits for the stream, so that records that are already being written get their delivery reports.
         places.push(stopGate.hold());
         isStream = true;
         request.signal.addEventListener("abort", onEnd, { signal: ended.signal });

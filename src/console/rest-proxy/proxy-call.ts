@@ -19,7 +19,7 @@ export interface ProxyCall {
   readonly mode: ProxyMode;
   /** A Kafka client that acts as the user. */
   readonly kafka: KafkaClient;
-  /** Counts memory until the request ends. Throws an ApiProblem beyond the limit. */
+  /** Counts `bytes` against the memory limit until the request ends. Throws an ApiProblem if that exceeds the limit. */
   charge(bytes: number): void;
 }
 
@@ -42,10 +42,13 @@ export interface Stored {
  * API.
  */
 export const MAX_BODY_RECORDS = 100_000;
-/** An estimate for the objects of one record and its report. */
+/** The estimated memory of the JavaScript objects for one record and its delivery report. */
 const BYTES_OF_A_RECORD = 400;
 
-/** Small records take far more memory than their text. `reportBytes` is the size of the request data that each report repeats. */
+/**
+ * Counts the records beyond MAX_RECORDS against the memory limit, because small records take far more memory than their text. `reportBytes`
+ * is the size of the request data that each delivery report repeats.
+ */
 export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): void {
   if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));
 }
@@ -65,7 +68,10 @@ export function findPartitionError({ name, partitions }: TopicInfo, partition: n
   return new ProxyError(ProxyCodes.PARTITION_NOT_FOUND, describeMissingPartition(name, partitions.length, partition));
 }
 
-/** The records' partitions exist. Keys always follow Java's partitioner, because the REST Proxy is a Java producer. */
+/**
+ * Produces the records, whose partitions the caller has checked. Keys always follow Java's partitioner, because Confluent's REST Proxy is a
+ * Java producer.
+ */
 export async function writeRecords(call: ProxyCall, topic: TopicInfo, records: readonly NewRecord[]): Promise<(Stored | ProxyError)[]> {
   const { services, limits, kafka, user } = call;
   await waitBeforeRecords(call, records.length);

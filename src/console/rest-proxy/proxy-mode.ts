@@ -1,4 +1,7 @@
-/** All that `rest.proxy.mode` changes. README.md has the same table. A request or stream keeps the mode in which it began. */
+/**
+ * The behaviour that the setting `rest.proxy.mode` selects. README.md has the same table. A request or stream keeps the mode in which it
+ * began.
+ */
 import type { Config } from "../../config/config.ts";
 import { REST_PROXY_MODE, type RestProxyMode } from "../../config/rest-proxy-setting.ts";
 import { type ExactJson, printExactJson } from "../../schema/exact-json.ts";
@@ -7,13 +10,13 @@ import { printKey, rewriteKey } from "./key-json.ts";
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 export interface ProxyMode {
-  /** If undefined, records are read in Weir's own notation. */
+  /** The JSON notation of records that a schema encodes. If it is undefined, Weir's own notation is used. */
   readonly dialect: Dialect | undefined;
   /** Writes a key in the format JSON. */
   printKey(key: ExactJson): string;
   /** Writes a key that a JSON Schema has accepted. */
   rewriteKey(json: Uint8Array): Uint8Array;
-  /** Whether a Protobuf schema gets the id of a version that differs only in the order of its nested messages. */
+  /** Whether a Protobuf schema reuses the id of a registered version that differs only in the order of its nested messages. */
   readonly reusesProtobufIds: boolean;
   /** Whether the member of a tenant may leave out its prefix, and sees lists without it. */
   readonly hasShortNames: boolean;
@@ -23,7 +26,7 @@ export interface ProxyMode {
   readonly rejectedSchemaCode: number;
   /** The `error_code` of one record in v2. */
   toRecordCode(error: ProxyError): number;
-  /** Whether this error gives its status to a v3 request that has stored no record. */
+  /** Whether this error becomes the HTTP status of a v3 request in which all records have failed. */
   setsStatus(error: ProxyError): boolean;
 }
 
@@ -37,11 +40,11 @@ const MODES: Readonly<Record<RestProxyMode, ProxyMode>> = {
     reusesProtobufIds: true,
     hasShortNames: true,
     misfitCode: ProxyCodes.MALFORMED,
-    // HTTP clients retry the status 408, so a lasting error must not have it.
+    // SCHEMA_LOOKUP_FAILED is not used, because HTTP clients retry its status 408, and this error is permanent.
     rejectedSchemaCode: ProxyCodes.SCHEMA_REJECTED,
     toRecordCode: (error) => (isDenial(error) ? error.errorCode : error.isRetriable ? ProxyCodes.RETRIABLE : ProxyCodes.NOT_RETRIABLE),
-    // At the REST Proxy, a wrong record leaves the status at 200. Many clients look only at the status, so it does show that nothing was
-    // stored for want of a permission, or for a reason that a retry can overcome.
+    // In Confluent's REST Proxy, an invalid record leaves the status at 200. Many clients look only at the status, so it does report a
+    // missing permission and a retriable failure.
     setsStatus: (error) => isDenial(error) || error.isRetriable || error.status === 408,
   },
   "weir-0.2": {

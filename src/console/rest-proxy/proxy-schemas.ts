@@ -19,7 +19,10 @@ export const STRATEGIES = ["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"] as 
 /** The maximum number of characters in one call. It keeps a call far below the decoder's limits for time and output. */
 const CHARACTERS_AT_ONCE = 2 * 1024 ** 2;
 
-/** The first of `id`, `text` and `version` counts. Without them, it is the subject's latest version. */
+/**
+ * The schema that a request names. It is chosen by `id`, else by `text`, else by `version`. Without them, it is the subject's latest
+ * version.
+ */
 export interface NamedSchema {
   readonly part: RecordPart;
   /** Required with `text`. */
@@ -77,12 +80,13 @@ export class ProxySchemas {
     return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(id, subject)))?.version;
   }
 
-  /** `name` begins the error of a text that does not fit. */
+  /** Encodes each JSON text with the schema. If a text does not fit, its result is an error whose message begins with its `name`. */
   async encode({ part, id, source }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
     const outputs: (Uint8Array | ProxyError)[] = [];
     const isJsonKey = part === "key" && source.type === "JSON";
     const { mode } = this.#call;
-    // A key gets no defaults of its JSON Schema. They would move it to another partition, away from its earlier records.
+    // The defaults of a JSON Schema are not filled into a key. They would change its bytes, and so move it to another partition than its
+    // earlier records.
     const dialect = isJsonKey ? undefined : mode.dialect;
     while (outputs.length < inputs.length) {
       const some: { text: string; name: string }[] = [];
@@ -116,8 +120,9 @@ export class ProxySchemas {
     if (text === undefined) return this.#registry.readVersion(subject, version ?? "latest");
     const schema = { schemaType: type!, schema: text, references: [] };
     if (type !== "PROTOBUF" || !this.#call.mode.reusesProtobufIds) return this.#registry.register(subject, schema);
-    // A registration adds a version if only a map has moved among the nested messages. The new id would move the keys to other partitions.
-    // These routes write only the first message, so that order does not matter.
+    // The schema is looked up first, because registering it would add a version even if only a map has moved among the nested messages. The
+    // new id would change the keys' bytes, and so their partitions. These routes write only the first message, so the order of nested ones
+    // does not matter.
     const known = await this.#registry.lookUp(subject, schema).catch((error: unknown) => {
       if (error instanceof RegistryRefusal && error.status < 500 && !error.retryable) return undefined;
       throw error;

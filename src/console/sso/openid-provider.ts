@@ -1,6 +1,6 @@
 /**
  * Begins and finishes a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. Only this file loads
- * `openid-client`. It keeps nothing between calls, so any broker can finish a login, and a new signing key counts at once.
+ * `openid-client`. Nothing is cached between calls, so any broker can finish a login, and a new signing key takes effect at once.
  */
 import { decodeJwt } from "jose";
 import * as openid from "openid-client";
@@ -27,7 +27,7 @@ export interface Account {
   readonly sources: readonly Claims[];
 }
 
-/** All methods reject with Trouble "sso-unavailable" or "sso-failed". Their texts never have the secret. */
+/** All methods reject with Trouble "sso-unavailable" or "sso-failed". The error messages never contain the client secret. */
 export class OpenIdProvider {
   readonly #settings: OidcSettings;
   readonly #send: SendHttp;
@@ -69,7 +69,8 @@ export class OpenIdProvider {
       const answer = await this.#fetch(client.serverMetadata().jwks_uri ?? "", { method: "GET", headers: {}, body: undefined });
       const { keys } = (await answer.json().catch(() => ({}))) as { keys?: unknown };
       if (!Array.isArray(keys) || keys.length === 0) throw this.#unavailable("it publishes no signing keys");
-      // A provider checks the client before the code, so a code that does not exist shows whether the secret is right.
+      // The client secret is tested with a made-up authorization code. A provider checks the client before the code, so its error shows
+      // whether the secret is right.
       const grant = { code: "weir-doctor", redirect_uri: this.#settings.redirectUrl, code_verifier: "0".repeat(43) };
       await openid.genericGrantRequest(client, "authorization_code", grant).catch((error: unknown) => {
         if (!(error instanceof openid.ResponseBodyError) || isClientRefused(error)) throw error;
@@ -78,7 +79,7 @@ export class OpenIdProvider {
   }
 
   async #withClient<Result>(work: (client: openid.Configuration) => Promise<Result>): Promise<Result> {
-    // Anybody can begin logins, so those that arrive together share one request.
+    // Concurrent calls share one discovery request to the provider, because anybody can begin a login without being authenticated.
     this.#discovery ??= this.#discover().finally(() => {
       this.#discovery = undefined;
     });
@@ -89,7 +90,7 @@ export class OpenIdProvider {
     try {
       const client = new openid.Configuration(server, clientId, { [openid.clockTolerance]: clockSkewSeconds }, login);
       client[openid.customFetch] = this.#fetch;
-      // `#fetch` rejects http: beyond loopback.
+      // The library may accept http: URLs, because `#fetch` itself rejects them unless they are on loopback.
       openid.allowInsecureRequests(client);
       // Without this, the library trusts TLS alone and checks no signature.
       openid.enableNonRepudiationChecks(client);
@@ -157,7 +158,7 @@ export class OpenIdProvider {
       const reason = error.error_description === undefined ? error.error : `${error.error_description} (${error.error})`;
       return fail(`the login provider rejected the login: ${reason}`, "try again, or ask its administrator for access");
     }
-    // The library's own error is general, and its cause names the check.
+    // The library's own error message is generic, and its cause names the check that has failed.
     const { cause } = error as { cause?: unknown };
     const reason = messageOf(cause instanceof Error ? cause : error);
     return fail(
@@ -166,7 +167,7 @@ export class OpenIdProvider {
     );
   }
 
-  /** A provider may repeat what it was sent. */
+  /** Removes the client secret from an error text, because a provider may repeat what it was sent. It also truncates the text. */
   #clean(text: string): string {
     const { clientId, clientSecret } = this.#settings;
     const forms = [toBasic(clientId, clientSecret), encodeURIComponent(clientSecret), clientSecret];
@@ -175,8 +176,8 @@ export class OpenIdProvider {
 }
 
 /**
- * Keycloak puts roles only into the access token. It comes straight from the provider, as the user's info does, so it needs no signature.
- * It counts only if it is a JWT for the same account.
+ * Returns the claims of the access token, because Keycloak puts roles only there. The signature is not checked, because the token comes
+ * straight from the provider, as the userinfo response does. The claims are ignored unless it is a JWT for the same account.
  */
 function readAccessToken(token: string, { iss, sub }: Claims): Claims {
   try {
@@ -198,7 +199,7 @@ function isClientRefused(error: unknown): boolean {
   return error instanceof openid.ResponseBodyError && (error.status === 401 || /^(?:invalid|unauthorized)_client$/.test(error.error));
 }
 
-/** The library wraps what `#fetch` throws. */
+/** Finds a Trouble in an error's chain of causes, because the library wraps what `#fetch` throws. */
 function findTrouble(error: unknown): Trouble | undefined {
   return error instanceof Trouble ? error : error instanceof Error ? findTrouble(error.cause) : undefined;
 }

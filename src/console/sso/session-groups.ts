@@ -5,8 +5,8 @@ import { readAcls } from "../../security/acl-store.ts";
 import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups.ts";
 
 /**
- * The space for the user's name and the groups, as JSON. The cookie is a third longer. Browsers drop one of more than 4 KiB, and nginx by
- * default rejects a response whose headers together exceed that. About 50 object ids of Microsoft Entra ID fit.
+ * The maximum bytes of the user's name and groups as JSON. The cookie is a third longer. Browsers drop a cookie of more than 4 KiB, and
+ * nginx by default rejects a response whose headers together exceed that. About 50 group ids of Microsoft Entra ID fit.
  */
 const ROOM_BYTES = 2000;
 

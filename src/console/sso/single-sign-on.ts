@@ -75,7 +75,7 @@ export class SingleSignOn {
       const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
       const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
       if (objection === undefined) return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined });
-      // A list of only this name would lock all others out.
+      // If the console admits unlisted users, the remedy adds `*`, because a list with only this name would lock them all out.
       const entries = this.settings.takesOthers ? "this name and *" : "this name";
       throw new RefusedAccount(user, objection, `an administrator can allow it by listing ${entries} in console.oidc.users`);
     });
@@ -97,7 +97,7 @@ export class SingleSignOn {
     const { userClaim } = this.settings;
     const user = claims[userClaim];
     const remedy = "an administrator can choose another claim in console.oidc.user.claim, or ask for it in console.oidc.scopes";
-    // Trimming would make "alice " into alice.
+    // A name with surrounding spaces is rejected and not trimmed. Otherwise the account "alice " would become the user alice.
     if (typeof user !== "string" || !/^[^\p{C}]{1,256}$/u.test(user) || user.trim() !== user || user === "ANONYMOUS" || user === "*") {
       throw new ApiProblem(403, "sso-no-name", `the login provider gave no usable name in the claim "${userClaim}"`, { remedy });
     }
@@ -112,12 +112,13 @@ export class SingleSignOn {
   }
 
   /**
-   * Users can often choose their name at a provider. It must not give them the permissions of a user that the cluster knows in another way.
+   * Returns why this account may not log in, if there is a reason. Users can often choose their name at a provider, so it must not give
+   * them the permissions of a super user or of a user with a password.
    */
   #findObjection(user: string, groups: readonly string[] = []): string | undefined {
     const { listedUsers, listedGroups, takesOthers } = this.settings;
     if (listedUsers.has(user)) return undefined;
-    // An operator has assigned a tenant's groups, so they count as listed.
+    // Members of a tenant's user groups are admitted like those of `console.oidc.users`, because an operator has assigned these groups.
     const tenants = this.#listAdmitting(this.#parts.metadata.image);
     if (!takesOthers && !groups.some((group) => listedGroups.includes(group) || findGroupTenant(tenants, group) !== undefined)) {
       const isInDoubt = listedGroups.length > 0 && groups.includes(UNKNOWN_GROUPS);

@@ -3,7 +3,10 @@ import { hostOf } from "../../base/ip-address.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { Who } from "../../security/authorizer.ts";
 
-/** The first byte of a user stream, "V". The streams of relays and of WAL replicas begin with other bytes. */
+/**
+ * The first byte, "V", of a stream between brokers that carries the Kafka requests of HTTP users. The streams of relays and of WAL replicas
+ * begin with other bytes.
+ */
 export const USER_STREAM_BYTE = 0x56;
 
 export interface HttpUser {
@@ -19,5 +22,5 @@ export interface HttpUser {
 /** Converts a user for calls of the authorizer. */
 export const toWho = ({ principal, groups, remoteAddress }: HttpUser): Who => ({ principal, groups, host: hostOf(remoteAddress) });
 
-/** Serves Kafka's protocol to `principal`, who has logged in elsewhere. */
+/** Serves Kafka's protocol on a connection for `principal`, whom an HTTP listener has already authenticated. */
 export type AcceptHttpUser = (connection: TransportConnection, principal: string, groups: Who["groups"]) => ConnectionEvents;

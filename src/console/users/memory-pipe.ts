@@ -2,7 +2,8 @@
  * An in-memory connection between an HTTP user's Kafka client and this broker. Written bytes are copied, and delivered in a later
  * event-loop iteration.
  *
- * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without a response.
+ * A write is always accepted in full, so there is no backpressure. The pipe suits only protocols in which each end limits what it sends
+ * before it gets a response.
  */
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -1,6 +1,7 @@
 /**
- * Gives an HTTP request a Kafka client that acts as its user. The client's connections end at the handlers of this broker or, over a
- * peer stream, of another. So ACLs, quotas, request memory and the audit log exist once, and any broker answers for the whole cluster.
+ * Gives an HTTP request a Kafka client that acts as its user. The client connects to this broker's request handlers in memory, and to other
+ * brokers over a peer stream. So ACLs, quotas, the request memory limit and the audit log are implemented only once, and any broker can
+ * serve HTTP requests for the whole cluster.
  */
 import { readAddressedNode, toHttpUserAddress } from "../../api/http-user-addresses.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -35,7 +36,7 @@ export class UserClients {
     this.#options = options;
   }
 
-  /** The caller closes the client. It connects at its first request, and no more once `signal` is aborted. */
+  /** Returns a client that connects at its first request. When `signal` aborts, it closes its connections, and opens no more. */
   openClient(user: HttpUser, signal: AbortSignal): KafkaClient {
     const { nodeId, version, clock, random } = this.#options;
     return new KafkaClient({

@@ -1,6 +1,6 @@
 /**
- * Multiplexes the Kafka connections of HTTP users over one stream to another broker. The HTTP broker opens it with USER_STREAM_BYTE.
- * It has authenticated the user, and the other broker checks the ACLs. Each frame is:
+ * Multiplexes the Kafka connections of HTTP users over one stream to another broker. The broker with the HTTP request opens it with
+ * USER_STREAM_BYTE. That broker has authenticated the user, and the other checks the ACLs. A frame has these fields, sizes in bytes:
  *
  *   4  length of the rest, big-endian
  *   1  type: 0 open, 1 data, 2 end

@@ -1,4 +1,7 @@
-/** Filters and pages the applications for the HTTP API. The findings and errors that lead the list are those of all its pages. */
+/**
+ * Filters and paginates the applications for the HTTP API. The findings and errors that are shown above the list cover the applications of
+ * all its pages.
+ */
 import { type Application, isTool, listProblems } from "../../../client/admin/clients/add-applications.ts";
 import { dropSteps, withTrend } from "../../../client/admin/clients/application-trend.ts";
 import { toNamed } from "../../../client/admin/findings/find-applications.ts";

@@ -46,7 +46,7 @@ export function addClusterRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const { topic, range } = context.req.valid("query");
-      // Rejects a topic that is unknown or hidden.
+      // This call rejects if the topic does not exist, or if the user may not describe it.
       if (topic !== undefined) await context.var.kafka.topics([topic]);
       return context.json(await readHistory(context.var.kafka, range, topic), 200);
     },

@@ -4,7 +4,7 @@ import { z } from "@hono/zod-openapi";
 import { Count } from "../api-router.ts";
 import { Latency, MissingBroker, NamedTopicStats, Rates, TopicStats } from "../stats/stats-schemas.ts";
 
-/** A reference to a named schema cannot be null. */
+/** Makes a named schema nullable through a union, because an OpenAPI reference to a named schema cannot be nullable itself. */
 const orNull = <Schema extends z.ZodType>(schema: Schema) => z.union([schema, z.null()]);
 
 export const NamedApplication = z

@@ -69,7 +69,7 @@ async function makeRound(
     cluster: () => readOverview(kafka, services),
     brokers() {
       if (mayOnCluster(scope, Operation.DESCRIBE)) return readBrokers(scope);
-      // The handler would otherwise log a denial for every event.
+      // The request is rejected here, because the Kafka request handler would log an ACL denial for every event.
       throw new ApiProblem(403, "cluster-authorization-failed", "the brokers are shown only with DESCRIBE on the cluster");
     },
     async topics(): Promise<TopicsEvent> {

@@ -22,7 +22,10 @@ const MOVES_MAX = 50;
 const NAMED_PARTITIONS = 5;
 const STATES: readonly PartitionMove["state"][] = ["running", "waiting", "planned", "done"];
 
-/** It uses `openKafka` because the planner may be slow, and the requests of one connection are answered in order. */
+/**
+ * Builds the list of brokers. The balancer's report is requested on a separate client (`openKafka`), because it may be slow and would delay
+ * the later responses of a shared connection.
+ */
 export async function readBrokers({ kafka, openKafka, services, user }: ApiEnv["Variables"]): Promise<BrokerList> {
   const { clock, config, metadata } = services;
   const reported = await describeBrokers(kafka);
@@ -116,7 +119,8 @@ function describeSide(side: SideReport): WalSide {
 }
 
 function listMoves(reports: ReadonlyMap<number, StatsReport>, balance: BalanceReport | undefined): PartitionMove[] {
-  // Each broker has its own report first, and the order must not depend on that.
+  // The reports are sorted by node id. Each broker lists its own report first, and the order of the moves must not depend on which broker
+  // responds.
   const reported = [...reports]
     .sort(([left], [right]) => left - right)
     .flatMap(([from, { vitals }]) =>

@@ -29,7 +29,7 @@ const Expanded = z.object({
 /** A connector as Connect describes it, with its secrets. Only `connector-views.ts` turns it into a response. */
 export type RawConnector = z.infer<typeof Expanded> & { readonly name: string };
 
-/** The failure of one worker. `isUnsent`: it has certainly not received the request. */
+/** The failure of a request to one Kafka Connect worker. `isUnsent` is true if the worker has certainly not received the request. */
 export class WorkerTrouble extends Trouble {
   readonly isUnsent: boolean;
 
@@ -52,7 +52,10 @@ export class ConnectClient {
     this.#world = world;
   }
 
-  /** Concurrent calls share one request. Unlike its routes for one connector, Connect serves this one during a rebalance. */
+  /**
+   * Reads all connectors with their status and settings. Concurrent calls share one request. Connect serves this list even during a
+   * rebalance, unlike its routes for a single connector.
+   */
   readConnectors(): Promise<readonly RawConnector[]> {
     this.#reading ??= this.#atAnyWorker(true, async (url) => {
       const connectors = tryParseConnectors(await this.#send(url, "GET", "/connectors?expand=status&expand=info"));
@@ -66,9 +69,9 @@ export class ConnectClient {
     return this.#reading;
   }
 
-  /** `action` is the path below the connector's. A change that a worker may have received is not sent again. */
+  /** Sends a request to /connectors/NAME/ACTION. If a worker may have received it, it is not sent again to another worker. */
   async change(name: string, method: "PUT" | "POST", action: string): Promise<void> {
-    // A URL would drop this segment, and so name another route.
+    // A URL drops a path segment that is empty, "." or "..", so the request would reach another route.
     if (/^\.{0,2}$/.test(name)) {
       const message = "Kafka Connect's REST API cannot address a connector with this name";
       throw new Trouble({ code: "connect-rejected", message, remedy: "create it under another name", retryable: false });
@@ -79,7 +82,7 @@ export class ConnectClient {
   async #atAnyWorker<Result>(mayRetry: boolean, request: (url: string) => Promise<Result>): Promise<Result> {
     const { urls } = this.#settings;
     const [first, deadlineMs] = [this.#preferred, this.#world.clock.monotonicMs() + FAILOVER_MS];
-    // The failure of a worker that is down must not hide what another one has said.
+    // The error to throw if all attempts fail. The error of a worker that was reached takes priority over that of an unreachable one.
     let reported: WorkerTrouble | undefined;
     for (let tried = 1; ; tried++) {
       try {

@@ -21,7 +21,7 @@ const STATUSES: Readonly<Record<string, number>> = { "connector-not-found": 404,
 /** Returns the client if the user has the permission. `api` names the request in the audit log. */
 type Authorize = (scope: Scope, operation: Operation, api: string) => ConnectClient;
 
-/** URLs drop the segments "." and "..", so such names arrive with a leading "~". */
+/** Returns the connector's name from the path. URLs drop the segments "." and "..", so such names arrive with a leading "~". */
 const nameOf = ({ connector }: { connector: string }): string => connector.replace(/^~/, "");
 
 export function addConnectRoutes(api: ApiRouter, services: ConsoleServices): void {

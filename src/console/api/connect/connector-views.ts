@@ -15,7 +15,10 @@ const toState = ({ state }: Instance): ConnectState => ConnectState.options.find
 export const hasFailure = ({ status }: RawConnector): boolean =>
   [status.connector, ...status.tasks].some(({ state }) => state === "FAILED");
 
-/** The name is shown only if the cluster has such a group, so it needs no check of its form. */
+/**
+ * Returns the consumer group of a sink connector. The name needs no check for secrets, because it is shown only if the cluster has such a
+ * group.
+ */
 function findGroup({ name, status, info }: RawConnector): string | undefined {
   return status.type === "sink" ? (info.config["consumer.override.group.id"]?.trim() ?? `connect-${name}`) : undefined;
 }

@@ -1,4 +1,7 @@
-/** The settings of a connector whose values may be shown. Any plugin can put a secret under any name, so all others are hidden. */
+/**
+ * Decides which settings of a connector may be shown with their values. All other values are hidden, because a plugin can put a secret
+ * under any name.
+ */
 
 export type RawSettings = Readonly<Record<string, string | null>>;
 
@@ -13,7 +16,10 @@ const NAMES = /^[\w., -]*$/;
 const NUMBER = /^-?\d+$/;
 const BOOLEAN = /^(?:true|false)$/i;
 
-/** Settings of Connect itself and of Kafka's clients: the name, and the form that its value must have too. */
+/**
+ * The settings of Connect and of Kafka's clients that may be shown. Each entry has a pattern for the name, and a pattern that the value
+ * must match.
+ */
 const HARMLESS: readonly (readonly [RegExp, RegExp])[] = [
   [/^(?:connector\.class|(?:key|value|header)\.converter|(?:transforms|predicates)\.[\w-]+\.type)$/, CLASS],
   [/^(?:topics?|transforms|predicates|transforms\.[\w-]+\.predicate|errors\.deadletterqueue\.topic\.name)$/, NAMES],
@@ -30,7 +36,10 @@ const HARMLESS: readonly (readonly [RegExp, RegExp])[] = [
   ],
 ];
 
-/** Settings of widely used plugins, and any plugin's switches and quantities. A number alone could be a PIN, so its name must have a unit. */
+/**
+ * The settings of plugins that may be shown: some of widely used plugins, and the booleans and numbers of any plugin. A number could be a
+ * PIN, so it is shown only if the setting's name ends in a word such as "ms" or "size".
+ */
 const OF_PLUGINS: readonly (readonly [RegExp, RegExp])[] = [
   [/^[a-z]+(?:[._][a-z]+)+$/, BOOLEAN],
   [/^(?:[a-z]+[._])+(?:size|ms|seconds|bytes|records|rows|retries|attempts|timeout|interval|port|partitions|threads)$/, NUMBER],
@@ -50,7 +59,10 @@ export function tryShowValue(name: string, value: string | null | undefined): st
   return HARMLESS.some(fits) || (!SECRET_NAME.test(name) && OF_PLUGINS.some(fits)) ? text : undefined;
 }
 
-/** A broken line of a properties file turns a piece of a secret into a name, which then has no value or an unusual form. */
+/**
+ * Returns whether the name of a setting may be shown. A stray line break in a properties file can turn a piece of a secret into a name.
+ * Such a name has no value or an unusual form.
+ */
 function isPlainName(name: string, value: string | null | undefined): boolean {
   return /^[a-z][\w.-]{0,199}$/i.test(name) && (name.includes(".") || /\w/.test(value ?? ""));
 }

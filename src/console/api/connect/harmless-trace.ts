@@ -33,7 +33,10 @@ const COMMON_WORDS: ReadonlySet<string> = new Set(
   tables tombstone unset unsuccessful what whether would`.split(/\s+/),
 );
 
-/** Classes and settings that the errors of Connect and of its usual plugins name, although a connector need not have them. */
+/**
+ * Names of classes and settings that may be shown even if the connector's own settings lack them. They occur in the errors of Connect and
+ * of common plugins.
+ */
 const KNOWN_NAMES: ReadonlySet<string> = new Set(
   `JsonConverter StringConverter ByteArrayConverter AvroConverter ProtobufConverter JsonSchemaConverter JsonNode HashMap schemas.enable
   key.converter value.converter header.converter schema.registry.url errors.tolerance tasks.max max.request.size message.max.bytes
@@ -55,17 +58,20 @@ const splitWords = (text: string): string[] => [/[^a-z]+/, /\D+/, /[^\w.]+/].fla
 /** Lists only the exception classes. The last is the root cause. */
 export const listExceptions = (trace: string): string[] => [...trace.matchAll(CAUSE)].slice(-MAX_CAUSES).map(([, type]) => type!);
 
-/** Returns the function that reduces a trace of this connector. The last line that is not indented is the root cause. */
+/**
+ * Returns a function that reduces a stack trace of this connector to the parts that may be shown. In its result, the last line that is not
+ * indented is the root cause.
+ */
 export function makeTraceFilter(settings: RawSettings, shown: readonly ShownSetting[]): (trace: string) => string {
   const own = new Set(shown.flatMap(({ name, value }) => [name, ...(value?.split(/\s*,\s*/) ?? [])]));
   const hidden = Object.entries(settings).filter(([name, value]) => name !== "name" && tryShowValue(name, value) === undefined);
-  // A password can be a common word, or equal a shown value.
+  // The words of hidden settings are never shown, because a password can be a common word, or equal the value of a shown setting.
   const suspect = new Set(hidden.flatMap(([, value]) => splitWords(value ?? "")));
   const isKnown = (token: string): boolean => {
     if (token.length > MAX_WORD_LENGTH) return false;
     const word = token.replace(/^["'([]{1,2}/, "").replace(/(?<!\[)["')\]]{0,2}[.,:;!]?$/, "");
     const lower = word.toLowerCase();
-    // A switch may follow its name, as in schemas.enable=false.
+    // The name of a setting may be followed by a boolean value, as in schemas.enable=false.
     const name = word.replace(/=(?:true|false)$/, "");
     if (KNOWN_NAMES.has(name) && !own.has(word)) return !hidden.some(([, value]) => value?.toLowerCase().includes(name.toLowerCase()));
     return word !== "" && (own.has(word) || COMMON_WORDS.has(lower)) && !suspect.has(lower);

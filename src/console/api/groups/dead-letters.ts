@@ -1,7 +1,8 @@
 /**
- * Sends the dead letters of a share group back to their source topics, in bounded steps. They are never deleted. The committed offsets of
- * a second group say how far they were sent, and a lock keeps two steps apart. So a repeated request sends no letter twice, at any broker.
- * Only a failure between a write and the commit does.
+ * Sends the dead letters of a share group back to their source topics. Each HTTP request sends a limited number of them, which is called a
+ * step. Dead letters are never deleted. The committed offsets of the consumer group GROUP.dead-letters record how far they were sent, and a
+ * cluster-wide lock keeps two steps from running at once. So a repeated request sends no letter twice, at any broker. A letter is sent
+ * twice only after a failure between its write and the offset commit.
  */
 
 import { countBigRecords, type Gaps } from "../../../base/collections/offset-gaps.ts";
@@ -29,16 +30,19 @@ const STEP_LETTERS_MAX = 500;
 export const STEP_BYTES_MAX = 4 * 1024 * 1024;
 /** The time limit of a step for reading, and again for writing. */
 const STEP_MS = 3_000;
-/** The time after which a step no longer sends anything, because its lock expires after 45 s. */
+/** A step that has run for longer than this does not start to send, because its lock expires after 45 s. */
 const LAST_SEND_MS = 20_000;
-/** The retention of the progress offsets, a hundred years. With the usual seven days, older letters would be sent again. */
+/**
+ * The retention of the committed offsets that record how far the dead letters were sent back: a hundred years. If they expired after the
+ * usual seven days, old letters would be sent again.
+ */
 const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
-/** A step ends at the first response that a quota has throttled. */
+/** The context of a request that sends dead letters back. It stops sending at the first Produce response that a quota has throttled. */
 export interface ReturnScope extends Scope {
-  /** The client for fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
+  /** A separate client for fetches and writes. A quota may throttle its connections, which must not delay the offset commit or the lock. */
   readonly records: KafkaClient;
   onThrottle(throttleMs: number): void;
 }
@@ -53,9 +57,11 @@ interface Span {
 
 interface Letter {
   readonly span: Span;
-  /** The offset at which the span continues after this letter. */
+  /** The next offset to read in the dead-letter partition after this letter. */
   readonly next: bigint;
-  /** Undefined for offsets without a record. */
+  /**
+   * The record to send back, or the reason to skip the letter. It is undefined if this entry only advances over offsets without records.
+   */
   readonly outcome: Return | Skip | undefined;
 }
 
@@ -65,7 +71,10 @@ export async function readDeadLetters(scope: Scope, groupId: string): Promise<Om
   return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
 }
 
-/** Finds which actions the page may offer. It logs no denial. */
+/**
+ * Returns whether the user may read the dead letters and send them back, so that the console offers only those actions. It logs no ACL
+ * denial.
+ */
 export function findLetterPermissions(scope: Scope, { topic, progressGroup }: Omit<DeadLetters, "allowed">): DeadLetters["allowed"] {
   const read = topic !== null && mayOnTopic(scope, Operation.READ, topic);
   const mayCommit = [progressGroup, `${progressGroup}.lock`].every((group) => mayOnGroup(scope, Operation.READ, group));
@@ -88,7 +97,7 @@ export async function returnLetters(scope: ReturnScope, groupId: string, request
 
 async function tryReadTopicName({ kafka, services }: Scope, groupId: string): Promise<string | undefined> {
   const group = await readGroup(kafka, groupId).catch((error: unknown) => {
-    // Only a classic group can be malformed.
+    // A DecodeError is ignored. Only the members of a classic group can have malformed metadata, so this is not a share group.
     if (!(error instanceof DecodeError)) throw error;
   });
   if (group?.type !== "share") return undefined;
@@ -100,7 +109,10 @@ async function tryReadTopicName({ kafka, services }: Scope, groupId: string): Pr
   return toLetterTopic(services.metadata.image, groupId, configs.find(({ name }) => name === NAME_SETTING)?.value ?? "") || undefined;
 }
 
-/** A topic that does not exist yet has no spans. */
+/**
+ * Returns, for each partition of the dead-letter topic, the offsets that have not been sent back. There are none if the topic does not
+ * exist yet.
+ */
 async function readSpans(scope: Scope, groupId: string, topic: string, until: LetterStep["until"] | undefined) {
   const { kafka } = scope;
   if (!mayOnTopic(scope, Operation.DESCRIBE, topic))
@@ -141,7 +153,7 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
   };
   if (request.dryRun) pass(letters);
   else if (letters.length > 0) {
-    // Nothing is sent unless the progress can be stored.
+    // The unchanged offsets are committed first as a test, so that nothing is sent unless the progress can be stored.
     await commit(`no dead letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
     if (services.clock.monotonicMs() - startMs > LAST_SEND_MS) throw notReadYet(topic);
     await send(scope, letters, pass).finally(() =>
@@ -193,7 +205,10 @@ function countBytes({ key, value, headers = [] }: RecordInput): number {
   return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), (key?.length ?? 0) + (value?.length ?? 0));
 }
 
-/** Sends one batch at a time and in order, so that after a rejection exactly the letters that were passed are written. */
+/**
+ * Sends the letters one batch at a time, in order, and calls `pass` with the letters that are done. So if a batch is rejected, `pass` has
+ * received exactly the letters before it.
+ */
 async function send(scope: ReturnScope, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
   const { records: kafka } = scope;
   const { clock, blockCodecs: blocks, crc32c } = scope.services;

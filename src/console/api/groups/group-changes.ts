@@ -82,7 +82,7 @@ export async function commitForGroup(kafka: KafkaClient, groupId: string, { offs
     }
     if (group.type === "share" && positions.some(({ metadata }) => metadata))
       throw new ApiProblem(409, "wrong-group-type", `${failure}, because a share group stores no metadata`);
-    // Kafka commits the other partitions if one is unknown.
+    // All partitions are checked first, because OffsetCommit would commit the other partitions if one is unknown.
     const topics = await kafka.topics([...new Set(positions.map(({ topic }) => topic))]);
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]));
     for (const { topic, partition } of positions) {
@@ -97,7 +97,10 @@ export async function commitForGroup(kafka: KafkaClient, groupId: string, { offs
   });
 }
 
-/** Retries `work`. Only a member can have a malformed assignment. */
+/**
+ * Runs `work` with retries, and turns conflicts into status 409. A DecodeError means that a member has a malformed assignment, so it is
+ * reported as a group that is not empty.
+ */
 async function attempt<Result>(kafka: KafkaClient, failure: string, work: () => Promise<Result>): Promise<Result> {
   try {
     return await kafka.retrying(work);

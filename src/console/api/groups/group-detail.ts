@@ -148,7 +148,10 @@ export async function listMembers(scope: Scope, groupId: string, query: PageQuer
   return { items, total: found.length };
 }
 
-/** Kafka shows the assignments of a classic group to all who may describe the group. The console leaves out hidden topics. */
+/**
+ * Reads a group without the topics that the user may not describe. Kafka's protocol itself shows the whole assignment of a classic group to
+ * everybody who may describe the group.
+ */
 async function readVisibleGroup(scope: Scope, groupId: string): Promise<VisibleGroup> {
   const { kafka } = scope;
   try {
@@ -176,7 +179,8 @@ async function readPartitions(scope: Scope, group: GroupView, wantsAges: boolean
     isComplete = false;
   };
   const positions = await readPositions(scope, group, wantsAges, onMissing);
-  // The lag in records is complete even if a broker without any of the group's partitions has not responded.
+  // Missing brokers are ignored here. The lag in records is complete even if a broker without any of the group's partitions has not
+  // responded.
   const { partitions, ...times } = await explainLag(scope.kafka, group.group, positions, () => {});
   const holders = partitions.flatMap(({ transaction }) => transaction ?? []);
   const rows = positions.map((position, index): Row => ({ ...position, ...partitions[index]! }));

@@ -1,4 +1,4 @@
-/** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers and partitions, and not on the groups. */
+/** Lists groups for the HTTP API. The number of Kafka requests grows with the number of brokers and partitions, not with that of groups. */
 
 import { collectInSlices, filterInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
@@ -27,7 +27,7 @@ interface Entry {
   subscribed: readonly string[];
   members: number | null;
   measured: GroupLag | undefined;
-  /** It is set only for the order by status. */
+  /** The group's sort key for `sort=status`. It is not computed for other orders. */
   rank: number;
 }
 
@@ -40,7 +40,7 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
   const isFound = matches(query.search);
   const slices = startListing(scope.services);
   const [listings, errors] = await Promise.all([readListings(scope.kafka, onMissing), readGroupErrors(scope.kafka)]);
-  // A group that moves can be listed by two brokers.
+  // A group whose coordinator is changing can be listed by two brokers, so duplicates are merged.
   const listed = await groupInSlices(slices, listings, ({ groupId }) => groupId);
   const entries = await collectInSlices(slices, listed.values(), (same): Entry | undefined => {
     const listing = same.at(-1)!;
@@ -62,7 +62,7 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
 const countErrors = ({ listing, topics, subscribed }: Entry, errors: GroupErrors): number | null =>
   errors.count(listing.groupId, new Set([...topics, ...subscribed]));
 
-/** It reads the members and offsets only of the groups that may have errors. */
+/** Sets the `rank` of each entry. It reads members and offsets only for the groups that may have errors. */
 async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors, onMissing: OnMissing): Promise<void> {
   const { kafka, services } = scope;
   const slices = startListing(services);
@@ -84,7 +84,10 @@ async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors
 
 export const typeOf = ({ groupType }: Listing): GroupType => groupType.toLowerCase() as GroupType;
 
-/** Kafka refuses to describe a group that is assigned a hidden topic, and the members of a classic group can store any bytes. */
+/**
+ * Returns whether `error` only means that a group's members cannot be shown. Kafka's protocol refuses to describe a group that is assigned
+ * a topic that the user may not describe. Also, the members of a classic group can store bytes that cannot be decoded.
+ */
 export function hidesMembers(error: unknown): boolean {
   return error instanceof DecodeError || (error instanceof Trouble && error.code === "topic-authorization-failed");
 }

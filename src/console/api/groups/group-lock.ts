@@ -1,6 +1,7 @@
 /**
- * A cluster-wide lock, built on membership in a consumer group without topics. A member holds it if its epoch is below those of all other
- * members. Nobody sends a second heartbeat, so a later member has no lower epoch. The session timeout frees the lock of a failed broker.
+ * A cluster-wide lock, built on membership in a consumer group without topics. A member holds the lock if its member epoch is lower than
+ * those of all other members. No member sends a heartbeat between joining and leaving, so a member that joins later never has a lower
+ * epoch. If the broker that holds the lock fails, the session timeout frees it.
  */
 import { Trouble } from "../../../base/trouble.ts";
 import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";

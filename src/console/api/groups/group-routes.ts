@@ -40,7 +40,9 @@ import { addTransactionRoutes } from "./transaction-routes.ts";
 
 const STEPS_AT_ONCE = 8;
 
-/** URLs drop the segments "." and "..", also if they are percent-encoded. So such ids arrive with a leading "~". */
+/**
+ * Returns the group id from the path. URLs drop the segments "." and "..", even if percent-encoded, so such ids arrive with a leading "~".
+ */
 const idOf = ({ req }: { readonly req: { valid(target: "param"): { group: string } } }): string =>
   req.valid("param").group.replace(/^~/, "");
 
@@ -146,7 +148,7 @@ function addHistory(api: ApiRouter): void {
     }),
     async (context) => {
       const { kafka } = context.var;
-      // Rejects a group that is hidden.
+      // This call rejects if the user may not describe the group.
       await kafka.retrying(() => kafka.coordinator(idOf(context)));
       return context.json(await readLagHistory(kafka, context.req.valid("query").range, idOf(context)), 200);
     },
@@ -283,7 +285,7 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       if (throttleMs > 0) throw throttled(throttleMs);
       using claim = new Claim(limits.reads);
       if (!claim.tryGrow(STEP_BYTES_MAX)) throw busy("too many requests are reading dead letters");
-      // A step must store its progress, even if the user has disconnected.
+      // These clients stay open if the user disconnects, because the request must still commit how far it has sent the dead letters.
       const ended = new AbortController();
       const scope = {
         ...context.var,

@@ -29,17 +29,23 @@ export class LetterSources {
   readonly #ownTopics: ReadonlySet<string>;
   readonly #topics = new Map<string, TopicInfo | undefined>();
   readonly #seen = new Set<string>();
-  /** The last fetch. The next letter is often from it too. */
+  /** The records of the last fetch from a source topic. The original of the next dead letter is often among them. */
   #fetched: { readonly topic: string; readonly records: readonly ConsumedRecord[] } | undefined;
 
-  /** Any producer can write a letter. Only `ownTopics`, which the group reads, receive one. */
+  /**
+   * `ownTopics` are the topics that the group reads. Letters are sent back only to those, because any producer can write a dead letter that
+   * names any topic.
+   */
   constructor(scope: Scope, groupId: string, ownTopics: ReadonlySet<string>) {
     this.#scope = scope;
     this.#groupId = groupId;
     this.#ownTopics = ownTopics;
   }
 
-  /** Rejects with a Trouble if the user may not see the source, so that the letter is not skipped. */
+  /**
+   * Returns the record to send back for a dead letter, or the reason to skip it. If the user may not see the source topic, it rejects with
+   * a Trouble, so that the letter is not skipped.
+   */
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
     const origin = readLetterOrigin(letter, this.#groupId, this.#scope.services.metadata.image);
     const { topic: name, partition: partitionText, offset: offsetText } = origin;
@@ -54,7 +60,7 @@ export class LetterSources {
     this.#seen.add(source);
     const hasCopy = letter.key !== null || letter.value !== null;
     const found = await this.#tryReadOriginal(topic, partition, BigInt(offsetText), hasCopy);
-    // A topic that was created again has another record at that offset.
+    // The record must match the dead letter's key and value. If the topic was deleted and created again, that offset has another record.
     const original =
       found !== undefined && (!hasCopy || (isSame(found.key, letter.key) && isSame(found.value, letter.value))) ? found : undefined;
     if (original === undefined && !hasCopy) return "gone";
@@ -88,7 +94,7 @@ export class LetterSources {
       topic: topic.name,
       records: (await unlessTrouble(consumer.poll(FETCH_WAIT_MS, FETCH_BYTES), "offset-out-of-range")) ?? [],
     };
-    // An empty response below the end, for example under a quota, does not mean that the record is gone.
+    // An empty Fetch response does not prove that the record is gone. A quota can cause one too, so the log's start and end are checked.
     if (this.#fetched.records.length === 0 && consumer.positions.get(partition) === offset)
       await this.#expectGone(topic, partition, offset);
     return find();

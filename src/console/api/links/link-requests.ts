@@ -6,8 +6,8 @@ import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
 import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 
 /**
- * HTTP statuses by the code of a rejection. The first match applies. All other codes are failures of this cluster, such as those of its
- * object store.
+ * Maps the error codes of link requests to HTTP statuses. The first match applies. All other codes are failures of this cluster, such as
+ * those of its object store.
  */
 const STATUSES: Statuses = [
   [/authorization-failed$/, 403],
@@ -17,7 +17,10 @@ const STATUSES: Statuses = [
   [/^(?:link|source|cluster-format)-/, 409],
 ];
 
-/** Unlike the remedies of other Troubles, those of a rejection are kept, because they are about the source. */
+/**
+ * Turns the rejection of a link request into an ApiProblem. The HTTP API drops the remedies of most Troubles, but keeps these, because they
+ * are about the source cluster.
+ */
 function explainRefusal(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.retryable) return error;
   const { code, message, remedy } = error;

@@ -1,4 +1,7 @@
-/** The HTTP routes that show cluster links. Each page of a list includes its link, so that one status request serves a whole view. */
+/**
+ * The HTTP routes that show cluster links. Each response with a list also describes the link, so that the console needs only one status
+ * request for a whole view.
+ */
 
 import { createRoute } from "@hono/zod-openapi";
 import { startListing } from "../../../client/start-listing.ts";

@@ -33,7 +33,7 @@ export const LinkNote = z
   .openapi("LinkNote");
 export type LinkNote = z.infer<typeof LinkNote>;
 
-/** Null means that a value is not known. */
+/** The progress of copying, for a link or one of its topics. Null means that a value is not known. */
 const Progress = z.object({
   copiedShare: z.number().nullable().describe("The share of the source's offsets that is copied, from 0 to 1."),
   lagRecords: Int64OrNull,

@@ -48,7 +48,7 @@ export function listNotes({ problems, warnings, topics }: Report.LinkStatus): Li
 }
 
 function judge({ topics }: Report.LinkStatus, problems: number): LinkRow["state"] {
-  // An unreachable source is no problem once nothing is copied from it.
+  // This check comes first, because an unreachable source is no problem once all topics are promoted or failed over.
   if (topics.length > 0 && topics.every(isSwitched)) return "switched";
   if (problems > 0) return "problem";
   if (topics.length === 0) return "waiting";

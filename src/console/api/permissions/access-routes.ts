@@ -24,7 +24,7 @@ export function addAccessRoutes(api: ApiRouter): void {
     (context) => {
       const { config, authorizer } = context.var.services;
       const who = toWho(context.var.user);
-      // The role admin is for the whole cluster.
+      // The role admin covers the whole cluster, so it is not offered to a member of a tenant.
       const roles = ROLE_NAMES.filter((name) => name !== "admin" || !isMember(authorizer, who));
       const settings = readAuthorizerSettings(config);
       const rules: AccessRules = {

@@ -19,12 +19,12 @@ import { mayOnCluster, type Scope } from "../scope.ts";
 import { findOwnLoss, mayDecideLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./permission-schemas.ts";
 
-/** Stored ACLs have only known numbers. */
+/** The cast is safe, because the numeric codes in a stored ACL, such as its operation, are all known ones. */
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
 
 /**
- * Returns the ACL that the handler would store for an administrator of these tenants. The handler rejects the same ACLs, but a dry run does
- * not reach it.
+ * Returns the ACL that the Kafka request handler would store for an administrator of these tenants, or throws if it is outside them. The
+ * check is repeated here, because a dry run does not reach that handler.
  */
 function keepInside(administered: readonly Tenant[], kind: "add" | "remove", given: Acl): Acl {
   const tenants = administered.map(({ name }) => name);
@@ -38,7 +38,7 @@ function keepInside(administered: readonly Tenant[], kind: "add" | "remove", giv
   });
 }
 
-/** `choose` gets all ACLs that the user may see. */
+/** Adds or removes the ACLs that `choose` returns. `choose` receives all ACLs that the user may see. */
 export async function changeAcls(
   scope: Scope,
   { kind, dryRun }: { readonly kind: "add" | "remove"; readonly dryRun: boolean },

@@ -57,7 +57,7 @@ export function addAclRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const edit = context.req.valid("json");
-      // The handler rejects these too, but a dry run does not reach it.
+      // The CreateAcls handler also rejects a wrong cluster name or host, but a dry run does not reach that handler.
       const isMisnamed = edit.resource === "CLUSTER" && edit.name !== CLUSTER_NAME;
       const error = isMisnamed ? `the name of the cluster is ${CLUSTER_NAME}` : findAclHostError(edit.host);
       if (error !== undefined) throw new ApiProblem(400, "invalid-acl", error);

@@ -1,4 +1,7 @@
-/** Finds the permissions that users lose by their own change of ACLs. An ALLOW counts too: the first ACL closes an open resource. */
+/**
+ * Finds the permissions that a user would lose through their own change of ACLs. Even adding an ALLOW can cause a loss, because a resource
+ * that is open to everybody is closed by its first ACL.
+ */
 import type { AuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { type Acl, type AclPattern, PatternType, WILDCARD } from "../../../security/acl.ts";
 import { AclIndex } from "../../../security/acl-index.ts";
@@ -14,13 +17,16 @@ export interface AclStep {
   readonly changed: readonly Acl[];
 }
 
-/** False if the ACL shares no resource with the changed ones. `findOwnLoss` then gives the same result without it. */
+/**
+ * Returns false if this ACL pattern can match none of the resources of the `changed` ones. Such an ACL does not affect the result of
+ * `findOwnLoss`, so it can be left out.
+ */
 export function mayDecideLoss({ resourceType, resourceName: name }: AclPattern, changed: readonly AclPattern[]): boolean {
   const overlaps = (other: string): boolean => name === WILDCARD || other === WILDCARD || name.startsWith(other) || other.startsWith(name);
   return changed.some((acl) => acl.resourceType === resourceType && overlaps(acl.resourceName));
 }
 
-/** With `authorizer.log.only` the response is what will happen once ACLs are enforced. */
+/** Returns what `who` loses through the change of ACLs. With `authorizer.log.only`, it is what they will lose once ACLs are enforced. */
 export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogOnly">, step: AclStep): AclChange["ownLoss"] {
   const own = [who.principal, ...(who.groups ?? [])];
   if (own.some((principal) => settings.superUsers.has(principal))) return "none";
@@ -33,7 +39,7 @@ export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogO
     return was === true && is === false;
   };
   if (isLost(Operation.ALTER, AclResource.CLUSTER, CLUSTER_NAME)) return "control";
-  // A wide DENY also hits the narrower patterns that the user has.
+  // The user's own ACLs that a changed pattern covers are checked too. For example, a DENY on `*` overrides an ALLOW on `orders`.
   const hit = step.before.filter((acl) => own.includes(acl.principal) && step.changed.some((wide) => covers(wide, acl)));
   const losesAny = ({ resourceType, resourceName, patternType }: AclPattern): boolean => {
     const names = patternType === PatternType.PREFIXED ? [resourceName, `${resourceName}\0`] : [resourceName];

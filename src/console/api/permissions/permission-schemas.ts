@@ -1,4 +1,7 @@
-/** Users, roles, ACLs and quotas in the API. Their names may hold any character, so they are in bodies and queries, never in a path. */
+/**
+ * The HTTP API's schemas for users, roles, ACLs and quotas. Their names may contain any character, so requests carry them in the body or
+ * the query, never in the path.
+ */
 import { z } from "@hono/zod-openapi";
 import { Count, INT32_MAX, PageQuery } from "../api-router.ts";
 

@@ -1,10 +1,11 @@
 /**
- * The pagination cursor of a read over HTTP: an offset for each partition. Any broker accepts it, and it grants nothing. In base64url:
+ * The pagination cursor of a read over HTTP: an offset for each partition. Any broker accepts it, and it grants no permission.
+ * It is the base64url of these fields, whose sizes in bytes are on the left:
  *
- *   1        format: 1 for all partitions, also later ones; 2 for the listed ones
- *   1 + n    the topic id, as text
- *   varint   for each partition: its distance from the previous one
- *   varlong  and the offset of the record after the place
+ *   1        format: 1 reads all partitions, including those added later; 2 reads only the listed ones
+ *   1 + n    the length of the topic id, and the id as text
+ *   varint   for each partition: its number minus that of the previous partition
+ *   varlong  for each partition: the offset of the first record after the cursor
  */
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { Reader } from "../../../protocol/reader.ts";

@@ -1,6 +1,6 @@
 /**
- * Decodes the records of one read by their schemas, with the user's permissions. A slow registry or decoder delays the read only briefly.
- * Its records then have a problem instead of their JSON.
+ * Decodes the records of one HTTP read by their schemas, with the user's permissions. A slow registry or decoder delays the read only
+ * briefly. The affected records then carry an error message instead of their JSON.
  */
 
 import { keepTrouble, Trouble } from "../../../base/trouble.ts";
@@ -23,9 +23,9 @@ import type { OneRecordQuery } from "./record-schemas.ts";
 export const RECORDS_AT_ONCE = 500;
 const REGISTRY_WITHIN_MS = 2000;
 const DECODED_WITHIN_MS = 5000;
-/** How long schemas are cached. A stream then reads them again, because permissions may have changed. */
+/** How long schemas are cached. A long-running response then fetches them again, because the user's permissions may have changed. */
 const SCHEMAS_KEPT_MS = 10_000;
-/** The maximum output of one call. A few bytes can decode to megabytes. */
+/** The maximum characters of JSON that one call of `decode` produces. A few bytes can decode to megabytes. */
 const MAX_CHARACTERS = 32 * 1024 ** 2;
 
 export interface DecodedParts {
@@ -91,7 +91,7 @@ export class RecordDecoding {
     return decoding;
   }
 
-  /** Whether this part is decoded also in records without a schema id. */
+  /** Returns whether the query names a subject for the key or value (`part`). That part is then decoded even if it has no schema id. */
   hasSubject(part: RecordPart): boolean {
     return this.#choices[part] !== undefined;
   }

@@ -1,4 +1,7 @@
-/** Encodes the keys or values of a request by a subject. They come as JSON text. If one does not fit its schema, nothing is stored. */
+/**
+ * Encodes the keys or values of an HTTP produce request with the schema of a subject. They arrive as JSON text. If one does not fit its
+ * schema, no record is written.
+ */
 
 import { isUtf8 } from "node:buffer";
 import type { GivenRecord } from "../../../client/records/record-lines.ts";

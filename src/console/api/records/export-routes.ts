@@ -1,9 +1,10 @@
 /**
- * The HTTP route that exports records as a file. The next page is read only when the last one was sent, and each page checks
- * permissions.
+ * The HTTP route that exports records as a file. The next page of records is read only when the previous one was sent, and permissions are
+ * checked for each page.
  *
- * A file that breaks off must not look complete, also behind a proxy that hides the break. So the last two bytes of each piece wait for
- * the next piece, and a lost broker leaves a line without its end. After any other failure, a last line names it before a connection reset.
+ * An incomplete file must not look complete, even behind a proxy that hides the broken connection. So the last two bytes of each chunk are
+ * held back until the next chunk. If the broker dies, the file then ends in an unfinished line. After any other failure, a last line names
+ * the error, and the connection is reset.
  */
 import { createRoute, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
@@ -23,9 +24,11 @@ import { ExportQuery, ReadQuery } from "./record-schemas.ts";
 
 const PAGE_RECORDS = 5000;
 const HELD_BYTES = 2;
-/** The interval at which a search without matches sends a blank. Otherwise a proxy would close its connection. */
+/** The interval at which an export that finds no matching records sends white space. Otherwise a proxy would close the idle connection. */
 const QUIET_MS = 20_000;
-/** The maximum number of consecutive pages without progress. Each has waited for records. */
+/**
+ * The export fails after this many consecutive pages that do not advance the cursor. Each of those reads has already waited for records.
+ */
 const MAX_STUCK_PAGES = 10;
 const LAST_LINE_MS = 200;
 
@@ -45,7 +48,7 @@ const EXPORT = createRoute({
 });
 
 type Selection = z.infer<typeof ExportQuery>;
-/** It checks the query. */
+/** Checks the query's filter and subjects, and returns what a read of the topic needs. */
 type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Promise<Reading>;
 
 export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): void {
@@ -63,7 +66,7 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
     try {
       const reading = await beginReading(context, topic, ended, query);
       const pages = readSelection(reading, query, await findEnds(reading, selection), user);
-      // The first page is read before the response begins, so that its problems have a status.
+      // The first page is read before the response begins, so that an error can still set the HTTP status.
       const first = (await pages.next()).value ?? [];
       const isCsv = selection.format === "csv";
       const headers = {
@@ -89,7 +92,10 @@ function endsBeforeStart({ offset = "0", endOffset, time = 0, endTime }: Selecti
   return BigInt(endOffset ?? offset) < BigInt(offset) || (endTime ?? time) < time;
 }
 
-/** The end offsets are fixed at the start, or the export of a busy topic would never end. */
+/**
+ * Returns the offset at which the export ends in each partition. These are fixed at the start, or the export of a busy topic would never
+ * end.
+ */
 function findEnds({ kafka, topic: name }: Reading, { isolation, endOffset, endTime }: Selection): Promise<ReadonlyMap<number, bigint>> {
   return kafka.retrying(async () => {
     const topic = (await kafka.topics([name]))[0]!;
@@ -104,7 +110,7 @@ function findEnds({ kafka, topic: name }: Reading, { isolation, endOffset, endTi
   });
 }
 
-/** Throws rather than leave out a record. */
+/** Yields the records of the export, page by page. It throws if a record cannot be read, so that none is silently left out. */
 async function* readSelection(
   reading: Reading,
   query: ReadQuery,
@@ -167,7 +173,7 @@ function streamFile(
   let held = Buffer.from(isCsv ? CSV_HEAD : "");
   let failure: ApiProblem | undefined;
 
-  /** Returns undefined if only `held` is left. */
+  /** Returns the next chunk of the file, or undefined if only the bytes in `held` are left. */
   const readPiece = async (): Promise<Uint8Array | undefined> => {
     for (const sinceMs = clock.monotonicMs(); clock.monotonicMs() - sinceMs < QUIET_MS; ) {
       const next = records ?? (await pages.next()).value;
@@ -184,7 +190,7 @@ function streamFile(
     {
       async pull(stream) {
         if (failure !== undefined) {
-          // A reset discards what the connection has not sent.
+          // The last line gets time to be sent, because resetting the connection discards unsent bytes.
           await clock.sleep(LAST_LINE_MS);
           return stream.error();
         }

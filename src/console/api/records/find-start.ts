@@ -59,7 +59,7 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
   if (isOfOtherTopic)
     throw new GoneProblem("cursor-of-other-topic", `the cursor belongs to another topic, or to an earlier ${name}`, places);
   for (const { partition, start, end, logEnd, position } of places) {
-    // A reader that goes backwards, or allows skipping, does not need the deleted records.
+    // Deleted records before the log start are an error only for a forward read without `maxLag`. Other reads may skip them.
     const isBelow = position < start && query.order === "oldest" && query.maxLag === undefined;
     // A cursor of a read_uncommitted reader can lie beyond the last stable offset.
     if (!isBelow && position <= logEnd) continue;

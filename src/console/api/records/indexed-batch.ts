@@ -1,4 +1,7 @@
-/** Random access to the records of one batch. A search mostly reads only key, value and headers, which needs no 64-bit number. */
+/**
+ * Random access to the records of one batch. A search mostly reads only key, value and headers, so no bigint is created for offset and
+ * timestamp.
+ */
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { type DecodedRecord, type Decompress, type OpenBatch, openBatch, type RecordBody, readBody } from "../../../protocol/records.ts";
 import { MAX_RECORD_HEADERS } from "./record-schemas.ts";

@@ -11,7 +11,10 @@ import { tooMuchJson } from "./json-size.ts";
 import { MAX_RECORD_HEADERS, MAX_RECORDS } from "./record-schemas.ts";
 
 export const LINES_TYPE = "application/x-ndjson";
-/** `application/json` is one record, so that a webhook needs only a URL. */
+/**
+ * The content type for a JSON array of records. A body of type `application/json` is the value of one record, so that a webhook needs only
+ * a URL.
+ */
 export const ARRAY_TYPE = "application/vnd.weir.records+json";
 
 const NEWLINE = 0x0a;
@@ -33,7 +36,7 @@ export interface Parsing {
   readonly clock: Clock;
   /** The maximum JSON size of one record. */
   readonly maxJsonBytes: number;
-  /** The parts that a schema will encode. */
+  /** Which of key and value will be encoded with a schema. */
   readonly encoded: readonly RecordPart[];
   /** If the body is a piece of a file, the number of its first line. */
   readonly firstLine: number | undefined;

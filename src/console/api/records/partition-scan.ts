@@ -1,9 +1,10 @@
 /**
- * Scans one partition for a read over HTTP, in either direction. It has seen every record up to `scanned`. `found` holds the matches among
- * them that the response has not taken. So `position` neither loses nor repeats a record, wherever the read stops.
+ * Scans one partition for a read over HTTP, in either direction. Every record up to the offset `scanned` has been examined. `found` holds
+ * the matching records that are not in the response yet. `position`, where the next read continues, lies before those. So no record is lost
+ * or repeated, wherever the read stops.
  *
- * Kafka's protocol reads only forwards. To go backwards, it fetches a window of offsets that ends at `scanned`. A window that one response
- * does not cover is discarded, and a smaller one is fetched. A window of one offset always fits.
+ * Kafka's protocol reads only forwards. To go backwards, the scan fetches a window, which is a range of offsets that ends at `scanned`. If
+ * one Fetch response does not cover the window, it is discarded, and a smaller window is fetched. A window of one offset always fits.
  */
 
 import { countBigRecords, type Gaps } from "../../../base/collections/offset-gaps.ts";
@@ -22,13 +23,16 @@ import { needsDecoder, tryMakeKeyTest } from "./record-tests.ts";
 import type { SearchJob } from "./search-job.ts";
 
 const WINDOW_GROWTH = 16;
-/** The share of a fetch's size limit that a window should fill. Records differ in size. */
+/** The share of a fetch's size limit that a backward scan aims to fill. The rest is a margin, because records differ in size. */
 const WINDOW_SHARE = 0.9;
 const MAX_PIECES_WHEN_LATE = 1000;
 const KEYS_IN_A_RUN = 1000;
-/** The limit for decompressed batches whose records wait for the decoder. */
+/** The maximum decompressed bytes of batches whose records are collected for the schema decoder. */
 const MAX_WAITING_BYTES = 1024 * 1024;
-/** The minimum size that is sent to the search job. Less is not worth a step of the job. */
+/**
+ * The minimum bytes of batches that are sent to the background search job. Less is searched on the event loop, because it is not worth the
+ * call.
+ */
 const MIN_SKIMMED_BYTES = 64 * 1024;
 const HEADER_OBJECT_BYTES = 100;
 const RECORD_OBJECT_BYTES = 300;
@@ -38,26 +42,31 @@ export interface ScanRules {
   readonly isBackwards: boolean;
   readonly limit: number;
   readonly filter: RecordFilter | undefined;
-  /** If undefined, the filter sees the raw bytes. */
+  /** Decodes records by their schemas for the filter. If it is undefined, the filter sees the raw bytes. */
   readonly decode: ((records: readonly RecordBody[]) => Promise<readonly DecodedParts[]>) | undefined;
-  /** Records that name no schema are decoded too: those of the coordinators' topics, and those with a chosen subject. */
+  /**
+   * Whether records without a schema id are decoded too. That applies to the coordinators' internal topics, and if the request names a
+   * subject.
+   */
   readonly decodesAll: boolean;
-  /** If undefined, every record is examined on the event loop. */
+  /** The background job that skips batches without a match. If it is undefined, every record is examined on the event loop. */
   readonly job: RunningJob<SearchJob> | undefined;
   readonly slices: TimeSlices;
   readonly expand: Decompress;
   readonly scanned: RecordPage["scanned"];
   readonly skipped: RecordPage["skipped"];
-  /** Called when a position has moved. A read that has not moved continues beyond its budget. */
+  /**
+   * Called when the scan of a partition has advanced. Until the first call, the read continues even beyond its limits of time and bytes.
+   */
   noteProgress(): void;
-  /** Charges memory. */
+  /** Counts `bytes` against the broker's memory limit for reads. */
   hold(bytes: number): void;
-  /** Whether the budget of bytes or memory is used up. It is called between batches. */
+  /** Returns whether the read has reached its limit of scanned bytes or of memory. It is called between batches. */
   isSpent(): boolean;
   isLate(): boolean;
 }
 
-/** A record that waits for the decoder, or behind one that does. */
+/** A record that is queued for the schema decoder. Records without a schema queue behind it too, so that the order is kept. */
 interface Waiting {
   readonly batch: IndexedBatch;
   readonly index: number;
@@ -72,7 +81,9 @@ export class PartitionScan {
   readonly #rules: ScanRules;
   #scanned: bigint;
   #windowOffsets = 1;
-  /** The decoder is another process, so it receives many records at once, also of several batches. */
+  /**
+   * The records that are queued for the schema decoder. It runs in another process, so it receives many at once, also from several batches.
+   */
   readonly #waiting: Waiting[] = [];
 
   constructor(rules: ScanRules, partition: number, start: bigint, end: bigint, position: bigint) {
@@ -93,7 +104,10 @@ export class PartitionScan {
     return laterOf(0n, this.#rules.isBackwards ? this.position - this.start : this.end - this.position);
   }
 
-  /** Counts the remaining offsets, without gaps. The count is 0 only at the end, because clients stop there. */
+  /**
+   * Counts the offsets that are left to read, without the gaps in the partition's offsets. It returns 0 only at the end, because clients
+   * stop at 0.
+   */
   countRemaining(gaps: Gaps): bigint {
     const [from, to] = this.#rules.isBackwards ? [this.start, this.position] : [this.position, this.end];
     return from < to ? laterOf(1n, countBigRecords(from, to, gaps)) : 0n;
@@ -107,7 +121,7 @@ export class PartitionScan {
     return this.#rules.isBackwards ? laterOf(this.start, this.#scanned - BigInt(this.#windowOffsets)) : this.#scanned;
   }
 
-  /** `batches` were fetched at `fetchOffset`. The next fetch is limited to `roomBytes`. */
+  /** Scans the `batches` that were fetched at `fetchOffset`. `roomBytes` is the size limit of the next fetch. */
   async take(batches: readonly FetchedBatch[], roomBytes: number): Promise<void> {
     const last = batches.at(-1);
     if (last === undefined) return;
@@ -123,7 +137,7 @@ export class PartitionScan {
     const window = batches.filter(({ baseOffset }) => baseOffset < this.#scanned);
     const offsets = Number(this.#scanned - earlierOf(fetchOffset, window[0]?.baseOffset ?? fetchOffset));
     const bytes = window.reduce((sum, batch) => sum + batch.bytes.length, 1);
-    // A window begins within a batch, and all of that batch is fetched.
+    // The size of an average batch is left free, because the next window may begin inside a batch, and that whole batch is fetched.
     const growth = (WINDOW_SHARE * (roomBytes - bytes / Math.max(1, window.length))) / bytes;
     this.#windowOffsets = Math.max(1, Math.floor(offsets * (this.#rules.filter === undefined ? Math.min(WINDOW_GROWTH, growth) : growth)));
     if (await this.#scanBatches(window.reverse())) this.#moveTo(fetchOffset);
@@ -148,7 +162,8 @@ export class PartitionScan {
     const { isBackwards, skipped, scanned, slices, isSpent, expand } = this.#rules;
     const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
     let bytesBefore = scanned.bytes;
-    // Where matches are close together, using the job would examine everything twice.
+    // The index of the first batch that may go to the background job again. It moves ahead when the job skips nothing, because with
+    // frequent matches both the job and this loop would examine every batch.
     let skimsFrom = 0;
     for (let at = 0; at < batches.length; at++) {
       const batch = batches[at]!;
@@ -184,12 +199,12 @@ export class PartitionScan {
     return true;
   }
 
-  /** The read wants all records of the batch, and has seen none. */
+  /** Returns whether the read wants all records of the batch, and has examined none of them yet. */
   #isUnseen({ isHidden, baseOffset, nextOffset }: FetchedBatch): boolean {
     return !isHidden && (this.#rules.isBackwards ? nextOffset <= this.#scanned && baseOffset >= this.start : baseOffset >= this.#scanned);
   }
 
-  /** Returns how many batches from `first` on have no match. */
+  /** Lets the background job search the batches from index `first` on. Returns how many consecutive batches have no match. */
   async #skim(job: RunningJob<SearchJob>, batches: readonly FetchedBatch[], first: number): Promise<number> {
     const { buffer } = batches[first]!.bytes;
     const spans: number[] = [];
@@ -215,7 +230,8 @@ export class PartitionScan {
     const mayBeKey = filter === undefined || (decodes && decodesAll) ? undefined : tryMakeKeyTest(filter, batch, decodes);
     for (let index = first; index !== end; index += step) {
       if (mayBeKey !== undefined && this.#waiting.length === 0) {
-        // The last record of a run takes the normal path, which yields to the event loop and moves the position.
+        // `findKey` skips up to KEYS_IN_A_RUN records at once. It always leaves one for the code below, which yields to the event loop and
+        // moves the position.
         const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), mayBeKey);
         scanned.records += Math.abs(found - index);
         index = found;

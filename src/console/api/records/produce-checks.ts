@@ -1,6 +1,6 @@
 /**
- * Chooses the partitioner of a request that writes records, and finds its warnings. The topic is read with the user's own permissions, so a
- * user who may only write learns nothing of its keys or settings.
+ * Chooses the partitioner for an HTTP request that writes records, and finds the warnings for it. The topic is read with the user's own
+ * permissions, so a user who may only write learns nothing about its keys or settings.
  */
 
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
@@ -29,7 +29,7 @@ import { readSample } from "./search-records.ts";
 
 type Scope = ApiEnv["Variables"];
 
-/** The timeout of the key sampling. A slow bucket must not delay a write. */
+/** The time limit for reading a sample of the topic's keys. A slow bucket must not delay a write for longer. */
 const SAMPLE_WITHIN_MS = 3000;
 const MAX_SAMPLES = 1000;
 
@@ -57,7 +57,8 @@ export function checkRawBody(body: Buffer, type = ""): WriteWarning[] {
 }
 
 /**
- * Chooses how long a sample is cached. A sample of few keys is soon outdated. After a failure, most writes must not wait for the next one.
+ * Chooses how long a sample of a topic's keys is cached. A sample with few keys is soon outdated. A failure is cached too, so that not
+ * every write waits for another attempt.
  */
 function chooseKeptMs(sample: readonly SampledKey[] | undefined): number {
   if (sample === undefined) return 30_000;
@@ -66,14 +67,20 @@ function chooseKeptMs(sample: readonly SampledKey[] | undefined): number {
 
 export class ProduceChecks {
   readonly #limits: RecordLimits;
-  /** Caches samples by topic id, number of partitions and principal. Without it, each write would read the bucket. */
+  /**
+   * Caches what the sampled keys of a topic have shown, by topic id, number of partitions and principal. Without it, each write would read
+   * the bucket.
+   */
   readonly #samples = new Map<string, { readonly keys: Promise<TopicKeys>; endMs: number }>();
 
   constructor(limits: RecordLimits) {
     this.#limits = limits;
   }
 
-  /** `records` have only the partitions and timestamps that are kept. `chosen` is what the request says of the other partitions. */
+  /**
+   * Returns the partitioner and the warnings for a write. In `records`, the partitions and timestamps that the request ignores are already
+   * removed. `chosen` is the request's partition or partitioner for the records that name no partition.
+   */
   async check(
     scope: Scope,
     topic: TopicInfo,
@@ -102,7 +109,7 @@ export class ProduceChecks {
     const judge = async (): Promise<TopicKeys> => {
       const sample = await this.#sample(scope, name);
       entry.endMs = clock.monotonicMs() + chooseKeptMs(sample);
-      // Keys must not change their partitions because one reading has failed.
+      // If the sampling has failed, the earlier result is kept. Otherwise the same keys would suddenly go to other partitions.
       const earlier = sample === undefined ? await known?.keys : undefined;
       return earlier !== undefined && earlier.partitioner !== "murmur2" ? earlier : judgeKeys(name, sample, partitions.length);
     };

@@ -1,4 +1,6 @@
-/** The HTTP routes that write records. `access/admission.ts` has bounded the body and charged its memory. */
+/**
+ * The HTTP routes that write records. `access/admission.ts` has already limited the body's size, and counted it against the memory limit.
+ */
 import { createRoute } from "@hono/zod-openapi";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
@@ -149,7 +151,7 @@ function readSequence({ "weir-producer-id": producerId, "weir-sequence": baseSeq
   return { producerId: BigInt(producerId), producerEpoch: 0, baseSequence };
 }
 
-/** Adds the shared key, and removes the fields that the query ignores. */
+/** Applies the request's default key. Removes each record's partition and timestamp if the query says to ignore them. */
 function keepFields(given: readonly NamedRecord[], shared: Shared): NamedRecord[] {
   return given.map((record) => ({
     ...record,
@@ -159,7 +161,7 @@ function keepFields(given: readonly NamedRecord[], shared: Shared): NamedRecord[
   }));
 }
 
-/** Records without key and partition stay together, in a random partition. */
+/** Assigns a partition to each record. All records without key and partition go to the same random partition. */
 function place(
   given: readonly NamedRecord[],
   shared: Shared,
@@ -182,7 +184,10 @@ function place(
   });
 }
 
-/** Kafka counts sequences for each partition, so a retry must reach the same one. */
+/**
+ * A request with a producer id must name one partition. Kafka counts sequence numbers for each partition, so a retry must reach the same
+ * one.
+ */
 function expectOnePartition(records: readonly PlacedRecord[], shared: Shared, topic: TopicInfo): void {
   if (topic.partitions.length === 1 || records.every(({ partition }) => partition === shared.partition)) return;
   throw new ApiProblem(400, "invalid-sequence", "a request with a producer id must name one partition for all its records", {

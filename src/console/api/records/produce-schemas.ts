@@ -13,7 +13,7 @@ const AnyJson = z
   .optional()
   .describe("The key or the value. A string is stored as UTF-8. Other JSON is stored as it was written.");
 
-/** It describes what `client/records/record-lines.ts` parses. */
+/** The format of one record, for the OpenAPI document. `client/records/record-lines.ts` does the parsing. */
 export const NewRecord = z
   .strictObject({
     key: AnyJson,

@@ -1,7 +1,8 @@
 /**
- * Runs one read. It fetches repeatedly and merges the partitions by time, until the response is full, the partitions end or a budget is
- * spent. If it takes a record while another partition may have an earlier one, the response names that partition as `incomplete`. It keeps
- * nothing for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
+ * Reads one page of records for the HTTP API. It fetches repeatedly and merges the partitions by timestamp, until the page is full, the
+ * partitions end, or a limit of time, bytes or memory is reached. If it returns a record while another partition may still have an earlier
+ * one, the response lists that partition as `incomplete`. No state is kept for the next read. Every read sends at least one Fetch, so the
+ * permission to read is always checked.
  */
 
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
@@ -36,20 +37,20 @@ const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
 /**
- * The number of partitions that a backward search requests from a broker at a time. Each then gets a window of 128 KiB, which the job
- * skims. Windows of 32 KiB in each of 100 partitions would be searched on the event loop.
+ * The number of partitions that a backward search fetches from a broker at a time. Each then gets 128 KiB of the response, which is enough
+ * to be sent to the background search job. With 100 partitions of 32 KiB each, the search would run on the event loop.
  */
 const SEARCHED_PARTITIONS = 16;
 /**
- * The weight of a fetch that returns no records. A partition whose records were not ready is fetched again first. If they never come, the
- * other partitions are still fetched.
+ * How much a fetch without records adds to a partition's count of fetches. A backward search fetches the partitions with the lowest counts
+ * first. So a partition whose records were not ready is retried soon, but cannot starve the others.
  */
 const EMPTY_VISIT = 1 / 8;
-/** The fetch wait for records that are known to exist, and may have to come from the object store. */
+/** The `maxWaitMs` of a Fetch for records that are known to exist. They may have to come from the object store. */
 const FETCH_WAIT_MS = 500;
-/** The extra time beyond its budget for a read that has made no progress yet. */
+/** How long a read may exceed its time limit (`scanMs`) while it has made no progress. */
 const GRACE_MS = 10_000;
-/** The extra time beyond its budget for a read that keeps the order and does not know its first record yet. */
+/** How long a read with `keepsOrder` may exceed its time limit (`scanMs`) while it does not know yet which record comes first. */
 const ORDER_GRACE_MS = 2_000;
 
 export interface SearchFilter extends RecordFilter {
@@ -73,20 +74,24 @@ export type RawPage = Omit<RecordPage, "records"> & { readonly records: readonly
 
 interface MergeRules {
   readonly maxAnswerBytes?: number;
-  /** When the budget is spent, the response ends before the first record that may be out of order, unless it would be empty. */
+  /** If true, a read that reaches a limit ends before the first record that may be out of order, unless the page would then be empty. */
   readonly keepsOrder?: boolean;
-  /** If true, a response that is short because of the budget is incomplete too. */
+  /** If true, unread partitions are reported as `incomplete` also when a limit of time, bytes or memory only makes the page shorter. */
   readonly needsLimit?: boolean;
 }
 
 export async function readPage(reading: Reading, query: ReadQuery): Promise<RecordPage> {
-  // A search would withhold its first match until all other partitions are searched, and a consumer would wait for its slowest one.
+  // Only a backward read without a filter keeps the strict order. A search would otherwise withhold its first match until all partitions
+  // are searched, and a forward read would wait for its slowest partition.
   const page = await readRecords(reading, query, { keepsOrder: query.order === "newest" && reading.filter === undefined });
   const decoded = query.decode === "true" ? await reading.decoding.decode(page.records) : [];
   return { ...page, records: page.records.map((record, index) => showRecord(record, query.cut === "true", decoded[index])) };
 }
 
-/** No later page returns a record that the search for the start has missed, so that search gets more time. */
+/**
+ * Reads the last `limit` records: backwards to find where they start, and then forwards. The backward read gets more time, because no later
+ * page returns a record that it has missed.
+ */
 async function readLast(reading: Reading, query: ReadQuery, limit: number): Promise<RawPage> {
   const scanMs = query.scanMs + (reading.filter === undefined ? GRACE_MS : 0);
   const backwards: ReadQuery = { ...query, last: undefined, order: "newest", limit, scanMs };
@@ -104,7 +109,8 @@ export async function readRecords(reading: Reading, query: ReadQuery, merge: Mer
   const waitEndMs = reading.services.clock.monotonicMs() + query.waitMs;
   let start: ReadStart | undefined;
   return reading.kafka.retrying(async () => {
-    // A retry must not move on to a later end offset.
+    // A retry keeps the start offsets of the first attempt. A read from the end would otherwise skip the records that have arrived
+    // meanwhile.
     const cursor = start === undefined ? query.cursor : cursorAt(start, start.places);
     start = await findStart(reading.kafka, reading.topic, { ...query, cursor });
     const ends = new Map(start.places.map(({ partition, logEnd }) => [partition, logEnd]));
@@ -223,7 +229,10 @@ class RecordRead {
     return this.#throttleMs === 0 && !isSpent() && !isLate() && !(this.#hasMoved && scanned.bytes >= this.#query.scanBytes);
   }
 
-  /** The first call waits for the schemas and the decoder. That must leave time for the search. */
+  /**
+   * Decodes records for the filter. The time of the first call is added to the read's deadline, because that call waits for the schemas and
+   * for the decoder to start.
+   */
   readonly #decode = async (records: readonly RecordBody[]): Promise<readonly DecodedParts[]> => {
     const { services, decoding } = this.#reading;
     const beganMs = services.clock.monotonicMs();
@@ -238,7 +247,10 @@ class RecordRead {
     this.#rules.hold(bytes);
   }
 
-  /** A record is taken when no partition can have an earlier one, or when nothing more is fetched. */
+  /**
+   * Fills the page in timestamp order. A record is added when no partition can have one that comes before it, or when a limit forbids more
+   * fetches.
+   */
   async #collect(scans: readonly PartitionScan[]): Promise<void> {
     const { isBackwards, limit, slices } = this.#rules;
     while (this.#records.length < limit && this.#answerRoomBytes > 0) {
@@ -264,7 +276,10 @@ class RecordRead {
     }
   }
 
-  /** The first broker that answers ends the wait. The fetches that wait at the others would block their connections, so these are closed. */
+  /**
+   * Waits for new records at all leaders, until the first one responds. The connections to the others are then closed, because their
+   * pending fetches would block them.
+   */
   async #waitForRecords(scans: readonly PartitionScan[], waitMs: number): Promise<void> {
     const { services, kafka, openKafka, signal } = this.#reading;
     const answered = new AbortController();
@@ -281,7 +296,7 @@ class RecordRead {
     await this.#take([first]);
   }
 
-  /** A fetch response fills up with its first partitions, so the first one is chosen at random. */
+  /** Orders the partitions of a Fetch, starting at a random one, because the first partitions can fill the whole response. */
   #choosePartitions(wanted: readonly number[]): number[] {
     const first = this.#reading.services.random.nextInt(wanted.length);
     const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];
@@ -308,7 +323,10 @@ class RecordRead {
     });
   }
 
-  /** Backwards, a window that does not fit is wasted, so the partitions of a fetch share its room. */
+  /**
+   * Returns the size limit for each partition of a Fetch. In a backward read the partitions share the total limit, because a response that
+   * does not cover a partition's whole window of offsets is discarded.
+   */
   #getRoomBytes(partitions: number): number {
     const shareBytes = Math.floor(Math.min(FETCH_BYTES, this.#query.scanBytes) / partitions);
     return this.#rules.isBackwards ? Math.min(this.#partitionBytes, Math.max(FIRST_PARTITION_BYTES, shareBytes)) : this.#partitionBytes;
@@ -318,7 +336,7 @@ class RecordRead {
     this.#throttleMs = Math.max(this.#throttleMs, throttleTimeMs);
     for (const { partitionIndex, errorCode, preferredReadReplica } of partitions) {
       const subject = `partition ${this.#start.topic.name}-${partitionIndex}`;
-      // The retry finds the current offset range.
+      // The error is retryable, because the retry reads the partition's start and end offsets again.
       if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE)
         throw new Trouble({ code: "range-changed", message: `${subject}: its records were deleted during the read`, retryable: true });
       expectNone(errorCode, reading(this.#start.topic.name, partitionIndex));
@@ -327,7 +345,8 @@ class RecordRead {
   };
 
   async #take(answers: readonly Fetched[]): Promise<void> {
-    // A search that goes on after its first fetch will probably read much.
+    // A search gets the full fetch size from its second fetch on, because it will probably read a lot. Other reads double the size each
+    // time.
     this.#partitionBytes = this.#rules.filter === undefined ? Math.min(2 * this.#partitionBytes, FETCH_BYTES) : FETCH_BYTES;
     answers.forEach(this.#check);
     for (const { partitions } of answers) {
@@ -338,7 +357,8 @@ class RecordRead {
         await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
         this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
       }
-      // Found records are views of the response's buffer. So are those that a late decoder still has.
+      // The response's buffer is released only if nothing refers to it. Found records are views of it, and so are records that a slow
+      // decoder still holds.
       if (this.#hasDecoded || partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0)) continue;
       for (const { records } of partitions) if (records instanceof Uint8Array) freeAnswer(records);
     }

@@ -14,7 +14,7 @@ export function throttled(waitMs: number): ApiProblem {
   });
 }
 
-/** One request's part of a budget. */
+/** The memory that one request has reserved from a shared limit. */
 export class Claim {
   readonly #budget: ByteBudget;
   #bytes = 0;
@@ -23,7 +23,10 @@ export class Claim {
     this.#budget = budget;
   }
 
-  /** Releases the claim and claims the new total, because the budget lets a single claim exceed it. */
+  /**
+   * Reserves `bytes` more, and returns whether that succeeded. It releases the old amount and reserves the new total, because ByteBudget
+   * admits a reservation above its limit if it is the only one.
+   */
   tryGrow(bytes: number): boolean {
     this.#budget.release(this.#bytes);
     const hasGrown = this.#budget.tryClaim(this.#bytes + bytes);
@@ -39,10 +42,13 @@ export class Claim {
 }
 
 export class RecordLimits {
-  /** The memory budget of reads. A read that finds it used up responds with what it has. */
+  /** The memory limit that all reads share. When it is reached, a read responds with the records that it already has. */
   readonly reads: ByteBudget;
   readonly #clock: Clock;
-  /** The end of each principal's throttle time. Pausing a connection throttles nobody here, because each request has its own. */
+  /**
+   * When each principal's quota throttling ends. Kafka's way of pausing the connection has no effect here, because each HTTP request opens
+   * new Kafka connections.
+   */
   readonly #throttleEndsMs = new Map<string, number>();
 
   constructor(clock: Clock, memoryBytes: number) {

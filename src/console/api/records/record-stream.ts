@@ -12,12 +12,15 @@ import type { ReadQuery, RecordPage } from "./record-schemas.ts";
 const HEARTBEAT_MS = 5000;
 /** The pause between pages that reach the end, so that a steady trickle of records does not cost a read for each. */
 const GATHER_MS = 20;
-/** The same pause for a reader that allows skipping, which is a person. */
+/** The pause between pages of a stream with `maxLag`. Such a stream may skip records, and is meant for a person who watches it. */
 const WATCH_MS = 250;
 
 const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.stringify(page)}\n\n`;
 
-/** The first page is read before the response begins, so that its problems have a status. `end` aborts `reading.signal`. */
+/**
+ * Responds with a stream of pages. The first page is read before the response begins, so that an error can still set the HTTP status. `end`
+ * aborts `reading.signal`.
+ */
 export async function streamRecords(reading: Reading, query: ReadQuery, user: HttpUser, end: () => void): Promise<Response> {
   const { services, signal } = reading;
   const first = await readPage(reading, { ...query, waitMs: 0 });

@@ -8,15 +8,18 @@ import type { IndexedBatch } from "./indexed-batch.ts";
 type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
 
 /**
- * Makes the test for `findKey` of this batch. Returns undefined if the bytes of a key cannot decide. With `decodes`, a key with a schema
- * may be the wanted one.
+ * Returns a test for `IndexedBatch.findKey` that rules out records by the raw bytes of their keys. Returns undefined if the raw bytes are
+ * not enough for that. With `decodes`, every key with a schema id passes, because it may match once it is decoded.
  */
 export function tryMakeKeyTest({ keyForms }: RecordFilter, batch: IndexedBatch, decodes: boolean): KeyTest | undefined {
   if (keyForms === undefined || (decodes && batch.contains(SCHEMA_ID_HEADERS.key))) return undefined;
   return (bytes, start, end) => isOneOf(keyForms, bytes, start, end) || (decodes && Boolean(readSchemaId(bytes, start, end)));
 }
 
-/** No schema has the id 0, and a small 64-bit number begins like that. */
+/**
+ * Returns whether a key or value that the filter examines has a schema id. Id 0 does not count. No schema has it, and a small 64-bit number
+ * begins with the same zero bytes.
+ */
 export function needsDecoder(filter: RecordFilter, body: RecordBody): boolean {
   for (const part of filter.parts) {
     const bytes = body[part];

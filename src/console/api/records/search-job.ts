@@ -1,6 +1,6 @@
 /**
- * The background job that skips the batches in which a record search finds nothing. These are nearly all. The rest is left to
- * `partition-scan.ts`: a match, a record with a schema, and damage.
+ * The background job that skips the batches in which a record search finds nothing, which are nearly all. It stops at a batch with a match,
+ * with a record to decode, or with damage, and leaves that to `partition-scan.ts`.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -23,7 +23,7 @@ export interface SearchTools {
   readonly blockCodecs: BlockCodecs;
 }
 
-/** The first batches of a step, in which nothing matches. */
+/** The result of one call of `skim`: the leading batches in which nothing matches. */
 export interface Skimmed {
   readonly batches: number;
   readonly records: number;
@@ -31,7 +31,7 @@ export interface Skimmed {
   readonly contentBytes: number;
 }
 
-/** A step ends soon after one of these limits, so that the read keeps to its budgets. */
+/** The limits of one call of `skim`. It returns soon after reaching one, so that the read can keep its own limits of time and bytes. */
 const STEP = { ms: 50, contentBytes: 2 * 1024 * 1024 };
 const MAX_CONTENT_BYTES = 16 * 1024 * 1024;
 
@@ -76,7 +76,7 @@ export class SearchJob implements JobSteps {
 
   close(): void {}
 
-  /** Also returns false if the result is not known by `endMs`. */
+  /** Returns true if no record of the batch matches. It returns false if that is not certain by `endMs`. */
   async #hasNothing(batch: IndexedBatch, slices: TimeSlices, endMs: number): Promise<boolean> {
     const filter = this.#filter;
     const mayBeKey = tryMakeKeyTest(filter, batch, this.#decodes);

@@ -24,7 +24,10 @@ export function makeFilter(query: ReadQuery): SearchFilter | undefined {
   return { ...filter, search };
 }
 
-/** The cursor of its response lists the key's partitions, so later pages stay within them. */
+/**
+ * Reads one page of a search. A search by key reads only the partitions that can have the key. The returned cursor lists those, so later
+ * pages stay within them.
+ */
 export async function searchPage(reading: Reading, query: ReadQuery): Promise<RecordPage> {
   const mayChoose = query.cursor === undefined && query.partitions === undefined && query.allPartitions === "false";
   const keySearch = mayChoose ? await locateKey(reading, query) : undefined;
@@ -46,7 +49,8 @@ async function locateKey(reading: Reading, { isolation, decode }: ReadQuery): Pr
   if (length === 1) return undefined;
   const records = await readSample(reading, isolation);
   if (decode === "true" && filter.parts.length > 0) {
-    // The bytes of such a key begin with the id of its schema, so one key can have a partition for each version.
+    // All partitions are searched if the keys have schemas. Their bytes begin with the schema id, so the same key can be in another
+    // partition for each schema version.
     const decoded = await decoding.decode(records.map((record) => ({ ...record, value: null })));
     if (decoded.some(({ key }) => key.kind === "decoded" || (key.kind === "problem" && key.outage))) return { whyAll: "schema" };
   }

@@ -37,12 +37,12 @@ export function showRecord(record: ConsumedRecord, isCut: boolean, decoded?: Dec
 
 function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded, maxBytes: number): DecodedPart | undefined {
   if (decoded.kind === "plain") return undefined;
-  // A small 64-bit number begins with five zeros too.
+  // Schema id 0 is not reported as a problem, because a small 64-bit number also begins with five zero bytes.
   if (decoded.kind === "problem" && decoded.id === 0) return undefined;
   const { chosen } = decoded;
   const named = chosen && { subject: chosen.subject, version: chosen.version, message: chosen.message };
   if (decoded.kind === "problem") {
-    // The registry's own sentence names the schema already.
+    // The prefix "schema ID: " is removed if the registry's own message already names the schema.
     const problem = decoded.problem.replace(/^schema \S+: (?=Schema )/, "");
     return { id: decoded.id, ...named, problem, isSchemaUnknown: decoded.isSchemaUnknown };
   }

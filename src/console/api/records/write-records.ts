@@ -1,8 +1,8 @@
 /**
- * Produces the records of one HTTP request, and finds out for each whether it is durable.
+ * Produces the records of one HTTP request, and reports for each whether it is durable.
  *
- * A request gets no producer id of its own: that would fill each partition's table of producers. So without the caller's id, a batch is
- * sent again only if it was certainly not appended. After a failure, the later records of that partition are not sent.
+ * A request gets no producer id of its own, because those would fill each partition's producer state. So unless the caller supplies a
+ * producer id, a batch is resent only if it was certainly not appended. After a failure, the later records for that partition are not sent.
  */
 
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
@@ -45,7 +45,7 @@ export interface WriteOrder {
   readonly kafka: KafkaClient;
   readonly principal: string;
   readonly topic: TopicInfo;
-  /** If set, all records belong to one partition and form one batch. */
+  /** The caller's producer id and sequence number. If they are set, all records belong to one partition and form one batch. */
   readonly sequence: Sequence | undefined;
   /** A record that is too large or invalid fails alone, and does not stop the others. */
   readonly skipsRejected?: boolean;
@@ -95,7 +95,7 @@ export class RecordWriter {
     if (this.#slices.isOver) await this.#slices.next();
     const { partition } = records[0]!;
     const batch = buildBatch({ records, ...sequence }, services.crc32c);
-    // Building a large batch and encoding its request each copy it.
+    // The event loop may run between building a large batch and encoding its request, because both copy all its bytes.
     if (this.#slices.isOver) await this.#slices.next();
     const attempts: Attempts = { count: 0, mayBeStored: false, invalid: new Map() };
     try {

@@ -1,4 +1,7 @@
-/** Lists one page of schema registry subjects. The registry lists only names, so this searches them, and reads the page's details. */
+/**
+ * Lists one page of schema registry subjects. The registry lists only names, so this code searches the names, and then reads the details of
+ * those on the page.
+ */
 
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { TimeSlices } from "../../../base/time-slices.ts";
@@ -25,7 +28,10 @@ async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Pr
   return deleted === "true" ? [...new Set(await registry.listSubjects({ deleted: true })).difference(new Set(live))] : live;
 }
 
-/** The subjects of a tenant's topic may be in either context. They are listed under the topic's stored name, which finds both. */
+/**
+ * Lists the subjects of a tenant's topic, which may be in the tenant's schema context or in the default one. They are returned as TOPIC-key
+ * and TOPIC-value with the topic's full name, under which the registry finds both.
+ */
 async function listOfTenantTopic(scope: UserScope, query: SubjectQuery, topic: string): Promise<string[]> {
   const permissions = makePermissions(scope);
   const own = (await listNames(scope, { ...query, topic: undefined })).filter(
@@ -49,7 +55,7 @@ export async function listSubjects(scope: UserScope, query: SubjectQuery): Promi
   }
 
   const registry = new RegistryClient(askAsUser(scope));
-  // Another registry may have stored a name that no URL can carry.
+  // Subjects named "", "." or ".." get no details, because no URL can address them. Another registry may have stored such a name.
   const rows = items.filter(({ subject }) => !/^\.{0,2}$/.test(subject));
   const permissions = makePermissions(scope);
   await forEachAtOnce(rows, ROWS_AT_ONCE, async (row) => {
@@ -63,7 +69,10 @@ export async function listSubjects(scope: UserScope, query: SubjectQuery): Promi
   return { items, total };
 }
 
-/** Returns null if the scope has no level of its own. With `inherited`, it returns the effective level. */
+/**
+ * Returns the compatibility level of a subject, or of the registry if `scope` is empty. It is null if none is set there. With `inherited`,
+ * it is the effective level.
+ */
 export async function readLevel(registry: RegistryClient, scope: string, inherited: boolean): Promise<string | null> {
   const level = (await registry.readConfig(scope, inherited))?.compatibilityLevel;
   return typeof level === "string" ? level : null;

@@ -166,7 +166,7 @@ async function readReferrers(registry: RegistryClient, { subject, version }: Sub
   return { referrers: referrers.slice(0, MAX_REFERRERS), hasMoreReferrers: named < ids.length || referrers.length > MAX_REFERRERS };
 }
 
-/** Two versions can differ only in their references. */
+/** Returns the lines to compare in a diff. They include the references, because two versions may differ only in those. */
 function toLines(schema: SubjectVersion): string[] {
   const references = schema.references.map(({ name, subject, version }) => `// ${name} is version ${version} of ${subject}`);
   return [...prettySchema(schema).split("\n"), ...references];

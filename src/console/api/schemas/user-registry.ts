@@ -5,7 +5,10 @@ import { type Action, RegistryPermissions } from "../../../registry/registry-per
 import { toWho } from "../../users/http-user.ts";
 import type { UserScope } from "../scope.ts";
 
-/** These checks decide what a page offers. The registry checks each request itself. */
+/**
+ * Returns permission checks that decide which actions the console offers. They enforce nothing, because the registry checks each request
+ * itself.
+ */
 export function makePermissions({ services, user }: UserScope) {
   const permissions = new RegistryPermissions(services.authorizer, services.metadata.image, toWho(user), true);
   const { names } = permissions;

@@ -1,26 +1,32 @@
-/** Sums the brokers' time series of throughput and latency. It marks the steps that lack the data of a restarted or failed broker. */
+/**
+ * Sums the brokers' time series of throughput and latency. A step is 10 s, and a cell is a run of steps that a broker reports as one sum.
+ * Steps that lack the data of a restarted or failed broker are flagged as partial.
+ */
 import { addTo, HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS, type StatsReport } from "../../../protocol/stats-report.ts";
 import { estimateLatency, round } from "./add-stats.ts";
 import type { History } from "./stats-schemas.ts";
 
 const RATE_COUNT = 4;
-/** The steps in each point of a day's chart, whose points are five minutes long. */
+/** The number of 10 s steps in each point of a day's chart, which makes five minutes. */
 const STEPS_IN_COARSE_POINT = 30;
 
 interface Step {
-  /** The step's share of its cell's counts. */
+  /** The counters of this step. A broker may report several steps as one sum (a cell), which is divided evenly among them. */
   readonly counts: readonly number[];
   readonly isPartial: boolean;
 }
 
-/** The steps that make each point of a chart, and the end of the last point. */
+/** Returns how many 10 s steps make one point of a chart, and the step at which each point ends. */
 export function planPoints({ endStep, steps }: HistorySpan): { readonly pointSteps: number; readonly ends: number[] } {
   const pointSteps = steps > HISTORY_STEPS ? STEPS_IN_COARSE_POINT : 1;
   const count = steps / pointSteps;
   return { pointSteps, ends: Array.from({ length: count }, (_, at) => endStep - (count - 1 - at) * pointSteps) };
 }
 
-/** `isOfTopic`: before its creation a topic has no history, whereas a sum of no topics is 0. */
+/**
+ * Sums the brokers' histories. `isOfTopic` is true for the history of one topic, which is unknown (null) before the topic was created. The
+ * total of all topics is 0 while there are none.
+ */
 export function addHistories(reports: readonly StatsReport[], span: HistorySpan, isOfTopic: boolean): Omit<History, "missing"> {
   const known = spreadCells(
     reports.flatMap(({ history }) => history ?? []),
@@ -34,7 +40,8 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
     const counts = steps.reduce<number[]>((sum, step) => addTo(sum, step.counts), []);
     return { counts, seconds: (steps.length * STEP_MS) / 1000, isPartial: steps.some(({ isPartial }) => isPartial) };
   });
-  // If the brokers that have history for this time counted nothing, all traffic may have been at the broker that has lost its history.
+  // A point that lacks a broker's history and has counted nothing is unknown (null), not 0. All traffic may have been at the missing
+  // broker.
   const rateOf = (at: number) =>
     points.map(({ counts, seconds, isPartial }) =>
       seconds === 0 || (isPartial && !counts[at]) ? null : round((counts[at] ?? 0) / seconds),
@@ -54,12 +61,13 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
 }
 
 /**
- * Returns the counts by step. A step that no broker has counted is left out. The other steps of its cell share the cell's counts evenly.
+ * Returns the counts for each 10 s step. Brokers report them by cell, which is a run of steps. A step that no broker has counted is left
+ * out, and the other steps of its cell share the cell's counts evenly.
  */
 function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isOfTopic: boolean): Map<number, Step> {
   const borders = histories[0]?.borders ?? [];
   const shares = findShares(histories, borders[0] ?? span.endStep, span.endStep, isOfTopic);
-  // Rows of an earlier release are single steps, also where the others have longer cells.
+  // A broker of an earlier release reports a row for every step, even where the other brokers report one row for a cell of several steps.
   const rows = new Map<number, number[]>();
   for (const [step, ...counts] of histories.flatMap((history) => history.rows)) addTo(rows.getOrInsert(step!, []), counts);
   const known = new Map<number, Step>();
@@ -74,15 +82,16 @@ function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isO
 }
 
 /**
- * For each step, finds whether the brokers that have its history owned all of the partitions or only some. Steps in which they owned none
- * are left out.
+ * For each 10 s step, finds whether the brokers that still have its history led all of the partitions then, or only some. Steps in which
+ * they led none are left out.
  */
 function findShares(histories: readonly HistoryFields[], firstStep: number, endStep: number, isOfTopic: boolean) {
   const shares = new Map<number, "all" | "some">();
-  // Both walk back from the present. In the step of a move, both of its brokers count as owners.
+  // The number of partitions, and the number that each broker led, are traced back from the present. In the step in which a partition
+  // moved, both brokers count as its leader.
   let partitions = histories[0]?.ownership?.partitions ?? 0;
   const brokers = histories.map(({ firstStep, ownership }) => ({
-    // An earlier release does not say what it owned, so it is assumed to own the rest.
+    // A broker of an earlier release does not report how many partitions it led, so it is assumed to have led all the others.
     owned: ownership?.owned ?? Number.POSITIVE_INFINITY,
     firstStep: ownership === undefined ? Math.max(firstStep, endStep - HISTORY_STEPS) : firstStep,
     changes: new Map(ownership?.changes.map(([step, gained, created]) => [step, { gained, created }])),
@@ -94,7 +103,8 @@ function findShares(histories: readonly HistoryFields[], firstStep: number, endS
     for (const broker of brokers) {
       const { gained = 0, created = 0 } = broker.changes.get(step) ?? {};
       if (step > broker.firstStep) owned += Math.max(broker.owned, broker.owned - gained);
-      // A broker has seen only the end of its first step, which is all there is of a new partition.
+      // A broker has seen only the end of the step in which its history begins. That is complete only for partitions that were created
+      // then.
       else if (step === broker.firstStep) owned += created;
       isRemembered ||= step >= broker.firstStep;
       broker.owned -= gained;

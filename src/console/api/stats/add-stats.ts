@@ -24,7 +24,10 @@ export async function addTopics(slices: TimeSlices, reports: Iterable<StatsRepor
   return topics;
 }
 
-/** Interpolates within a bucket, as Prometheus does. Returns null without requests. */
+/**
+ * Estimates p50 and p99 from a histogram. It interpolates within a histogram bucket, as Prometheus does. Returns null if the histogram is
+ * empty.
+ */
 export function estimateLatency(boundsMs: readonly number[], counts: readonly number[]): Latency | null {
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total === 0 || boundsMs.length === 0) return null;

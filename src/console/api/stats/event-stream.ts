@@ -1,6 +1,6 @@
 /**
- * Server-sent events that repeat the current stats at an interval. A slow reader misses rounds, and receives their number.
- * The console's application adds the heartbeats, and bounds the number of streams.
+ * Server-sent events that repeat the current stats at an interval. Each repetition is a round. A slow client misses rounds, and receives an
+ * event with their number. `access/admission.ts` adds the heartbeats, and limits the number of streams.
  */
 import type { Clock } from "../../../base/clock.ts";
 

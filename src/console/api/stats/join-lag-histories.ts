@@ -3,7 +3,10 @@ import { type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "
 import { planPoints } from "./add-histories.ts";
 import type { LagHistory } from "./stats-schemas.ts";
 
-/** The number of steps for which a sample is held. A coordinator with very many offsets samples only every 50 s. */
+/**
+ * The number of 10 s steps for which a lag sample stays valid if no newer one follows. A coordinator with very many offsets samples only
+ * every 50 s.
+ */
 const HELD_STEPS = 5;
 
 export function joinLagHistories(histories: readonly LagHistoryFields[], span: HistorySpan): Omit<LagHistory, "missing"> {

@@ -17,7 +17,7 @@ import type { History, HistoryRange, LagHistory, MissingBroker, TopicStats } fro
 const IDLE: TopicStats = { ...nameRates([]), storedBytes: 0 };
 
 export interface StatsOfTopics {
-  /** Returns zeros for a topic that is empty and idle, unknown or hidden. */
+  /** Returns zeros for a topic that is empty and idle, that does not exist, or that the user may not describe. */
   get(name: string): TopicStats;
   readonly missing: MissingBroker[];
 }
@@ -58,12 +58,14 @@ export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics
   return { get, missing };
 }
 
-/** The span is computed before the brokers are asked, so that each has completed the last step. */
+/**
+ * Returns the range of 10 s steps to report. It is computed before the brokers are asked, so that the last step is over at each of them.
+ */
 function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
 }
 
-/** The lag is sampled when a step begins, so the present step counts too. */
+/** Returns the range of 10 s steps for a lag history. It includes the current step, because the lag is sampled when a step begins. */
 function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   const { endStep, steps } = getSpan(kafka, range);
   return { endStep: endStep + 1, steps };
@@ -84,7 +86,10 @@ export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, gr
   return { ...joinLagHistories(histories, span), missing };
 }
 
-/** Returns the complete samples of the last hour at the current coordinator, and then `lag`. No other broker can delay this. */
+/**
+ * Returns the group's complete lag samples of the last hour, followed by the present `lag`. Only the current coordinator is asked, so no
+ * other broker can delay the result.
+ */
 export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
   const report = await askBroker(await kafka.coordinator(group), STATS_CALL, { group, span: getLagSpan(kafka, "hour") });
   const cells = report?.lagHistory?.cells.filter(({ isPartial }) => !isPartial) ?? [];

@@ -70,7 +70,7 @@ function addDescription(api: ApiRouter): void {
       const { tables, obstacle, reading } = await kafka.retrying(() => listTables(kafka, { topics: [topic], hasDetail: true }));
       const [table] = tables;
       if (table === undefined || reading === null) {
-        // It fails for a topic that does not exist, or that the user may not describe.
+        // This call rejects if the topic does not exist, or if the user may not describe it.
         await kafka.retrying(() => kafka.topics([topic]));
         return context.json({ table: null, detail: null, readers: null, obstacle }, 200);
       }
@@ -107,7 +107,7 @@ function addDrop(api: ApiRouter): void {
           { remedy },
         );
       }
-      // A retry could drop the table that is being rebuilt.
+      // The drop is not retried, because a second attempt could drop the new table that is already being rebuilt.
       const dropped = dryRun === "true" ? planned : await dropTable(kafka, topic);
       const { topic: _, deletedOffsets, ...rest } = dropped;
       return context.json({ ...rest, deletedOffsets: String(deletedOffsets), summary: describeDrop(dropped) }, 200);

@@ -149,7 +149,7 @@ function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly Tenant
   return askTenants(kafka, question).catch(throwProblem);
 }
 
-/** These replace the remedies that name options of `weir`. */
+/** Remedies for the HTTP API, by error code. They replace the usual ones, which name command-line options. */
 const REMEDIES: Readonly<Record<string, string>> = {
   "tenant-prefix-used": "choose another name, or adopt such topics and groups",
   [CONFLICTS_CODE]: "see each conflict in a dry run, and resolve or accept them",

@@ -26,7 +26,7 @@ import {
   RecordDeletion,
 } from "./topic-schemas.ts";
 
-/** As in Kafka, a user who may not describe the name is rejected whether the topic exists or not. */
+/** Reads a topic's metadata. As in Kafka, a user who may not describe the topic is rejected whether it exists or not. */
 export async function readTopic(kafka: KafkaClient, name: string): Promise<TopicInfo> {
   const [topic] = await kafka.retrying(() => kafka.owners([name]));
   if (topic === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`);

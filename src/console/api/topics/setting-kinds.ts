@@ -2,7 +2,10 @@
 import { getTopicSetting } from "../../../config/topic-settings.ts";
 import type { SettingKind } from "./topic-schemas.ts";
 
-/** Kafka's texts hold these tags. The result is shown as text, so this is for the reader and not for safety. */
+/**
+ * Removes the HTML tags that occur in Kafka's documentation of settings. This is only for readability. It is no sanitizer, because the
+ * result is shown as text.
+ */
 function toPlainText(html: string): string {
   return html
     .replace(/<\/?code>/g, "`")

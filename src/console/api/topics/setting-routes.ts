@@ -1,4 +1,7 @@
-/** The HTTP routes for the settings of topics. Values are text from the browser to the metadata log, so none is rounded. */
+/**
+ * The HTTP routes for the settings of topics. Values stay text all the way from the browser to the metadata log, so that no number is
+ * rounded.
+ */
 import { createRoute } from "@hono/zod-openapi";
 import { changeConfigs, readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { findRecordLoss, type RecordLoss } from "../../../client/admin/record-loss.ts";
@@ -49,7 +52,8 @@ export function addSettingRoutes(api: ApiRouter): void {
       const { kafka, services } = context.var;
       const configs = await kafka.retrying(() => readConfigs(kafka, topicResource(context.req.valid("param").topic)));
       const items = configs.map(({ name, value, source }) => {
-        // DescribeConfigs reveals the same defaults to this user, as synonyms in the units of the broker's settings.
+        // Showing the broker's default leaks nothing. DescribeConfigs gives this user the same value as a synonym, in the unit of the
+        // broker's setting.
         const known = getTopicSetting(name);
         const fallback = source !== "topic" ? value : known === undefined ? null : getBrokerDefault(services.config, known);
         return { ...describeSettingKind(name), value, source, default: fallback };

@@ -7,7 +7,7 @@ import type { ApiEnv } from "../api-router.ts";
 import { ApiProblem, remedyOf } from "../problems.ts";
 
 export interface Inputs {
-  /** The field for the code of a Trouble. */
+  /** Maps the code of a Trouble to the input field that causes it. */
   readonly fields?: Readonly<Record<string, string>>;
   /** The names of the settings in the request. */
   readonly settings?: readonly string[];
@@ -15,7 +15,10 @@ export interface Inputs {
 
 export const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exception": "name" };
 
-/** A message may quote a value that looks like another setting. So it is searched for the names only if the error has no setting. */
+/**
+ * Returns which of the settings `names` has caused the error. The message is searched only if the error names no setting itself, because it
+ * may quote a value that looks like another setting's name.
+ */
 function findFaultySetting(error: Trouble, names: readonly string[]): string | undefined {
   const refused = error instanceof KafkaTrouble || error instanceof InvalidSetting ? error.setting : undefined;
   const words = new Set(error.message.split(/[\s:,()]+/));
@@ -45,7 +48,10 @@ export async function change<Result>(
   return result;
 }
 
-/** Rejects the losses of `client/admin/table-loss.ts`, for a request that has not accepted them. */
+/**
+ * Rejects a request with status 409 if it would lose rows of an Iceberg table. `losses` are the sentences from
+ * `client/admin/table-loss.ts`.
+ */
 export function refuseRowLosses(losses: readonly (string | undefined)[]): void {
   const message = losses.filter((loss) => loss !== undefined).join(" ");
   const remedy = "if those rows are not needed, set acceptDataLoss to true";

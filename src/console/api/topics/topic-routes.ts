@@ -43,7 +43,10 @@ export function addTopicRoutes(api: ApiRouter): void {
   addDeletedRoutes(api);
 }
 
-/** Whoever may describe the topic may know this. Only a member of a tenant does not learn the link's name. */
+/**
+ * Describes the cluster link that copies this topic, if there is one. Everybody who may describe the topic sees that, but a member of a
+ * tenant does not see the link's name.
+ */
 function describeCopy(image: ImageView, topicId: string, principal: string): TopicDetail["copy"] {
   const entry = findCopy(image, topicId);
   if (entry === undefined) return null;

@@ -31,12 +31,15 @@ export const RESOURCES: Readonly<Record<AclRow["resource"], string>> = {
   USER: "User",
 };
 
-/** A name without a type is that of a user. */
+/** Converts typed text to a principal. A name without "User:" or "Group:" is taken as a user. */
 export function toPrincipal(typed: string): string {
   return typed.startsWith("Group:") ? typed : `User:${toStoredName(typed.replace(/^User:/, ""))}`;
 }
 
-/** The name of a topic, a group or a transactional id. The broker knows what `*` stands for. */
+/**
+ * Converts the typed name of a topic, group or transactional id to its stored name, which has a tenant's prefix. `*` is left for the broker
+ * to interpret.
+ */
 export const toResourceName = (typed: string): string => (typed === "*" ? typed : toStoredName(typed));
 
 export const isWholePrincipal = (typed: string): boolean => !["", "User:", "Group:"].includes(typed);
@@ -66,7 +69,7 @@ interface AclChangeDialogProps {
   title: string;
   submitLabel: string;
   path: string;
-  /** Undefined while the form is incomplete. */
+  /** The body of the request. It is undefined while the form is incomplete. */
   body: object | undefined;
   isRemoval?: boolean;
   onDone: () => void;

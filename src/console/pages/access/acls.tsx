@@ -19,7 +19,7 @@ import {
 import { AclChangeDialog, isWholePrincipal, RESOURCES, Resource, toPrincipal, toResourceName, UserField } from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
-/** Those that mean something for a type of resource. */
+/** The ACL operations that have a meaning for each type of resource. */
 const OPERATIONS: Readonly<Record<AclRow["resource"], readonly AclRow["operation"][]>> = {
   TOPIC: ["READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "ALL"],
   GROUP: ["READ", "DELETE", "DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "ALL"],

@@ -1,4 +1,4 @@
-/** What a new tenant would adopt, and the conflicts, from a dry run. */
+/** Shows which existing names a new tenant would adopt because they have its prefix, and the conflicts. The data comes from a dry run. */
 import type { AdoptionPlan } from "../../api/tenants/tenant-schemas.ts";
 import { api, Checkbox, ErrorNotice, formatCount, Notice, UserText, useLoad } from "../kit/kit.ts";
 

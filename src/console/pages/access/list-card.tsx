@@ -5,11 +5,14 @@ import { Button, Card, type Column, Empty, PagedTable, type Query, SearchField, 
 
 export interface SectionProps {
   rules: AccessRules;
-  /** The user's own permissions may have changed. */
+  /** Called after a change that may have affected the user's own permissions. */
   onPermissionsChange: () => void;
 }
 
-/** `reload` is for a change of ACLs. It also calls `onPermissionsChange`. */
+/**
+ * Loads one page of a list, and refreshes it. The returned `reload` is meant for after a change of ACLs, so it also calls
+ * `onPermissionsChange`.
+ */
 export function useRows<Row>(path: string, onPermissionsChange?: () => void, filters: Query = {}) {
   const list = useList();
   const loaded = useApi<{ items: Row[]; total: number }>(path, { query: { ...list.query, ...filters }, refreshMs: 10_000 });
@@ -21,14 +24,14 @@ export function useRows<Row>(path: string, onPermissionsChange?: () => void, fil
 }
 
 interface ListCardProps<Row> {
-  /** "users" */
+  /** The plural noun for the rows, such as "users". */
   things: string;
   rows: ReturnType<typeof useRows<Row>>;
   columns: readonly Column<Row>[];
-  /** False: the user may not. */
+  /** The button that adds a row, or false if the user may not add one. */
   add: { label: string; onClick: () => void } | false;
   filters?: ComponentChildren;
-  /** What it means that there are none. */
+  /** The explanation that is shown while the list is empty. */
   children: ComponentChildren;
 }
 

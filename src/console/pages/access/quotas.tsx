@@ -114,7 +114,7 @@ export function Quotas({ rules }: SectionProps) {
   );
 }
 
-/** "5 MB" or "5 MB/s". A string is the problem. */
+/** Parses text such as "5 MB" or "5 MB/s" into bytes per second. For invalid text, it returns the error message. */
 export function parseByteRate(text: string): number | string {
   const amount = parseAmount(text.replace(/\/s\s*$/, ""), "bytes");
   return "problem" in amount ? amount.problem : Number(amount.value);

@@ -80,7 +80,7 @@ export function Roles({ rules, onPermissionsChange }: SectionProps) {
   );
 }
 
-/** One name a line. */
+/** Parses one resource name from each line. A name that ends in `*`, such as `orders-*`, is a prefix. */
 function parseNames(text: string) {
   const names = text.split("\n").map((line) => line.trim());
   return names
@@ -90,7 +90,7 @@ function parseNames(text: string) {
 
 interface GrantDialogProps {
   roles: AccessRules["roles"];
-  /** Undefined: the dialog asks for it. */
+  /** The user who gets the role. If it is undefined, the dialog asks for one. */
   grantee?: string;
   onDone: () => void;
   onClose: () => void;

@@ -178,7 +178,9 @@ const LIMITS: readonly { readonly name: LimitName; readonly label: string; reado
   { name: "connections", label: "Connections", isRate: false, hint: "At each broker." },
 ];
 
-/** `tenant` undefined: a new one. Of another, only the changes are sent, so that those of other operators stay. */
+/**
+ * Creates a tenant, or edits `tenant` if it is given. An edit sends only the changes, so that it does not undo those of other operators.
+ */
 function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenant | undefined }) {
   const [name, setName] = useState(tenant?.name ?? "");
   const [adminLines, setAdminLines] = useState(tenant?.admins.join("\n") ?? "");
@@ -186,7 +188,7 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
   const [clientLines, setClientLines] = useState(tenant?.clients.join("\n") ?? "");
   const [texts, setTexts] = useState<Partial<Record<LimitName, string>>>({});
   const [adopt, setAdopt] = useState(false);
-  /** The name whose conflicts the user has accepted. */
+  /** The tenant name for which the user has accepted the conflicts of adopting existing topics and groups. */
   const [acceptedName, setAcceptedName] = useState<string>();
   const acceptConflicts = adopt && acceptedName === name;
   const errors = useFieldErrors();

@@ -133,7 +133,7 @@ function RolesOf({ user: { name, roles, isSuperUser } }: { user: UserRow }) {
 }
 
 interface PasswordDialogProps {
-  /** Undefined: a new one. */
+  /** The user whose password is changed. If it is undefined, the dialog creates a new user. */
   user?: string;
   isOwn?: boolean;
   onSubmit: (body: { name: string; password: string }) => unknown;

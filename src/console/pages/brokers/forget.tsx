@@ -1,4 +1,4 @@
-/** Removes a broker that owns nothing from the list. */
+/** The button that removes a departed broker without partitions from the list of brokers. */
 import { api, DialogButton, FormDialog, toast } from "../kit/kit.ts";
 
 export function ForgetButton({ id, onChange }: { id: number; onChange: () => void }) {

@@ -13,7 +13,10 @@ export function nameApplication({ clientId, addresses }: ApplicationName): strin
   return clientId || (clientId === null ? `A client at ${addresses?.[0] ?? "an unknown address"}` : "(empty client id)");
 }
 
-/** The first few in running text, and how many others there are. Applications of several users may have the same client id. */
+/**
+ * Links to the first few applications inline, and counts the others. Each is shown with its user, because several users may use the same
+ * client id.
+ */
 export function ApplicationLinks({ applications }: { applications: readonly NamedApplication[] }) {
   return (
     <span class="text-links">
@@ -34,7 +37,7 @@ export function ApplicationLinks({ applications }: { applications: readonly Name
   );
 }
 
-/** Nothing if there is none. */
+/** A line with links to the applications. It renders nothing if there are none. */
 export function ApplicationLine({ applications, small }: { applications: readonly NamedApplication[]; small?: boolean }) {
   if (applications.length === 0) return null;
   return (

@@ -45,7 +45,9 @@ export function FirstOf({ texts: [first, ...others] }: { texts: readonly string[
   );
 }
 
-/** The version has a line of its own, so that a long name does not push it out of the cell. */
+/**
+ * Shows the client library's name and version. The version has its own line, so that a long name does not push it out of the table cell.
+ */
 export function Library({ software }: Pick<ClientApplication, "software">) {
   const [name, ...version] = software[0]?.split(" ") ?? [];
   if (name === undefined) return <span class="muted">{UNKNOWN}</span>;
@@ -59,7 +61,7 @@ export function Library({ software }: Pick<ClientApplication, "software">) {
   );
 }
 
-/** Nothing if there is none. */
+/** A badge with the number of findings. It renders nothing if there are none. */
 export function FindingsBadge({ findings }: { findings: readonly Finding[] }) {
   if (findings.length === 0) return null;
   return (
@@ -136,7 +138,7 @@ export function ErrorItem({ error, application }: { error: ClientError; applicat
   );
 }
 
-/** Says what the list lacks. */
+/** Warns that some applications are missing from the list, and says why. */
 export function GapNotices({ list }: { list: ClientList | undefined }) {
   if (list === undefined) return null;
   const { missing, omittedCount, forgottenCount } = list;

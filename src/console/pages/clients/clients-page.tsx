@@ -58,7 +58,7 @@ const SHOWN = [
   ["tools", "Also Weir's tools"],
 ] as const;
 
-/** More would push the table off the screen. */
+/** The number of errors that are shown before "Show more". More would push the table of applications off the screen. */
 const FIRST_ERRORS = 3;
 
 function Problems({ errors: { items, total } }: Pick<ClientList, "errors">) {
@@ -100,7 +100,8 @@ export function ClientsPage() {
         you administer.
       </Empty>
     );
-  // They also filter the cards above the table. In the table's card, the field would move while somebody types.
+  // These filters are in the page header, because they also filter the cards above the table. Inside the table's card, the search field
+  // would move while somebody types.
   const filters = (
     <>
       <SearchField label="Search clients" value={list.search} onChange={list.setSearch} />

@@ -1,8 +1,8 @@
-/** Names the topics that brokers have created because an application asked for them. A typing mistake in a name does that. */
+/** Names the topics that brokers have created automatically because an application asked for them. A mistyped topic name causes that. */
 import { Fragment } from "preact";
 import { NameLink, Notice, topicUrl } from "../kit/kit.ts";
 
-/** Nothing if there is none. */
+/** It renders nothing if `topics` is empty. */
 export function CreatedTopics({ topics }: { topics: readonly string[] }) {
   if (topics.length === 0) return null;
   return (

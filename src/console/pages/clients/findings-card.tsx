@@ -11,7 +11,7 @@ export function useFindings(query: { group?: string; topic?: string; limit?: num
   return useApi<FindingList>(query.group === "" ? "/findings?group=" : "/findings", { query, refreshMs: REFRESH_MS });
 }
 
-/** Nothing if there is none, and all brokers were checked. */
+/** Shows the findings, and a notice if some could not be checked. It renders nothing if there is neither. */
 export function FindingsCard({ list }: { list: FindingList | undefined }) {
   if (list === undefined) return null;
   const { items, total, unchecked } = list;
@@ -32,7 +32,7 @@ export function FindingsCard({ list }: { list: FindingList | undefined }) {
   );
 }
 
-/** For a page that shows the rest of its content also if this fails. */
+/** Shows the findings, or a warning if they could not be loaded. The rest of the page is shown in both cases. */
 export function LoadedFindings({ loaded: { data, error } }: { loaded: Loaded<FindingList> }) {
   return (
     <>

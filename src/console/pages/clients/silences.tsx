@@ -25,7 +25,7 @@ import "./clients.css";
 const PATH = "/findings/silences";
 const REFRESH_MS = 30_000;
 
-/** Counts the changes that this tab has made, so that the list is loaded again. */
+/** Counts the changes of silences that this browser tab has made. Each increment reloads the list of silences. */
 const changes = signal(0);
 
 function listChoices({ code, group, applications = [] }: Attention): Silence[] {

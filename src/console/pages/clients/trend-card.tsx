@@ -5,15 +5,15 @@ import "./clients.css";
 export interface TrendChart {
   readonly label: string;
   readonly values: readonly (number | null)[];
-  /** The values count events. The present step is then left out, because its count would look like a decline. */
+  /** Whether the values count events. The current 30 s step is then left out, because its incomplete count would look like a decline. */
   readonly isCount?: boolean;
-  /** Without it, the values are whole numbers. */
+  /** Formats a value. By default, values are shown as whole numbers. */
   readonly format?: (value: number) => string;
 }
 
 const WHOLE_STEPS = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
-/** A line needs two points. */
+/** Drops the value of the current, incomplete step, unless fewer than the two points of a line would remain. */
 const dropPresent = <Value,>(values: readonly Value[]) => (values.length > 2 ? values.slice(0, -1) : values);
 
 export function TrendCard({ timesMs, charts }: { timesMs: readonly number[]; charts: readonly TrendChart[] }) {

@@ -29,7 +29,7 @@ import { ConnectorBadges, REFRESH_MS, StateBadge, TYPE_NAMES } from "./connector
 
 const CRUMBS = [{ href: "/connectors", label: "Connectors" }];
 
-/** `action` is the path below the connector's, and `what` names it in the confirmation. */
+/** Sends a POST to /connectors/NAME/ACTION. `what` names the action in the confirmation message, such as "Restart". */
 type Request = (action: string, what: string) => void;
 
 function Actions({ connector: { state, failedTasks }, request }: { connector: ConnectorDetail; request: Request }) {

@@ -20,7 +20,10 @@ export function StateBadge({ state }: { state: ConnectState }) {
   return <StatusBadge look={STATES[state]} />;
 }
 
-/** Connect calls a connector running even if all its tasks have failed. */
+/**
+ * Shows a connector's state and its failed tasks. "Running" is left out if a task has failed, because Connect reports that state even if
+ * all have.
+ */
 export function ConnectorBadges({ connector: { state, failedTasks } }: { connector: ConnectorRow }) {
   return (
     <span class="row">

@@ -19,7 +19,10 @@ const SECTIONS = [
   { href: "/access", label: "Access", icon: "access" },
 ] as const;
 
-/** A member has no permissions on the cluster. Only an administrator has any on users and ACLs. */
+/**
+ * Returns whether a section of the navigation is hidden from this user. A tenant's member has no permissions on the cluster, and only a
+ * tenant's administrator has any on users and ACLs.
+ */
 function isRefused(href: string, { tenant, administers }: Session): boolean {
   return tenant !== null && (href === "/brokers" || href === "/links" || (href === "/access" && administers.length === 0));
 }
@@ -85,7 +88,7 @@ export function Frame() {
     if (shownPath.current === path) return;
     shownPath.current = path;
     scrollTo(0, 0);
-    // A screen reader then reads the new page, and Tab continues in it.
+    // The focus moves to the new page, so that a screen reader reads it, and the Tab key continues in it.
     if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true });
   }, [path]);
   const isBare = path === "/login";

@@ -1,4 +1,4 @@
-/** The URL of every view. src/config/security/console-url.ts knows their first segments. */
+/** The URL of every view. The first path segment of each must also be listed in src/config/security/console-url.ts. */
 import { Route, Router } from "preact-iso/router";
 import { AccessPage } from "../access/access-page.tsx";
 import { BrokersPage } from "../brokers/brokers-page.tsx";

@@ -129,14 +129,14 @@ function ReturnDialog({ group, onClose, onChanged }: { group: string; onClose: (
   );
 }
 
-/** Nothing for a group without a dead-letter topic. */
+/** The card for a share group's dead letters. It renders nothing if the group has no dead-letter topic. */
 export function DeadLettersCard({ group, onChanged }: { group: string; onChanged: () => void }) {
   const path = `${groupUrl(group)}/dead-letters`;
   const [refreshMs, setRefreshMs] = useState<number | undefined>(REFRESH_MS);
   const { data, error, reload } = useApi<DeadLetters>(path, refreshMs === undefined ? {} : { refreshMs });
   const [isOpen, setOpen] = useState(false);
   const isRefused = error instanceof ApiError && error.status === 403;
-  // Each rejection is a line in the audit log.
+  // The card stops refreshing after status 403, because each denied request adds a line to the audit log.
   useEffect(() => {
     if (isRefused) setRefreshMs(undefined);
   }, [isRefused]);

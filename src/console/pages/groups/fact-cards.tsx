@@ -1,4 +1,6 @@
-/** What the brokers have seen of a group in the last hour: errors, subscriptions, commits that went backwards and replaced members. */
+/**
+ * What the brokers have seen of a group in the last hour: errors, subscriptions, offset commits that went backwards, and replaced members.
+ */
 import type { ComponentChildren } from "preact";
 import type { GroupFacts, GroupSubscription } from "../../api/groups/fact-schemas.ts";
 import { ErrorItem, keyOfError } from "../clients/client-parts.tsx";
@@ -12,7 +14,7 @@ const SHOWN_TOPICS = 100;
 
 export const listUnread = ({ subscriptions }: GroupFacts): string[] => subscriptions?.flatMap(({ problem }) => problem ?? []) ?? [];
 
-/** Nothing if the group has no such trouble. */
+/** Shows a group's errors, its subscribed partitions that nobody reads, and automatically created topics. It is empty if there are none. */
 export function GroupProblems({ facts }: { facts: GroupFacts }) {
   const { errors, errorCount } = facts;
   const unread = listUnread(facts);

@@ -38,7 +38,7 @@ import { CopyDialog, DeleteOffsetsDialog, MembersNotice, ResetDialog } from "./o
 
 const CRUMBS = [{ href: "/groups", label: "Groups" }];
 
-/** Past samples are rounded, so a change below this share of the lag is none. */
+/** A change of at most 1/2,000 of the lag is shown as no change, because past lag samples are rounded by that much. */
 const ROUNDED_SHARE = 2_000n;
 
 function describeChange({ trend, lag, isComplete }: GroupDetail): string {

@@ -16,7 +16,7 @@ export const STATE_TONES: Readonly<Record<string, Tone>> = {
   NotReady: "warning",
 };
 
-/** "45 s", "12 min". In whole units, as the commands show it. */
+/** Formats a lag in whole units, as the `weir` commands do: "45 s", "12 min". */
 export function formatLagTime(ms: number | null): string {
   if (ms === null) return UNKNOWN;
   return ms > 0 && ms < 1000 ? "< 1 s" : showElapsed(ms);
@@ -32,7 +32,7 @@ export function StateBadge({ state, isWell }: { state: string; isWell: boolean }
   return <StatusBadge look={[tone === "ok" && !isWell ? "neutral" : tone, state]} />;
 }
 
-/** Nothing if no error is known. */
+/** A badge with the number of errors. It renders nothing if the count is 0 or unknown. */
 export function ErrorsBadge({ count }: { count: number | null | undefined }) {
   return count ? <Badge tone="danger">{formatCount(count, "error")}</Badge> : null;
 }

@@ -1,4 +1,6 @@
-/** Shows why a group lags: an open transaction, or records that were deleted unread. Its findings have the other causes. */
+/**
+ * Shows two causes of a group's lag: an open transaction, and records that were deleted unread. The findings card shows the other causes.
+ */
 import type { Finding } from "../../api/clients/client-schemas.ts";
 import type { GroupDetail, GroupPartition, OpenTransaction } from "../../api/groups/group-schemas.ts";
 import { ApplicationLinks } from "../clients/application-links.tsx";

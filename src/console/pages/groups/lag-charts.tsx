@@ -2,7 +2,7 @@
 import type { LagHistory } from "../../api/stats/stats-schemas.ts";
 import { Await, Card, formatCompact, formatDuration, groupUrl, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
 
-/** The coordinator takes a sample this often. */
+/** The interval at which the group coordinator samples the lag. */
 const STEP_MS = 10_000;
 
 const times = (unitMs: number, counts: readonly number[]): number[] => counts.map((count) => count * unitMs);

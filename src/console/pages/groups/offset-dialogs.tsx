@@ -25,7 +25,7 @@ type Kind = GroupReset["to"]["kind"];
 interface Draft {
   readonly kind: Kind;
   readonly value: string;
-  /** Empty: all topics of the group. */
+  /** The topics to change. An empty list means all topics of the group. */
   readonly topics: readonly { readonly name: string; readonly partitions: string }[];
 }
 
@@ -173,7 +173,10 @@ export function ResetDialog({ detail, onClose, onChanged }: DialogProps) {
   );
 }
 
-/** The group that receives offsets: its field, and the step that commits them and opens its page. */
+/**
+ * The hook for dialogs that commit offsets to a group that the user names. Returns the name, its input field, and `apply`, which commits
+ * the offsets and opens the group's page.
+ */
 function useTarget(label: string, done: string) {
   const [typed, setTyped] = useState("");
   const navigate = useNavigate();

@@ -1,4 +1,7 @@
-/** The two steps of a change of offsets: its fields, and its dry run. The second step makes exactly the change that it shows. */
+/**
+ * The two-step dialog for changing a group's offsets. The first step is a form. The second shows a dry run, and applies exactly the offsets
+ * that it shows.
+ */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { GroupOffsets, GroupResetPlan } from "../../api/groups/change-schemas.ts";
@@ -7,7 +10,10 @@ import { api, Button, type Column, FormDialog, formatCount, formatInteger, group
 type Move = GroupResetPlan["partitions"][number];
 
 const ROWS_OF_A_PAGE = 10;
-/** Keeps a request below 1 MiB, also with three bytes for each character. */
+/**
+ * The maximum JSON characters of the offsets in one request. That stays below the body limit of 1 MiB, even with three bytes for each
+ * character.
+ */
 const CHARACTERS_OF_A_REQUEST = 300_000;
 
 function describeMove({ from, to }: Move): string {
@@ -58,7 +64,10 @@ function Plan({ group, plan: { partitions: moves, outOfRange, warnings, type } }
   );
 }
 
-/** The broker rejects offsets that have changed since the dry run. A repetition does no harm. */
+/**
+ * Commits the offsets of a dry run, in several requests if necessary. The broker rejects a request if the group's offsets have changed
+ * since the dry run. Committing the same plan again does no harm.
+ */
 export async function commitPlan(group: string, { type, partitions }: GroupResetPlan): Promise<void> {
   const requests: GroupOffsets["offsets"][] = [];
   let room = 0;
@@ -86,11 +95,11 @@ export async function commitPlan(group: string, { type, partitions }: GroupReset
 
 interface PreviewDialogProps {
   title: string;
-  /** The one whose offsets change. */
+  /** The group whose offsets change. */
   group: string;
   applyLabel: string;
   canSubmit?: boolean;
-  /** Shown in both steps. */
+  /** A notice that is shown both with the form and with the dry run. */
   notice?: ComponentChildren;
   children: ComponentChildren;
   onPlan: () => Promise<GroupResetPlan>;

@@ -3,13 +3,13 @@ import { PREFIX, toBrowserUrl, withoutPrefix } from "./prefix.ts";
 import { type Query, withQuery } from "./urls.ts";
 
 export class ApiError extends Error {
-  /** 0: no response. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number;
   readonly code: string;
   readonly remedy: string | undefined;
-  /** The input at fault. */
+  /** The request field that caused the error, such as "settings.retention.ms". */
   readonly field: string | undefined;
-  /** All that the broker has answered. */
+  /** The whole JSON body of the error response. */
   readonly body: unknown;
 
   constructor(status: number, problem: { code: string; message: string; remedy?: string | undefined; field?: string | undefined }) {
@@ -23,13 +23,13 @@ export class ApiError extends Error {
 }
 
 export interface ApiOptions {
-  /** `path` is below /registry instead. */
+  /** If true, the request's path is relative to /registry instead of /api/v1. */
   readonly ofRegistry?: boolean;
   readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly query?: Query;
   /** Sent as JSON. */
   readonly body?: unknown;
-  /** Sent as it is. */
+  /** A request body that is sent unchanged, without JSON encoding. */
   readonly rawBody?: BodyInit;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
@@ -54,7 +54,8 @@ async function toError(response: Response): Promise<ApiError> {
 /** `path` is below /api/v1. Status 401 leads to the login page. */
 export async function fetchApi(path: string, options: ApiOptions = {}): Promise<Response> {
   const { ofRegistry, method, query, body, rawBody, headers, signal } = options;
-  // A proxy that removes the prefix may decode a slash in a name. ../../path-prefix.ts undoes this.
+  // Behind a path prefix, %2F and %25 are escaped a second time, because a proxy that removes the prefix may decode a slash in a name.
+  // ../../path-prefix.ts undoes the second escaping.
   const sent = PREFIX === "" ? path : path.replace(/^[^?]*/, (start) => start.replace(/%(2F|25)/g, "%25$1"));
   const marked = sent === path ? {} : { "weir-escaped-twice": "1" };
   const response = await fetch(ofRegistry ? toBrowserUrl(withQuery(`/registry${sent}`, query)) : apiUrl(sent, query), {

@@ -16,7 +16,7 @@ export interface ButtonProps extends Look {
   onClick?: (() => unknown) | undefined;
   type?: "button" | "submit";
   disabled?: boolean | undefined;
-  /** It ignores clicks, but keeps the focus. */
+  /** Whether the button shows a spinner. It then ignores clicks, but keeps the focus. */
   busy?: boolean | undefined;
   pressed?: boolean | undefined;
   expanded?: boolean | undefined;

@@ -8,7 +8,7 @@ interface CardProps {
   title?: ComponentChildren;
   description?: ComponentChildren;
   actions?: ComponentChildren;
-  /** Without padding, for a table. */
+  /** If true, the card's body has no padding, as a table needs. */
   flush?: boolean;
   children?: ComponentChildren;
 }
@@ -52,7 +52,7 @@ export function Badge({ tone = "neutral", dot, children }: { tone?: Tone | undef
   return <span class={`badge tone-${tone}${dot ? " dot" : ""}`}>{children}</span>;
 }
 
-/** A state, as its tone and its label. */
+/** A badge with a dot that shows a state. `look` holds its colour tone and its label. */
 export function StatusBadge({ look: [tone, label] }: { look: readonly [Tone, string] }) {
   return (
     <Badge dot tone={tone}>
@@ -75,7 +75,7 @@ export function Facts({ items }: { items: readonly (readonly [string, ComponentC
   );
 }
 
-/** A bar for a share between 0 and 1. It is decoration, so the figure belongs beside it. */
+/** A bar that shows a share between 0 and 1. It has no text for screen readers, so callers should show the number beside it. */
 export function Meter({ share, tone = "info" }: { share: number; tone?: Tone }) {
   return (
     <span class={`meter tone-${tone}`}>

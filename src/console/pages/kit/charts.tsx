@@ -12,14 +12,14 @@ interface TimeChartProps {
   /** For screen readers. */
   label: string;
   timesMs: readonly number[];
-  /** At most four. */
+  /** The lines of the chart, at most four. */
   series: readonly { readonly label: string; readonly values: Values }[];
-  /** At these times the true values may be higher. */
+  /** For each point in time, whether its values are incomplete, so that the true ones may be higher. Such points are dashed. */
   isPartial?: readonly boolean[];
-  /** Says why. */
+  /** The note below the chart that explains why some values are incomplete. */
   partialNote?: string;
   format: (value: number) => string;
-  /** The distances that the lines of the axis may have. Without them, they are round decimal numbers. */
+  /** The allowed distances between the grid lines of the y axis. By default, they are round decimal numbers. */
   tickSteps?: number[];
   height?: number;
 }
@@ -38,7 +38,7 @@ export function useChartRange() {
   return { range, rangeSwitch: <Segmented label="Time shown" value={range} options={RANGES} onChange={(range) => change({ range })} /> };
 }
 
-/** A canvas cannot use the variables of CSS. */
+/** Resolves the CSS variable `--NAME` to a colour, because a canvas cannot use CSS variables. */
 function readColour(element: HTMLElement, name: string): string {
   element.style.color = `var(--${name})`;
   return getComputedStyle(element).color;
@@ -87,7 +87,7 @@ export function TimeChart(props: TimeChartProps) {
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const [pointed, setPointed] = useState<number>();
-  // A history of a few minutes fills the chart too.
+  // Leading points without data are dropped, so that a history of only a few minutes still fills the chart's width.
   const first = Math.max(
     0,
     timesMs.findIndex((_, index) => series.some(({ values }) => values[index] !== null)),

@@ -1,4 +1,6 @@
-/** Modal dialogs. One is open while it is rendered. The browser keeps the focus inside, and returns it afterwards. */
+/**
+ * Modal dialogs. A dialog is open for as long as it is rendered. The focus stays inside it, and returns to the previous element afterwards.
+ */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Button, type ButtonProps, IconButton } from "./buttons.tsx";
@@ -10,7 +12,10 @@ import { toVisibleText, UserText } from "./user-text.tsx";
 interface DialogProps {
   title: string;
   onClose: () => void;
-  /** While work is under way: Escape and the close button call this, and the dialog stays open. */
+  /**
+   * If set, Escape and the close button call this instead of `onClose`, and the dialog stays open. It is meant for work that is still
+   * running.
+   */
   onKeep?: (() => void) | undefined;
   wide?: boolean | undefined;
   children?: ComponentChildren;
@@ -53,7 +58,9 @@ export function Dialog({ title, onClose, onKeep, wide, children }: DialogProps) 
 
 interface FormDialogProps extends DialogProps {
   submitLabel: string;
-  /** What it throws is shown. Otherwise the dialog closes, unless it answers false. */
+  /**
+   * Called when the form is submitted. If it throws, the dialog shows the error. Otherwise the dialog closes, unless the result is false.
+   */
   onSubmit: () => unknown;
   danger?: boolean | undefined;
   canSubmit?: boolean;
@@ -87,11 +94,11 @@ export function FormDialog({ submitLabel, onSubmit, danger, canSubmit = true, ac
 interface ConfirmDialogProps extends DialogProps {
   confirmLabel: string;
   onConfirm: () => unknown;
-  /** For a loss of data: the user must type this name. */
+  /** A name that the user must type to confirm. It is meant for actions that lose data. */
   typeToConfirm?: string;
 }
 
-/** Before a destructive action. */
+/** A dialog that asks for confirmation before a destructive action. */
 export function ConfirmDialog({ confirmLabel, onConfirm, typeToConfirm, children, ...dialog }: ConfirmDialogProps) {
   const [typed, setTyped] = useState("");
   return (

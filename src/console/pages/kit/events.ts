@@ -1,4 +1,7 @@
-/** The one event stream of a tab. It is open only while a view listens and the tab is visible, so a forgotten tab costs nothing. */
+/**
+ * The single stream of server-sent events that all views of a browser tab share. It is open only while a view listens and the tab is
+ * visible, so a forgotten tab costs the broker nothing.
+ */
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { apiUrl, fetchApi } from "./api.ts";
@@ -18,7 +21,7 @@ function close(): void {
   stream = undefined;
 }
 
-/** Views that come and go together change the stream once. */
+/** Schedules an update of the stream's subscriptions. If several views mount or unmount together, the stream reconnects only once. */
 function updateSoon(delayMs = 0): void {
   clearTimeout(timer);
   timer = window.setTimeout(update, delayMs);
@@ -63,7 +66,10 @@ function update(): void {
 
 document.addEventListener("visibilitychange", update);
 
-/** The JSON of the latest event of that name. `onEvent` sees every one. The event "topics" needs `topics`. */
+/**
+ * Returns the data of the latest server-sent event with this name. `onEvent` is called for every such event. For the event "topics",
+ * `options.topics` must name the topics.
+ */
 export function useServerEvent<T>(
   name: EventName,
   options: { topics?: readonly string[]; onEvent?: (data: T) => void } = {},

@@ -10,7 +10,7 @@ interface FieldProps<Value> {
   onChange: (value: Value) => void;
   hint?: ComponentChildren;
   error?: string | undefined;
-  /** The value is accepted, and probably not meant. */
+  /** A warning about a value that is valid, but probably not what the user meant. */
   warning?: string | undefined;
   /** In a toolbar: the label is only for screen readers. */
   hideLabel?: boolean;
@@ -55,7 +55,7 @@ function textAttributes({ value, placeholder, required, autoFocus, mono }: TextP
 }
 
 interface InputProps extends TextProps {
-  /** A 64-bit integer is text with a `pattern`, because a number field rounds. */
+  /** The input's type. For a 64-bit integer, use "text" with a `pattern`, because a number field would round it. */
   type?: "text" | "password" | "number" | "datetime-local";
   pattern?: string;
   min?: number;
@@ -66,7 +66,7 @@ interface InputProps extends TextProps {
   suggestions?: readonly string[];
 }
 
-/** The `warning` of a field with names of users, groups or topics. */
+/** Returns a field's `warning` if one of these user, group or topic names looks like a mistake. */
 export function warnOfNames(...names: readonly string[]): string | undefined {
   for (const name of names) {
     const doubt = findNameDoubt(name);
@@ -141,7 +141,7 @@ export function Select<Value extends string>(props: FieldProps<Value> & { option
   );
 }
 
-/** A choice of a few, side by side. Its label is only for screen readers. */
+/** Radio buttons for a few options, shown side by side. The group's label is only for screen readers. */
 export function Segmented<Value extends string>(
   props: Pick<FieldProps<Value>, "label" | "value" | "onChange"> & { options: Options<Value> },
 ) {
@@ -172,7 +172,7 @@ export function Checkbox({ label, value, onChange, hint, disabled }: Omit<FieldP
 
 const TYPING_PAUSE_MS = 150;
 
-/** It reports its text when the user pauses. */
+/** A search box that calls `onChange` when the user pauses typing. */
 export function SearchField({ label, value, onChange, placeholder }: Pick<TextProps, "label" | "value" | "onChange" | "placeholder">) {
   const [typed, setTyped] = useState<string>();
   const report = useRef(onChange);

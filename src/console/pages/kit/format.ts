@@ -72,7 +72,7 @@ export function formatZone(epochMs: number): string {
   return minutes === 0 ? "UTC" : (minutes < 0 ? "-" : "+") + new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);
 }
 
-/** For a field that takes a time. */
+/** Returns the hint that names the browser's time zone, for a field in which the user enters a time. */
 export const describeZone = (): string => `Time zone: ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
 
 /** "2031-05-04 13:02:59 +02:00". A time outside of the calendar is shown as its number. */
@@ -81,7 +81,7 @@ export function formatTime(epochMs: Maybe<number | string>, { withMs = false } =
   return local.includes(":") ? `${local} ${formatZone(Number(epochMs))}` : local;
 }
 
-/** Without the zone, for the value of a field and the ticks of an axis. */
+/** Formats a local time without its zone, for the value of an input field and the ticks of an axis. */
 export function formatLocalTime(epochMs: Maybe<number | string>, { withMs = false } = {}): string {
   if (epochMs === null || epochMs === undefined) return UNKNOWN;
   const local = new Date(Number(epochMs) - new Date(Number(epochMs)).getTimezoneOffset() * 60_000);
@@ -99,12 +99,15 @@ export function formatAgo(epochMs: Maybe<number>, nowMs = Date.now()): string {
   return unit === undefined ? "just now" : `${formatInteger(Math.floor((nowMs - epochMs) / unit[1]))} ${unit[0]} ago`;
 }
 
-/** The broker's messages begin in lower case and have no full stop. A setting or a name at the start keeps its case. */
+/**
+ * Turns a broker's message, which begins in lower case and has no full stop, into a sentence. A leading name such as `retention.ms` keeps
+ * its case.
+ */
 export function toSentence(message: string): string {
   return message.replace(/^[a-z](?=[a-z]*[ ,])/, (first) => first.toUpperCase()) + (/[.?!]"?$/.test(message) ? "" : ".");
 }
 
-/** "3, 7 to 9" of ascending numbers. */
+/** Formats ascending numbers as ranges. For example, 3, 7, 8 and 9 become "3, 7 to 9". */
 export function formatRanges(numbers: readonly number[], to = " to "): string {
   const starts = numbers.filter((number, at) => numbers[at - 1] !== number - 1);
   const ends = numbers.filter((number, at) => numbers[at + 1] !== number + 1);

@@ -9,7 +9,7 @@ export interface Loaded<T> {
   /** The last response. It stays while the next one is loaded. */
   readonly data: T | undefined;
   readonly error: Error | undefined;
-  /** Not during a periodic refresh. */
+  /** Whether a load is running. It stays false during a periodic refresh. */
   readonly isLoading: boolean;
   readonly reload: () => void;
 }
@@ -50,7 +50,7 @@ export function useApi<T>(path: string, { query = {}, refreshMs }: { query?: Que
 }
 
 export interface Action {
-  /** Never throws. Answers whether `work` succeeded. */
+  /** Runs `work`, and returns whether it succeeded. It never throws, but stores the failure in `error`. */
   readonly run: (work: () => unknown) => Promise<boolean>;
   readonly isBusy: boolean;
   readonly error: Error | undefined;

@@ -1,15 +1,16 @@
 /**
- * The path below which a proxy serves the console. Pages write paths from the console's root, such as "/topics", and never see the prefix.
- * It is added here to every link, and by the kit to requests and to `useNavigate`. scripts/tidy.ts rejects the ways around them.
+ * The path prefix under which a reverse proxy serves the console. Page code writes paths from the console's root, such as "/topics", and
+ * never sees the prefix. This file adds it to every link, and other files of kit/ add it to requests and to `useNavigate`. scripts/tidy.ts
+ * rejects code that bypasses them.
  */
 import { options } from "preact";
 
 const configured = document.querySelector<HTMLMetaElement>("meta[name=path-prefix]")?.content ?? "";
 
-/** "/weir", or "". The broker's own port serves the console without it too. */
+/** The prefix in use, such as "/weir". It is "" if none is configured, or if the console was opened at the broker's own port without it. */
 export const PREFIX = `${location.pathname}/`.startsWith(`${configured}/`) ? configured : "";
 
-/** What the browser needs for a path of the console. */
+/** Converts a console path such as "/topics" to an absolute URL that includes the path prefix. */
 export const toBrowserUrl = (path: string): string => location.origin + PREFIX + path;
 
 export const withoutPrefix = (pathname: string): string => pathname.slice(PREFIX.length) || "/";

@@ -1,22 +1,23 @@
 /**
- * The user's session, which the frame loads, and what follows from its tenant. The console shows stored names, so a member's have a prefix.
+ * The user's session, which frame/frame.tsx loads, and helpers for members of a tenant. The console shows names as the broker stores them,
+ * so those of a tenant have its prefix, as in "shop.orders".
  */
 import { signal } from "@preact/signals";
 import type { Session } from "../../api/session/session-schemas.ts";
 
-/** Undefined until it is loaded. A view that reads it is rendered again then. */
+/** The user's session, or undefined until it is loaded. Views that read it are rendered again when it arrives. */
 export const session = signal<Session | undefined>(undefined);
 
-/** False until the session is loaded. */
+/** Returns whether the ACLs allow the user this action. It is false until the session is loaded. */
 export const isAllowed = (action: keyof Session["allowed"]): boolean => session.value?.allowed[action] === true;
 
 /** Undefined for a user who is not a member of a tenant. */
 export const getTenant = (): string | undefined => session.value?.tenant ?? undefined;
 
-/** Members see nothing of the cluster itself, such as its brokers. */
+/** Returns whether the user is a member of a tenant. Members see nothing of the cluster itself, such as its brokers. */
 export const isMember = (): boolean => getTenant() !== undefined;
 
-/** A member may leave out the prefix, as its Kafka clients do. */
+/** Adds the tenant's prefix to a typed name that lacks it. A member of a tenant may leave the prefix out, as its Kafka clients do. */
 export function toStoredName(typed: string): string {
   const tenant = getTenant();
   return tenant === undefined || typed === "" || typed.startsWith(`${tenant}.`) ? typed : `${tenant}.${typed}`;

@@ -20,7 +20,7 @@ export function Loading({ label = "Loading" }: { label?: string }) {
 
 const STREAM_LOOKS = { connecting: ["neutral", "Connecting"], live: ["ok", "Live"], lost: ["warning", "Reconnecting"] } as const;
 
-/** Whether the stats of the event stream are current. */
+/** A badge that shows whether the event stream with the live stats is connected. */
 export function LiveBadge() {
   return <StatusBadge look={STREAM_LOOKS[streamState.value]} />;
 }
@@ -57,7 +57,7 @@ export function ErrorText({ error }: { error: Error }) {
   return <UserText text={[error.message, remedy].flatMap((text) => (text ? [toSentence(text)] : [])).join(" ")} />;
 }
 
-/** Nothing without an error. */
+/** Shows an error. It renders nothing if `error` is undefined. */
 export function ErrorNotice({ error }: { error: Error | undefined }) {
   if (error === undefined) return null;
   return (
@@ -90,7 +90,10 @@ export function ErrorState({ error, onRetry }: { error: Error; onRetry?: () => v
   );
 }
 
-/** The content once it is loaded. If a later load fails, the content stays under a warning. */
+/**
+ * Renders a spinner or an error until the data is loaded, and then `children`. If a later load fails, the old content stays below a
+ * warning.
+ */
 export function Await<T>({ loaded, children }: { loaded: Loaded<T>; children: (data: T) => ComponentChildren }) {
   const { data, error, reload } = loaded;
   if (data === undefined) return error === undefined ? <Loading /> : <ErrorState error={error} onRetry={reload} />;

@@ -1,4 +1,7 @@
-/** Access to the browser's localStorage. A browser that blocks it throws, and a choice then lasts until the next reload. */
+/**
+ * Calls `use` with the browser's localStorage. Returns undefined if the browser blocks it. The user's choices then last only until the next
+ * reload.
+ */
 export function tryStorage<T>(use: (storage: Storage) => T): T | undefined {
   try {
     return use(localStorage);

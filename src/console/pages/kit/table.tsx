@@ -1,4 +1,4 @@
-/** Tables. The broker searches, sorts and pages a list, and the URL remembers how. */
+/** Tables. The broker searches, sorts and paginates a list, and the page's URL stores the search text, the order and the page number. */
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
@@ -13,11 +13,11 @@ export interface Column<Row> {
   /** Empty for a column of buttons. */
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** The name by which the list is sorted. */
+  /** The value of the API's `sort` parameter for this column. Without it, the column cannot be sorted. */
   readonly sort?: string;
-  /** Aligned to the right, and sorted downwards first. */
+  /** If true, the column is aligned to the right, and the first click sorts it in descending order. */
   readonly numeric?: boolean;
-  /** Left out on a narrow screen. */
+  /** If true, the column is shown only on wide screens. */
   readonly wide?: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface Paging {
 export interface List extends Sorting, Paging {
   readonly search: string;
   readonly setSearch: (search: string) => void;
-  /** For the API. A list without a default sort has no `sort` and `order` here. */
+  /** The query parameters for the API request. They lack `sort` and `order` if the list has no default sort. */
   readonly query: Query;
 }
 
@@ -79,7 +79,7 @@ function Heading<Row>({ column, sorting }: { column: Column<Row>; sorting: Sorti
 }
 
 interface TableProps<Row> {
-  /** For screen readers. No two tables of a page have the same. */
+  /** The table's name for screen readers. It must be unique within a page. */
   label: string;
   columns: readonly Column<Row>[];
   rows: readonly Row[];
@@ -97,7 +97,7 @@ function useStacking() {
   };
   useLayoutEffect(stackIfTooWide);
   useEffect(() => {
-    // A dialog has no width before it opens.
+    // The table is measured again here, because inside a dialog it has no width until the dialog has opened.
     stackIfTooWide();
     let width = innerWidth;
     const measureAgain = () => {
@@ -141,7 +141,7 @@ export function Table<Row>({ label, columns, rows, rowKey, sorting, empty }: Tab
   );
 }
 
-/** Nothing if all rows fit on one page. */
+/** The buttons for the previous and the next page. It renders nothing if all rows fit on one page. */
 export function Pager({ paging: { skip, limit, setSkip }, total }: { paging: Paging; total: number }) {
   if (skip === 0 && total <= limit) return null;
   const lastSkip = Math.max(0, Math.ceil(total / limit) - 1) * limit;

@@ -1,4 +1,4 @@
-/** The chosen colours. A canvas must be drawn again when they change. */
+/** The colour theme that the user has chosen. Charts on a canvas must be redrawn when it changes. */
 import { signal } from "@preact/signals";
 
 export const theme = signal<"system" | "light" | "dark">("system");

@@ -1,8 +1,17 @@
-/** Shows text that users chose. It cannot reorder its neighbours, hide a character or widen the page. */
+/**
+ * Shows untrusted text, such as names that users chose. Such text cannot reverse the direction of the text around it, hide a character or
+ * widen the page.
+ */
 
-/** Controls, line separators, directional marks, and zero-width spaces. Joiners stay, because scripts and emoji need them. */
+/**
+ * The invisible characters that are replaced by visible signs: controls, line separators, directional marks and zero-width spaces. Joiners
+ * stay, because some writing systems and emoji need them.
+ */
 const HIDDEN = /([\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff])/u;
-/** Beyond this, the signs are plain text, so that binary data does not become thousands of elements. */
+/**
+ * The maximum number of text pieces that are rendered separately. Later signs for invisible characters are plain text, so that binary data
+ * does not become thousands of elements.
+ */
 const MAX_MARKED_PARTS = 400;
 
 function toSign(character: string): string {
@@ -10,7 +19,10 @@ function toSign(character: string): string {
   return code < 0x20 ? String.fromCharCode(0x2400 + code) : `‹U+${code.toString(16).toUpperCase().padStart(4, "0")}›`;
 }
 
-/** For places that take no elements, such as titles and labels. */
+/**
+ * Replaces invisible characters by visible signs, and returns plain text. It is for places that take no HTML elements, such as titles and
+ * labels.
+ */
 export function toVisibleText(text: string): string {
   return text.replace(new RegExp(HIDDEN, "gu"), toSign);
 }
@@ -40,7 +52,7 @@ export function UserText({ text, truncate, multiline, mono }: UserTextProps) {
   );
 }
 
-/** A message of the broker. What it has in backticks is shown as code. */
+/** Shows a broker's message, with its parts in backticks rendered as code. */
 export function QuotingText({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => part && <UserText key={index} text={part} mono={index % 2 === 1} />)}</>;
 }

@@ -1,4 +1,7 @@
-/** The page of one cluster link, with tabs for its topics, groups and problems. The response for a tab also has the link. */
+/**
+ * The page of one cluster link, with tabs for its topics, groups and problems. The API's response for each tab also describes the link
+ * itself.
+ */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type {
@@ -101,7 +104,7 @@ interface ListCardProps<Row> {
   columns: readonly Column<Row>[];
   rowKey: (row: Row) => string;
   filter?: ComponentChildren;
-  /** Why there is no row without a filter. */
+  /** What is shown if the list is empty although there is no search text. */
   children: ComponentChildren;
 }
 

@@ -1,4 +1,7 @@
-/** What the pages and dialogs of cluster links share. The source cluster chooses names, so all of them pass `UserText`. */
+/**
+ * What the pages and dialogs of cluster links share. Names come from the source cluster and are untrusted, so they are always rendered
+ * through `UserText`.
+ */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { LinkedTopicRow, LinkProblem, LinkRow } from "../../api/links/link-schemas.ts";
@@ -30,7 +33,7 @@ export const isCopy = (state: LinkedTopicRow["state"]): boolean => ["copying", "
 
 export const formatSource = ({ name, from }: LinkRow): string => from ?? `${name}.properties`;
 export const formatSeconds = (seconds: number | null): string => formatDuration(seconds === null ? null : seconds * 1000);
-/** Rounded down, so that only a whole is 100%. */
+/** Formats a share as a percentage. It rounds down, so that only a complete copy shows 100%. */
 export const formatShare = (share: number | null): string => (share === null ? UNKNOWN : `${Math.floor(share * 100)}%`);
 export const splitPatterns = (text: string): string[] => text.split(/[\s,]+/).filter((pattern) => pattern !== "");
 
@@ -44,7 +47,7 @@ export function Copied({ share }: { share: number | null }) {
   );
 }
 
-/** A message often begins with the name of a topic, so its first letter keeps its case. */
+/** Shows a link's problem with its remedy. The message is not capitalized, because it often begins with the name of a topic. */
 export function ProblemText({ problem: { message, remedy, topic }, hideTopic }: { problem: LinkProblem; hideTopic?: boolean }) {
   const isNamed = hideTopic || topic === null || message.split(/[\s,:]+/).includes(topic);
   return (
@@ -71,7 +74,7 @@ export function ProblemNotice({ tone, problem, children }: { tone: Tone; problem
   );
 }
 
-/** For a dialog, whose response has all topics at once. */
+/** A table of topics that is paginated in the browser. It is for dialogs, whose response has all topics at once. */
 export function PagedTopics<Row extends { topic: string }>(props: {
   label: string;
   columns: readonly Column<Row>[];

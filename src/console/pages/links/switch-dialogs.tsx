@@ -66,7 +66,7 @@ function Promoted({ result }: { result: SwitchResult }) {
   );
 }
 
-/** An unknown loss is the worst. */
+/** Returns the key by which topics are sorted by their loss in a failover. An unknown loss counts as the largest. */
 const lossOf = ({ outcome, lossSeconds }: SwitchedTopic): number => (outcome === "unchanged" ? -1 : (lossSeconds ?? Number.MAX_VALUE));
 
 function Loss({ result }: { result: SwitchResult }) {

@@ -2,7 +2,10 @@
 import { useState } from "preact/hooks";
 import { api, Button, useAction } from "../kit/kit.ts";
 
-/** `answer` and `error` are those of this `body`, so a changed field needs a new dry run. */
+/**
+ * Returns the button that starts a dry run, and its `answer` or `error`. Those are undefined once `body` changes, so a changed field needs
+ * a new dry run.
+ */
 export function useDryRun<Answer>(path: string, body: object, isComplete: boolean, label = "Dry run") {
   const key = JSON.stringify(body);
   const [last, setLast] = useState<{ key: string; answer?: Answer }>();

@@ -19,12 +19,12 @@ import { findReturnUrl } from "./return-url.ts";
 import { SingleSignOn } from "./single-sign-on.tsx";
 import "./login.css";
 
-/** Loads the next page anew, so that nothing of the former user stays. */
+/** Goes to the page that follows the login. The whole page is reloaded, so that no state of the previous user remains. */
 function goOn(): void {
   location.replace(findReturnUrl(toBrowserUrl("/"), new URLSearchParams(location.search).get("next")));
 }
 
-/** `isSecond`: single sign-on stands above it. */
+/** The form for user and password. `isSecond` is true if the button for single sign-on is shown above it. */
 function LoginForm({ isSecond = false }) {
   const [user, setUser] = useState("");
   const [password, setPassword] = useState("");

@@ -4,7 +4,7 @@ import type { SingleSignOnInfo } from "../../api/session/session-schemas.ts";
 import { api, Button, ErrorNotice, toBrowserUrl, useAction, withQuery } from "../kit/kit.ts";
 import { findReturnUrl } from "./return-url.ts";
 
-/** Where the user wanted to go. It stays in this tab while the provider's pages are shown. */
+/** The sessionStorage key for the page that the user wanted to open. It survives the visit to the identity provider's pages. */
 const NEXT = "weir-next";
 
 const query = new URLSearchParams(location.search);
@@ -12,14 +12,14 @@ const isBackFromProvider = query.has("state") && (query.has("code") || query.has
 
 async function begin({ loginUrl }: SingleSignOnInfo): Promise<void> {
   const next = isBackFromProvider ? sessionStorage.getItem(NEXT) : query.get("next");
-  // The provider returns only to console.url, and the cookie must be set there.
+  // The login must start at `console.url`. The provider redirects back only to that address, so the cookie must be set there.
   if (toBrowserUrl("/login") !== loginUrl) return location.assign(withQuery(loginUrl, { next }));
   sessionStorage.setItem(NEXT, next ?? "/");
   location.assign((await api<{ url: string }>("/session/sso", { method: "POST" })).url);
 }
 
 async function finish(): Promise<void> {
-  // The code is used once, and does not belong into the history.
+  // The authorization code is removed from the URL, because it can be used only once, and should not stay in the browser's history.
   history.replaceState(null, "", toBrowserUrl("/login"));
   await api("/session/sso/finish", { body: { query: query.toString() } });
   location.replace(findReturnUrl(toBrowserUrl("/"), sessionStorage.getItem(NEXT)));

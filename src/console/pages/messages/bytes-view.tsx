@@ -19,14 +19,14 @@ import { nameDecoder } from "./decoder-choices.tsx";
 import { type Decoder, hasFixedSize, type Part, type PartName } from "./pick-decoder.ts";
 import { isJson, type JsonToken, layOutJson, toBytes, toHexDump, toText } from "./record-text.ts";
 
-/** The browser lays out only the blocks in view. */
+/** The approximate number of JSON tokens in one block. Long JSON is split into blocks, so that the browser lays out only those in view. */
 const BLOCK_TOKENS = 600;
 const COLOURED_BLOCKS = 2;
 const DECODED = "Decoded";
 
 interface Format {
   readonly name: string;
-  /** To copy. */
+  /** The text for the copy button. A format without it cannot be copied. */
   readonly text?: string | undefined;
   show(): ComponentChildren;
 }
@@ -62,7 +62,7 @@ function Json({ text }: { text: string }) {
   );
 }
 
-/** The first one fits the decoder. */
+/** Lists the display formats that the user can pick for these bytes. The first is the default, and corresponds to `decoder`. */
 function listFormats(bytes: Bytes, json: string | undefined, decoder: Decoder): readonly Format[] {
   const text = bytes.encoding === "text" ? bytes.data : undefined;
   const decoded: Format[] = json === undefined ? [] : [{ name: DECODED, text: json, show: () => <Json text={json} /> }];

@@ -44,14 +44,15 @@ export function Controls(props: ControlsProps) {
   const isNarrow = useIsNarrow();
   const menus = useRef<HTMLDivElement>(null);
   const isList = view.view !== "record";
-  // Beside an offset, the partition has a visible field and needs no chip. That field cannot show a URL's "0,1" or a missing partition.
+  // In the view "From offset", the partition has a visible field, and needs no chip. It still gets one if that field cannot show the URL's
+  // value, such as "0,1" or a partition that does not exist.
   const isPartitionShown = view.view === "offset" && /^\d+$/.test(view.partition) && Number(view.partition) < partitions;
   const partition = { text: `Partition ${view.partition}`, clear: () => change({ partition: "" }) };
   const filters = isList ? [...(view.partition === "" || isPartitionShown ? [] : [partition]), ...listSearchOptions(view, change)] : [];
   const formats = [...listChosenDecoders(decoders, chooseDecoder), ...listChosenSubjects(subjects, chooseSubjects)];
   const chips = [...filters, ...formats];
   const clearChip = ({ clear }: SetOption) => {
-    // The chip's button disappears, and the focus would be lost with it.
+    // The focus moves to the first menu, because it would be lost when the chip's button disappears.
     menus.current?.querySelector("button")?.focus();
     clear();
   };

@@ -5,7 +5,10 @@ import { isTopicName } from "../../../config/topics/topic-names.ts";
 import type { TopicRecord } from "../../api/records/record-schemas.ts";
 import { toBytes, toText } from "./record-text.ts";
 
-/** `origin` and "topic", "partition" or "offset" make the name of a header. `others` begin the names of more error headers. */
+/**
+ * The frameworks that write dead letters. The names of their origin headers are `origin` followed by "topic", "partition" or "offset".
+ * `others` are the prefixes of their other error headers.
+ */
 const WRITERS = [
   { name: "Kafka Connect", origin: "__connect.errors.", others: [] },
   { name: "Kafka Streams", origin: "__streams.errors.", others: [] },
@@ -25,14 +28,15 @@ export interface Origin {
   readonly offset: string | undefined;
 }
 
-/** As a member's clients call the topic of another tenant. */
+/** Matches the name by which a tenant's clients refer to another tenant's topic, such as `__tenant.shop.orders`. */
 const SHARED_TOPIC = /^__tenant\.([a-z0-9]{1,32}\..+)$/;
 
 export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((prefix) => name.startsWith(prefix));
 
 /**
- * A record that has failed again has these headers several times. The first ones name its original topic. `prefix`: of the letter's
- * tenant, whose applications write short names.
+ * Reads a dead letter's original topic, partition and offset from its headers. A record that has failed repeatedly has these headers
+ * several times, and the first ones name the original. `prefix` is the prefix of the dead letter's tenant, whose applications write topic
+ * names without it.
  */
 export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Origin | undefined {
   for (const { key, value } of headers) {

@@ -25,7 +25,9 @@ export function nameDecoder(decoder: Decoder, decoded?: DecodedPart): string {
   return decoded.type === "INTERNAL" ? "Kafka" : formatSchemaType(decoded.type);
 }
 
-/** Several consoles can share a host, each under its own path. */
+/**
+ * Returns the localStorage key of a decoder choice. It includes the URL, because several consoles can share a host under different paths.
+ */
 const toStorageKey = (topic: string, place: Place): string => `decoder ${place} ${apiUrl(recordsPath(topic))}`;
 
 export const listParts = (records: readonly TopicRecord[], name: PartName) => records.flatMap((record) => tryGetPart(record, name) ?? []);

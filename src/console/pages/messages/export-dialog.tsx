@@ -1,4 +1,7 @@
-/** Exports the selected records as a file. The browser downloads them, so their size has no limit, and it reports a file that breaks off. */
+/**
+ * Exports the selected records as a file. The browser downloads the file itself, so there is no size limit, and the browser reports an
+ * incomplete download.
+ */
 import { useState } from "preact/hooks";
 import { apiUrl, describeZone, FormDialog, formatInteger, formatTime, type Query, Select, TextField, topicUrl } from "../kit/kit.ts";
 
@@ -14,7 +17,7 @@ const HINTS = {
 
 interface ExportProps {
   topic: string;
-  /** As the page reads its records. */
+  /** The API query with which the Messages page reads its records. */
   query: Query;
   onClose: () => void;
 }

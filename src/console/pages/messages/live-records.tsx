@@ -1,4 +1,4 @@
-/** New records as they arrive. The broker skips what a person could not read anyway, and the list keeps only the newest. */
+/** Shows new records as they arrive. If they come too fast for a person to read, the broker skips some. The list keeps only the newest. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
@@ -9,7 +9,10 @@ import { recordsPath } from "./record-urls.ts";
 import { UncommittedNotice } from "./uncommitted-notice.tsx";
 
 const MAX_LISTED = 200;
-/** A search shows few of the records that it reads, so it may fall further behind. */
+/**
+ * The number of offsets that a live search may lag in a partition before the broker skips ahead. It is higher than for a plain list,
+ * because a search shows few of the records that it reads.
+ */
 const MAX_SEARCH_LAG = 100_000;
 
 const STATES = {
@@ -29,7 +32,7 @@ function useIsHidden(): boolean {
   return isHidden;
 }
 
-/** The parent gives this component a new key when the query changes. */
+/** The live list of records. It does not watch `query`, because the parent remounts it with a new `key` when the query changes. */
 export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
   const [seen, setSeen] = useState({ records: [] as readonly TopicRecord[], received: 0, skipped: 0n });
   const [state, setState] = useState<keyof typeof STATES>("connecting");
@@ -73,7 +76,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
     });
     source.onerror = () => {
       if (source.readyState !== EventSource.CLOSED) return keepPause("connecting");
-      // An EventSource does not show why it was rejected.
+      // An EventSource does not show why it was rejected, so the request is repeated with fetch to get the error.
       fetchApi(recordsPath(topic), { query: asked }).then(() => fail(new Error("the broker rejected the stream")), fail);
     };
     return () => source.close();

@@ -29,7 +29,7 @@ function toQuery(state: View): Query {
   const { view, partition, offset, time } = state;
   const search = toSearchQuery(state);
   const common = { partitions: partition, cut: true, decode: true, ...search };
-  // A cursor would hide which partitions a search by key reads.
+  // A search by key ignores the URL's cursor, because only a response without a cursor says which partitions are searched.
   const cursor = search.filterType === "key" ? "" : state.cursor;
   if (view === "live") return common;
   if (view === "offset") return { ...common, cursor, offset };

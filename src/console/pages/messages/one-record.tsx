@@ -1,4 +1,4 @@
-/** The record that a link names, whether it is committed or not. */
+/** Shows the single record that the URL names, even if its transaction is open or aborted. */
 import { useContext } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
 import { Await, api, LinkButton, Notice, useLoad } from "../kit/kit.ts";

@@ -10,7 +10,7 @@ import type { Bytes, DecodedPart, TopicRecord } from "../../api/records/record-s
 import { toBytes } from "./record-text.ts";
 
 export type PartName = "key" | "value";
-/** "schema": what the broker has decoded, or has failed to decode. */
+/** A way to display bytes. "schema" shows the broker's result of decoding them by a schema, or its error. */
 export type Decoder = PlainDecoder | "schema";
 
 export interface Part {
@@ -18,14 +18,14 @@ export interface Part {
   readonly decoded?: DecodedPart | undefined;
 }
 
-/** What holds for all keys or all values of a list. */
+/** The decoder settings that apply to all keys, or to all values, of a list of records. */
 export interface Column {
   readonly choice: DecoderChoice;
-  /** "hex": most are binary of any size. */
+  /** The decoder that fits most of them. It is "hex" if most are binary data without a known format. */
   readonly usual?: Decoder | undefined;
 }
 
-/** The size of a UUID. Nothing longer is a number. */
+/** The longest data that is guessed to be a number or a UUID. A UUID has 16 bytes. */
 const MAX_FIXED_BYTES = 16;
 
 export const hasFixedSize = (decoder: Decoder): boolean => !["schema", "text", "hex", "base64"].includes(decoder);
@@ -42,12 +42,13 @@ export function guessUsualDecoder(parts: readonly Part[]): Decoder | undefined {
   const isUsual = (test: (part: Part) => boolean) => 2 * parts.filter(test).length > parts.length;
   if (isUsual(({ decoded }) => decoded?.json !== undefined)) return "schema";
   const common = parts.every(({ bytes }) => isShort(bytes)) ? tryGuessCommonDecoder(parts.map(({ bytes }) => toBytes(bytes))) : undefined;
-  // Nearly every int64 begins with a zero, as the id of a schema does. Few UUIDs do.
+  // Values of 8 bytes do not count as having a schema, because nearly every int64 begins with a zero byte, as a schema id prefix does. Few
+  // UUIDs do.
   if (common !== "int64" && isUsual(({ bytes, decoded }) => decoded !== undefined && bytes.bytes !== 8)) return "schema";
   return common ?? (isUsual(({ bytes }) => guessBySize(bytes) === "hex") ? "hex" : undefined);
 }
 
-/** Bytes that do not fit the chosen decoder get a guess. */
+/** Returns the decoder for one key, value or header. That is the user's choice if the bytes fit it, and otherwise a guess. */
 export function pickDecoder({ bytes, decoded }: Part, { choice, usual }: Column): Decoder {
   if (choice !== "auto" && (!hasFixedSize(choice) || (isShort(bytes) && tryDecodePlain(toBytes(bytes), choice) !== undefined)))
     return choice;

@@ -1,4 +1,4 @@
-/** Records as rows that open. */
+/** The list of records. A click on a row expands it to show the whole record. */
 import { createContext } from "preact";
 import { useContext, useMemo, useState } from "preact/hooks";
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
@@ -15,12 +15,12 @@ import { ResendDialog } from "./write/resend-dialog.tsx";
 /** Opens the dialog that deletes a key. Undefined: the page does not offer that. */
 export const KeyDeletion = createContext<((key: Uint8Array) => void) | undefined>(undefined);
 
-/** Such as a UUID. */
+/** The size from which a key, such as a UUID, gets a wider column. */
 const LONG_KEY_BYTES = 16;
 
 export function RecordList({ topic, records, isOpen = false }: { topic: string; records: readonly TopicRecord[]; isOpen?: boolean }) {
   const columns = useColumns(records);
-  // The dialog outlives its row, which a live list soon drops.
+  // The record in the dialog "Edit and resend". It is kept here and not in its row, because a live list soon drops the row.
   const [resent, setResent] = useState<TopicRecord>();
   const offsetDigits = records.reduce((most, { offset }) => Math.max(most, offset.length), 0);
   const isInternal = records.some(({ decodedKey }) => decodedKey?.type === "INTERNAL");
@@ -75,7 +75,7 @@ function GuessNote({ records, columns }: { records: readonly TopicRecord[]; colu
 }
 
 function toPreviewText({ bytes, decoded }: Part, decoder: Decoder): string {
-  // Without the names of its fields, the key of a coordinator's record fits its column.
+  // The key of a record in a coordinator's internal topic is shown without its field names, so that it fits its column.
   if (decoder === "schema" && decoded?.type === "INTERNAL" && decoded.json?.startsWith('{"type":') && !decoded.isCut)
     return Object.values(JSON.parse(decoded.json)).join(" ");
   if (decoder === "schema") return toPreview(decoded?.json === undefined ? bytes : { ...bytes, encoding: "text", data: decoded.json });
@@ -120,7 +120,7 @@ interface RecordProps {
 function RecordRow({ isOpenAtFirst, ...props }: RecordProps & { isOpenAtFirst: boolean }) {
   const { record, columns } = props;
   const [isOpen, setOpen] = useState(isOpenAtFirst);
-  // A live list renders four times a second, and most of its rows stay.
+  // The row is memoized, because a live list renders four times a second, and most of its rows do not change.
   return useMemo(
     () => (
       <li>

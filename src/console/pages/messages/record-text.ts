@@ -1,9 +1,9 @@
-/** The ways to show the bytes of a key or a value. Numbers stay the text that they were. */
+/** Formats the bytes of a key or a value as text, hex or JSON. Numbers in JSON keep their original text, so none is rounded. */
 import type { Bytes } from "../../api/records/record-schemas.ts";
 
 const HEX_WIDTH = 16;
 const MAX_INDENT = 20;
-/** The last string of a value that was cut has no closing quote. */
+/** Matches one JSON token. A string's closing quote is optional, because a truncated value may lack it. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 export function toBytes({ encoding, data }: Bytes): Uint8Array {
@@ -16,7 +16,7 @@ export function toText(bytes: Bytes): string {
 
 const toHex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
 
-/** The start, for one line. */
+/** Returns the beginning of the bytes as one line of text or hex. */
 export function toPreview(bytes: Bytes): string {
   const data = bytes.data.slice(0, 200);
   return bytes.encoding === "text" ? data.replace(/\r?\n\s*/g, " ") : toHex(toBytes({ ...bytes, data: data.slice(0, 64) }));
@@ -48,7 +48,10 @@ export interface JsonToken {
   readonly text: string;
 }
 
-/** Only the space between tokens changes. So large numbers, repeated names and their order stay, and a value that was cut works too. */
+/**
+ * Splits JSON into tokens with indentation, and changes only white space. So large numbers, duplicate names and their order are preserved,
+ * and truncated JSON works too.
+ */
 export function layOutJson(json: string): JsonToken[] {
   const texts = json.match(TOKEN) ?? [];
   let depth = 0;

@@ -12,10 +12,10 @@ export function recordPath(topic: string, { partition, offset }: Place): string 
   return `${recordsPath(topic)}/${encodeURIComponent(partition)}/${encodeURIComponent(offset)}`;
 }
 
-/** A page can show a record that is not committed, so it must be able to read that record again. */
+/** The query for reading one record again. The page can list records of open or aborted transactions, so it must be able to read those. */
 export const EVEN_UNCOMMITTED = { isolation: "read_uncommitted" } as const;
 
-/** The bytes of one part, or the whole record as JSON. */
+/** Returns the download URL of a record's key or value. Without `part`, it is that of the whole record as JSON. */
 export function recordFileUrl(topic: string, place: Place, part?: "key" | "value", subjects: Query = {}): string {
   const path = recordPath(topic, place);
   return part === undefined

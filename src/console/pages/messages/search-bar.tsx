@@ -1,7 +1,7 @@
 /** The search of the Messages page: its controls, and how its part of the URL becomes a query of the API. */
 import { Checkbox, type Query, SearchField, Select, type SetOption } from "../kit/kit.ts";
 
-/** `regex` is how older links say `by=regex`. */
+/** The search parameters in the page's URL, with their defaults. Older links use `regex` instead of `by=regex`. */
 export const SEARCH_DEFAULTS = { by: "text", name: "", filter: "", in: "all", regex: "", everywhere: "", uncommitted: "" };
 export type Search = typeof SEARCH_DEFAULTS;
 
@@ -30,7 +30,7 @@ const getKind = ({ by, regex }: Search): string => (regex ? "regex" : by);
 const hasName = (kind: string): boolean => kind === "field" || kind === "header";
 const hasPlace = (kind: string): boolean => kind === "text" || kind === "regex";
 
-/** `filterType` is there exactly if it searches. */
+/** Converts the page's search parameters to the API's query. The result has `filterType` only if there is something to search for. */
 export function toSearchQuery(search: Search): Query {
   const { name, filter, everywhere, uncommitted } = search;
   const kind = getKind(search);

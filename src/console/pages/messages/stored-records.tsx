@@ -13,7 +13,7 @@ interface StoredRecordsProps {
   /** The parent gives this component a new key when the query changes. */
   query: Query;
   onRefresh: () => void;
-  /** Goes to another view. */
+  /** Changes the search parameters or the cursor in the page's URL. */
   onChange: (changes: Partial<Search & { cursor: string }>) => void;
   /** The button that an empty topic offers. */
   firstStep: ComponentChildren;

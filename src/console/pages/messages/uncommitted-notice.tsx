@@ -1,11 +1,14 @@
-/** Says that records are hidden behind open transactions, and names the oldest of these. */
+/** The notice that records are hidden behind open transactions. It names the oldest of those transactions. */
 
 import type { OpenTransaction, OpenTransactionList } from "../../api/groups/group-schemas.ts";
 import type { PartitionRange } from "../../api/records/record-schemas.ts";
 import { Button, Command, formatCount, formatDuration, Notice, UserText, useApi } from "../kit/kit.ts";
 import { countBetween } from "../topics/count-between.ts";
 
-/** The oldest transaction that begins one of `ranges`. Without a response, the notice only lacks the name. */
+/**
+ * Returns the oldest open transaction whose first offset is the start of one of `ranges`. If the request fails, the notice just does not
+ * name it.
+ */
 function useOldestTransaction(topic: string, ranges: readonly PartitionRange[]): OpenTransaction | undefined {
   const { data } = useApi<OpenTransactionList>("/transactions", { query: { topic, limit: 1000 } });
   return data?.items
@@ -16,7 +19,7 @@ function useOldestTransaction(topic: string, ranges: readonly PartitionRange[]):
 interface UncommittedProps {
   topic: string;
   ranges: readonly PartitionRange[];
-  /** Instead of the count. */
+  /** A title that replaces the default one, which counts the hidden records. */
   title?: string;
   onShow?: () => void;
 }

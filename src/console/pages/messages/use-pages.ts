@@ -5,11 +5,14 @@ import { ApiError, api, awaitQuota, type Query } from "../kit/kit.ts";
 import { recordsPath } from "./record-urls.ts";
 
 const PAGE_RECORDS = 50;
-/** Beyond this, the next records replace the listed ones. */
+/** The maximum number of listed records. Once it is reached, the next page replaces the list. */
 export const MAX_LISTED = 500;
-/** A search shows its progress after each request. */
+/** The limits of one search request. They are low, because the page updates the search's progress after each request. */
 const SEARCH_BUDGET = { scanMs: 500, scanBytes: 32 * 1024 * 1024 };
-/** A list needs records of every partition, which may take several reads of the bucket. */
+/**
+ * The limits of one request without a search. It gets more time, because it needs records from every partition, which may take several
+ * reads of the bucket.
+ */
 const LIST_BUDGET = { ...SEARCH_BUDGET, scanMs: 3000 };
 
 const NOTHING = { matches: 0, scannedRecords: 0, scannedBytes: 0, partly: 0, undecoded: 0, unreadable: 0 };

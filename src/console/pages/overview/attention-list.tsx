@@ -8,7 +8,7 @@ import "./overview.css";
 
 const SEVERITIES = { error: ["danger", "Error"], warning: ["warning", "Warning"], info: ["info", "Note"] } as const;
 
-/** More would push the stats off the screen. The most severe come first. */
+/** The number of items that are shown before "Show all". More would push the stats off the screen. The most severe come first. */
 const FIRST_SHOWN = 4;
 
 function listLinks({ code, broker, group, topic }: Attention): (readonly [string, string])[] {
@@ -21,7 +21,7 @@ function listLinks({ code, broker, group, topic }: Attention): (readonly [string
   ];
 }
 
-/** A command at its end can be copied, and gets no full stop. */
+/** Shows a remedy. If it ends with a `weir` command, that is shown with a copy button and without a full stop. */
 function Remedy({ text }: { text: string }) {
   const [, advice, command] = /^(.*\b[Rr]un:) (weir [^\n]*[^.\n])$/.exec(text) ?? [];
   return (
@@ -34,7 +34,10 @@ function Remedy({ text }: { text: string }) {
   );
 }
 
-/** A message has times that change at each refresh. As a key, it would close the item's open dialog. */
+/**
+ * Returns a stable rendering key for each item. The message cannot be the key, because the times in it change at each refresh, which would
+ * close the item's open dialog.
+ */
 function listKeys(items: readonly Attention[]): string[] {
   const counts = new Map<string, number>();
   return items.map(({ code, broker, group, topic, transactionalId }) => {

@@ -1,4 +1,7 @@
-/** Adds the failed connectors to the cluster's health. The page asks for them, so that a slow Connect worker delays no other figure. */
+/**
+ * Adds the failed connectors to the cluster's health. The page requests them separately, so that a slow Connect worker does not delay the
+ * other stats.
+ */
 import type { Attention, ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
 import type { ConnectorList, ConnectorRow } from "../../api/connect/connect-schemas.ts";
 import { formatCount, useApi } from "../kit/kit.ts";

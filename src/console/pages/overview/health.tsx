@@ -23,7 +23,7 @@ function summarize({ health, attention, missing }: ClusterOverview): string {
 export function Health({ cluster }: { cluster: ClusterOverview }) {
   const isLost = streamState.value === "lost";
   if (isMember() && !isLost) {
-    // The cluster's health is not a member's concern, but its own groups, transactions and tables are.
+    // A member of a tenant does not see the cluster's health, but only the problems of its own groups, transactions and tables.
     if (cluster.attention.length === 0) return null;
     return (
       <Card flush title="What needs attention">
@@ -31,7 +31,7 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
       </Card>
     );
   }
-  // An application's warning leaves the cluster healthy, but the headline names it, and must not look green.
+  // A warning about an application leaves the cluster healthy. The headline mentions that warning, so it must not be green.
   const isWarned = cluster.health.status === "healthy" && cluster.attention.some(({ severity }) => severity !== "info");
   const { tone, icon } = LOOKS[isLost ? "lost" : isWarned ? "degraded" : cluster.health.status];
   return (

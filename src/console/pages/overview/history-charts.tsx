@@ -2,7 +2,7 @@
 import type { History } from "../../api/stats/stats-schemas.ts";
 import { Await, Card, formatByteRate, formatDuration, isMember, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
 
-/** The brokers add a point this often. */
+/** The interval at which brokers add a point to their history, and at which the charts are refreshed. */
 const STEP_MS = 10_000;
 
 export function ThroughputChart({ history, ...chart }: { history: History; label: string; height?: number }) {
@@ -16,7 +16,7 @@ export function ThroughputChart({ history, ...chart }: { history: History; label
 export function HistoryCharts() {
   const { range, rangeSwitch } = useChartRange();
   const loaded = useApi<History>("/cluster/history", { query: { range }, refreshMs: STEP_MS });
-  // The latency is that of the whole cluster.
+  // Members of a tenant get no latency chart, because the latency is measured for the whole cluster.
   return (
     <Await loaded={loaded}>
       {(history) => (

@@ -1,7 +1,7 @@
-/** Tells a user who sees nothing why, and what an administrator needs to know to change it. */
+/** Explains to a user without permissions why they see nothing, and shows the command with which an administrator can grant access. */
 import { Card, Command, Empty, Notice, session, UserText } from "../kit/kit.ts";
 
-/** Others would need quotes in a shell. */
+/** Matches the user names that can go into a shell command without quotes. */
 const PLAIN_USER = /^User:(\w[\w.@-]*)$/;
 
 export function NoPermissions() {

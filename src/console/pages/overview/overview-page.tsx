@@ -185,7 +185,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
 }
 
 export function OverviewPage() {
-  // The request explains a rejection, which the stream cannot.
+  // The overview is also requested once, because an event stream cannot report why it was rejected.
   const first = useApi<ClusterOverview>("/cluster");
   const live = useServerEvent<ClusterOverview>("cluster");
   return (

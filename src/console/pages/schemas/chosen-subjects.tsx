@@ -7,7 +7,7 @@ import { api, apiUrl, FormDialog, type SetOption, TextField, topicUrl, tryStorag
 const PARTS = ["value", "key"] as const;
 const TITLES = { key: "Key", value: "Value" } as const;
 type Part = (typeof PARTS)[number];
-/** As the API's query has them. */
+/** The chosen subjects, versions and Protobuf messages, under the names of the API's query parameters. */
 export type Subjects = Readonly<Partial<Record<`${Part}${"Subject" | "Version" | "Message"}`, string>>>;
 
 export const ChosenSubjects = createContext<Subjects>({});
@@ -57,7 +57,7 @@ export function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsP
   const apply = async () => {
     const isUsed = (name: string) => PARTS.some((part) => name.startsWith(part) && draft[`${part}Subject`]);
     const chosen = Object.fromEntries(Object.entries(draft).filter(([name, text]) => text !== "" && isUsed(name)));
-    // The broker rejects a subject or a message that cannot be used.
+    // A test read checks the choice, because the broker rejects a subject or a Protobuf message that cannot be used.
     await api(`${topicUrl(topic)}/records`, { query: { ...chosen, decode: true, from: "end", limit: 1 } });
     onChoose(chosen);
   };

@@ -29,7 +29,7 @@ export function DeleteDialog(props: Deletion & { subject: string; onDone: () => 
       </ConfirmDialog>
     );
   }
-  // A name with hidden characters cannot be typed.
+  // The user confirms by typing the subject, or "delete" if the subject is long or has characters that are hard to type.
   const typed = /^[!-~]{1,80}$/.test(subject) ? subject : "delete";
   return (
     <ConfirmDialog

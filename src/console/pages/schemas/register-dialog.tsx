@@ -103,7 +103,7 @@ function References({ type, value, onChange }: { type: string; value: readonly R
 
 interface RegisterDialogProps {
   subject: string;
-  /** With it, the subject is fixed, and the form begins with this version. */
+  /** The version to start from when registering a new version. If it is set, the subject cannot be changed. */
   from?: SchemaVersion | undefined;
   onRegistered: (subject: string, version: number) => void;
   onClose: () => void;
@@ -119,7 +119,7 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
   const [picker, result] = [useRef<HTMLInputElement>(null), useRef<HTMLDivElement>(null)];
   useEffect(() => result.current?.scrollIntoView({ block: "nearest" }), [last]);
   const change = (changes: Partial<typeof form>) => setForm((old) => ({ ...old, ...changes }));
-  // Problems stay while the user fixes them. A success holds only for the form that was checked.
+  // Compatibility problems stay visible while the user edits the form. Any other result is hidden as soon as the form changes.
   const isShown = last !== undefined && (last.form === form || ("problems" in last.outcome && last.outcome.problems.length > 0));
   const isFilled = form.subject !== "" && form.text.trim() !== "";
 

@@ -5,13 +5,16 @@ export function askRegistry<Answer>(path: string, options: ApiOptions = {}): Pro
   return api<Answer>(path, { ...options, ofRegistry: true });
 }
 
-/** A browser would drop a segment of dots, and so send another request. */
+/**
+ * Encodes a subject as a path segment. It rejects "", "." and "..", because the browser would drop such a segment, and request another
+ * path.
+ */
 export function toSegment(subject: string): string {
   if (/^\.{0,2}$/.test(subject)) throw new Error(`"${subject}" cannot be the name of a subject`);
   return encodeURIComponent(subject.toWellFormed());
 }
 
-/** The same in the API and in the registry. */
+/** Returns a subject's path, which is the same below /api/v1 and below /registry. */
 export const subjectPath = (subject: string): string => `/subjects/${toSegment(subject)}`;
 
 export const isReadOnly = (mode: string): boolean => mode.startsWith("READONLY");

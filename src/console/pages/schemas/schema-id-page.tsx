@@ -1,4 +1,4 @@
-/** Leads from the id in a record to the version that has it. If several subjects do, the user chooses. */
+/** The page that redirects from a schema id to the subject version that has it. If several subjects have the id, the user chooses. */
 import { useEffect } from "preact/hooks";
 import { Await, Card, PageHeader, subjectUrl, useLoad, useNavigate, useQuery } from "../kit/kit.ts";
 import { askRegistry } from "./registry.ts";
@@ -15,7 +15,8 @@ export function SchemaIdPage({ id = "" }: { id?: string }) {
     (signal) => {
       const ask = (likely: string) =>
         askRegistry<Uses>(`/schemas/ids/${encodeURIComponent(id)}/versions`, { query: { subject: likely, deleted: true }, signal });
-      // The id may be of a context that lacks the likely subject.
+      // If the lookup with the suggested subject fails, it is repeated without one. The id may belong to a registry context that lacks that
+      // subject.
       return ask(subject).catch(() => ask(""));
     },
     [subject],

@@ -12,7 +12,7 @@ const CONTEXT_LINES = 4;
 const MAX_COLOURED_LENGTH = 1000;
 const SIGNS = { same: "", removed: "−", added: "+" } as const;
 const KEYWORDS = "syntax|edition|package|import|option|message|enum|oneof|service|rpc|repeated|optional|required|reserved|extend";
-/** The groups have the order of KINDS. */
+/** Matches the tokens to highlight. Its capture groups are in the order of KINDS. */
 const TOKEN = new RegExp(
   String.raw`(//.*)|("(?:[^"\\]|\\.)*"(?=:)|(?<=^\s*)(?:${KEYWORDS})\b)|("(?:[^"\\]|\\.)*")|(-?\b\d[\d.eE+-]*|\b(?:true|false|null)\b)`,
 );

@@ -32,7 +32,7 @@ interface SettingsDialogProps {
   onClose: () => void;
 }
 
-/** Empty: inherited. */
+/** Returns the dropdown's value for a setting, which is "" if the setting is inherited. */
 const toChoice = ({ value, isOwn }: Setting): string => (isOwn ? value : "");
 
 export function SettingsDialog({ subject, onDone, onClose, ...old }: SettingsDialogProps) {
@@ -46,7 +46,7 @@ export function SettingsDialog({ subject, onDone, onClose, ...old }: SettingsDia
     const saveLevel = async () => level !== toChoice(old.level) && (await send("/config", level, { compatibility: level }));
     const saveMode = async () => mode !== toChoice(old.mode) && (await send("/mode", mode, { mode }));
     try {
-      // A read-only mode rejects a change of the level.
+      // The order matters, because the registry rejects a change of the compatibility level while the mode is read-only.
       for (const step of isReadOnly(old.mode.value) ? [saveMode, saveLevel] : [saveLevel, saveMode]) await step();
     } finally {
       onDone();

@@ -181,7 +181,7 @@ function Text({ loaded }: { loaded: Loaded<SchemaVersion> }) {
   return <Await loaded={loaded}>{() => <SchemaLines label="Schema" lines={lines} />}</Await>;
 }
 
-/** From the older version to the newer one, whichever was chosen first. */
+/** Shows the diff of two versions. It always goes from the older to the newer one, whichever the user chose first. */
 function Difference({ subject, versions }: { subject: string; versions: readonly string[] }) {
   const [from, to] = versions.toSorted((left, right) => Number(left) - Number(right));
   const diff = useApi<SchemaDiff>(`${subjectPath(subject)}/diff`, { query: { from, to } });

@@ -31,7 +31,7 @@ interface Other {
   readonly value: string;
 }
 
-/** A unit that is typed goes before the one that is selected. */
+/** Returns whether the user has typed a unit, as in "3 days". That takes priority over the unit in the dropdown. */
 const hasUnit = (amount: string): boolean => /\d\s*\p{L}/u.test(amount);
 const withUnit = (amount: string, unit: string): string => (hasUnit(amount) ? amount : `${amount} ${unit}`);
 
@@ -134,7 +134,7 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
       const settings = collectSettings(policy, amounts, others);
       const body: NewTopic = { name: toStoredName(name.trim()), partitions: partitions === "" ? undefined : Number(partitions), settings };
       reportDone(`Created topic ${body.name}`, await api<CreatedTopic>("/topics", { body }));
-      // The way back leads to the list, and not to this form.
+      // The dialog is closed first, so that the browser's Back button leads to the list of topics and not to this form.
       onClose();
       navigate(topicUrl(body.name));
     });

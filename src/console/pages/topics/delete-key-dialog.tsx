@@ -1,4 +1,4 @@
-/** Searches all partitions for a key, and writes a tombstone to each that has it. The search is paged, like every read. */
+/** The dialog that searches all partitions for a key, and writes a tombstone to each one that has it. */
 import { useEffect, useState } from "preact/hooks";
 import { explainUncompacted, type HeldKey, KeyHolders, pickKeyHeaders } from "../../../client/records/key-holders.ts";
 import { decodePlain, PLAIN_DECODERS, type PlainDecoder } from "../../../client/records/plain-decoders.ts";
@@ -56,7 +56,10 @@ async function findKey(topic: string, text: string, decoder: KeyDecoder, signal:
   return holders;
 }
 
-/** A field of one line would change text with control characters, and a double need not give the same bytes again. */
+/**
+ * Returns the text and format in which a key is shown. Hex is used for text with control characters, which a one-line field would change,
+ * and for a double, which may not encode to the same bytes again.
+ */
 function showKey(bytes: Uint8Array): { decoder: KeyDecoder; text: string } {
   const guess = decodePlain(bytes);
   return guess.decoder === "double" || /\p{Cc}/u.test(guess.text) ? decodePlain(bytes, "hex") : guess;
@@ -70,7 +73,7 @@ function describeHolders(tombstones: readonly HeldKey[]): string {
 
 interface DeleteKeyProps {
   topic: TopicDetail;
-  /** Without it, the user types the key. */
+  /** The key to delete. If it is undefined, the user types one. */
   keyBytes?: Uint8Array | undefined;
   onDone: () => void;
   onClose: () => void;

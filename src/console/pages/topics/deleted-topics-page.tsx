@@ -37,7 +37,7 @@ const REFRESH_MS = 5000;
 
 const pathOf = ({ name, id }: DeletedTopicRow): string => `${PATH}/${encodeURIComponent(name)}/${id}`;
 
-/** What a deletion keeps, and for how long. It is empty while that is not known. */
+/** Returns how long a deleted topic can be undeleted, and why its Iceberg table may not come back. It is empty until that is loaded. */
 export function useUndo(): Partial<Pick<DeletedTopicList, "undeleteMs" | "tableRisk">> {
   return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data ?? {};
 }

@@ -6,7 +6,7 @@ export function EmptyTopicDialog({ name, onDone, onClose }: { name: string; onDo
   const path = `${topicUrl(name)}/empty`;
   const preview = useLoad((signal) => api<EmptiedTopic>(path, { body: { dryRun: true }, signal }), [path]);
   const empty = async () => {
-    // Only a loss that was shown is accepted.
+    // `acceptDataLoss` is set only if the dialog has shown that the topic's Iceberg table loses rows.
     const { deleted, kept } = await api<EmptiedTopic>(path, { body: { acceptDataLoss: preview.data?.tableLoss !== undefined } });
     toast(`Deleted ${formatCount(deleted, "record")} of ${name}`);
     if (kept !== "0") toast(`An open transaction keeps ${formatCount(kept, "record")}`, "danger");

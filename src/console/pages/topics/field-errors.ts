@@ -4,16 +4,22 @@ import { ApiError, toSentence, toVisibleText } from "../kit/kit.ts";
 
 export interface FieldErrors {
   readonly at: (field: string) => string | undefined;
-  /** For `onSubmit` of a dialog. An error about none of `fields` is thrown on, so that the dialog shows it. */
+  /**
+   * Runs `work` in a dialog's `onSubmit`, and returns false after an error about one of `fields`. Other errors are rethrown, so that the
+   * dialog shows them.
+   */
   readonly submit: (fields: readonly string[], work: () => Promise<void>) => Promise<boolean>;
 }
 
-/** For what the page itself rejects. */
+/** Creates the error for a field that the page itself rejects, without asking the API. */
 export function invalidField(field: string, message: string): ApiError {
   return new ApiError(400, { code: "invalid-request", message, field });
 }
 
-/** The open dialog already shows that nothing was changed. */
+/**
+ * Returns the error text to show at a field. A lead-in such as "topic X was not created: " is removed, because the open dialog already
+ * shows that.
+ */
 function describeAtField({ field, message, remedy }: ApiError): string {
   const reason = message.replace(`${field}: `, "").replace(/^[^:]* (was|were) not [^:]*: /, "");
   return [reason, remedy].flatMap((text) => (text ? [toSentence(toVisibleText(text))] : [])).join(" ");

@@ -2,7 +2,7 @@
 import { findUnit, parseAmount, showAmount } from "../../../base/units.ts";
 import { formatInteger, toSentence } from "../kit/format.ts";
 
-/** For a valid value of a setting that decides which records stay: "3 days", "no limit", "compact". */
+/** Formats a valid value of a retention or cleanup setting for people, such as "3 days", "no limit" or "compact". */
 export function showValue(name: string, text: string | null): string {
   const unit = findUnit(name);
   if (unit === undefined || text === null) return text || "nothing";
@@ -11,7 +11,7 @@ export function showValue(name: string, text: string | null): string {
   return "value" in amount ? showAmount(amount.value, unit) : text;
 }
 
-/** Undefined: the setting has no unit. */
+/** Returns the hint that says how a typed duration or size is read. It is undefined if the setting has no unit. */
 export function explainValue(name: string, text: string): string | undefined {
   const unit = findUnit(name);
   if (unit === undefined) return undefined;

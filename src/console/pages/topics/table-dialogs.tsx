@@ -21,7 +21,7 @@ const MODE_OPTIONS = Object.entries(MODES).map(([mode, [label]]) => [mode as Mod
 const setMode = (topic: string, mode: string) =>
   api(`${topicUrl(topic)}/settings`, { method: "PATCH", body: { settings: { "weir.table": mode } } });
 
-/** `mode`: that of a table which exists. */
+/** The dialog that turns a topic's Iceberg table on. `mode` is the mode of the existing table, if there is one. */
 export function TurnOnDialog({ topic, mode: old, onDone, onClose }: Props & { mode: string | undefined }) {
   const [mode, choose] = useState(MODE_OPTIONS.find(([known]) => known === old)?.[0] ?? "append");
   const turnOn = async () => {

@@ -86,7 +86,7 @@ export function ForkDialog({ topic, onClose }: Props) {
   );
 }
 
-/** By offsets, as the table of partitions does. Null: a leader does not respond. */
+/** Counts a topic's records from the start and end offsets of its partitions. Returns null if a leader does not respond. */
 async function countRecords(topic: string, partitions: number, signal: AbortSignal): Promise<bigint | null> {
   let count = 0n;
   for (let skip = 0; skip < partitions; skip += PARTITIONS_OF_A_REQUEST) {
@@ -173,7 +173,7 @@ function DeletedCount({ row: { startOffset, endOffset, gaps }, offset }: { row: 
 export function DeleteRecordsDialog({ topic, row, onClose, onDone }: Props & { row: PartitionRow; onDone: () => void }) {
   const [before, setBefore] = useState("");
   const errors = useFieldErrors();
-  // The table shows offsets with commas. "1,5" is no such offset.
+  // Thousands separators are accepted, because the list of partitions shows offsets with them. Text such as "1,5" is left as it is.
   const offset = /^\d{1,3}([,\s]\d{3})+$/.test(before.trim()) ? before.replace(/[,\s]/g, "") : before.trim();
   const remove = () =>
     errors.submit(["before"], async () => {

@@ -23,7 +23,7 @@ import "./topics.css";
 
 interface TopicFrameProps {
   topic: string;
-  /** For a page that shows the number of partitions. */
+  /** The interval at which the topic is reloaded. A page that shows the number of partitions sets it. */
   refreshMs?: number;
   children: (topic: TopicDetail, reload: () => void) => ComponentChildren;
 }
@@ -81,7 +81,7 @@ export function TopicFrame({ topic, refreshMs, children }: TopicFrameProps) {
   const url = topicUrl(topic);
   const loaded = useApi<TopicDetail>(url, refreshMs === undefined ? {} : { refreshMs });
   const { data, error, reload } = loaded;
-  // The page starts anew, so that it shows no deleted records.
+  // Counts how often the topic was emptied. Each increment remounts the page's content, so that it shows no deleted records.
   const [emptyings, setEmptyings] = useState(0);
   const content = <Await loaded={loaded}>{(detail) => <Fragment key={emptyings}>{children(detail, reload)}</Fragment>}</Await>;
   const hasFailed = data === undefined && error !== undefined;

@@ -54,7 +54,7 @@ const VIEWS = [
   ["all", "All"],
 ] as const;
 
-/** A reading aid beside the exact value. */
+/** Formats a duration or a size in a readable unit, such as "7 d". It is shown beside the exact value. */
 function inHumanUnit(name: string, value: string | null): string | undefined {
   if (value === "-1" && name.startsWith("retention.")) return "no limit";
   if (!/^\d{1,14}$/.test(value ?? "")) return undefined;
@@ -118,16 +118,16 @@ const COLUMNS: readonly Column<TopicSetting>[] = [
   },
 ];
 
-/** A string names the rows that the table loses. */
+/** What a change of a setting deletes: counts of records, or a sentence about the rows that the topic's Iceberg table loses. */
 type Loss = RecordLoss | string;
 
 interface DialogProps {
   /** Whether the topic is internal. */
   isInternal: boolean;
   setting: TopicSetting;
-  /** Null resets the setting. */
+  /** Saves a new value of the setting. Null resets it to the default. */
   save: (value: string | null) => Promise<void>;
-  /** A dry run. Undefined: the change deletes nothing. */
+  /** Finds out in a dry run what the new value would delete. It resolves to undefined if that is nothing. */
   findLoss: (value: string | null) => Promise<Loss | undefined>;
   onClose: () => void;
 }
@@ -187,7 +187,7 @@ function ResetDialog(props: DialogProps) {
   );
 }
 
-/** It begins with the focus on "Close", so a repeated Enter deletes nothing. */
+/** Asks for confirmation of a change that deletes data. It opens with the focus on "Close", so that a repeated Enter deletes nothing. */
 function LossDialog(props: DialogProps & { value: string | null; loss: Loss; onBack: () => void }) {
   const { setting, value, loss, save, onClose } = props;
   if (typeof loss !== "string") return <RecordLossDialog {...props} loss={loss} />;
@@ -236,7 +236,10 @@ function RecordLossDialog(props: DialogProps & { value: string | null; loss: Rec
   );
 }
 
-/** A topic describes Weir's own settings only where they are set. The others are added, so that they can be set here. */
+/**
+ * Loads a topic's settings. The API lists a `weir.` setting only if it is set. The unset ones are added, so that the user can set them
+ * here.
+ */
 async function loadSettings(path: string, signal: AbortSignal): Promise<TopicSetting[]> {
   const [{ items }, kinds] = await Promise.all([api<TopicSettings>(path, { signal }), api<SettingKinds>("/topic-settings", { signal })]);
   const unset = kinds.items.filter((kind) => !items.some(({ name }) => name === kind.name));

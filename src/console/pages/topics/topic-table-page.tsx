@@ -1,4 +1,4 @@
-/** The Iceberg table of a topic: its state, its columns, and the lines that read it. */
+/** The page for a topic's Iceberg table: its state, its columns, and sample code that reads it. */
 import { useState } from "preact/hooks";
 import type { TableRow, TopicTable } from "../../api/tables/table-schemas.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";

@@ -32,10 +32,10 @@ import "./topics.css";
 
 const REFRESH_MS = 5000;
 
-/** Busy topics stand out. */
+/** Formats a size or a rate. Zero is greyed out, so that busy topics stand out. */
 const stat = (value: number, format: (value: number) => string) => <span class={value === 0 ? "muted" : undefined}>{format(value)}</span>;
 
-/** Offsets are counted, and log compaction leaves gaps between them. */
+/** Shows a topic's number of records, which is computed from offsets. A compacted topic gets "≤", because log compaction leaves gaps. */
 function Records({ records, cleanupPolicy }: TopicRow) {
   if (records === null || records === "0") return <span class="muted">{formatInteger(records)}</span>;
   return <span class="nowrap">{`${includesCompact(cleanupPolicy) ? "≤ " : ""}${formatInteger(records)}`}</span>;

@@ -1,11 +1,17 @@
-/** Imports a file piece by piece, and knows for each line whether it is stored. After a failure it can go on with the others. */
+/**
+ * Imports a file of records in several requests, and tracks for each line whether it is stored. After a failure, it can continue with the
+ * remaining lines.
+ */
 import type { Produced, RecordOutcome } from "../../../api/records/produce-schemas.ts";
 import { joinLines, type Piece, readPieces } from "./file-pieces.ts";
 
 export type Warnings = Readonly<NonNullable<Produced["warnings"]>>;
 
 export interface Answer {
-  /** For each record of the body. Undefined with an error: none is stored, or with `mayBeStored` nobody knows. */
+  /**
+   * The outcome of each record in the request. If it is undefined and there is an error, no record is stored, unless `mayBeStored` says
+   * that this is unknown.
+   */
   readonly outcomes?: readonly Partial<RecordOutcome>[] | undefined;
   readonly warnings?: Warnings | undefined;
   readonly error?: Error;
@@ -16,7 +22,7 @@ export type SendPiece = (body: Blob, firstLine: number, isCheck: boolean) => Pro
 
 export interface ImportRun {
   readonly send: SendPiece;
-  /** The request that is under way is still answered. */
+  /** Stops the import before its next request. A request that is already running still completes. */
   readonly signal: AbortSignal;
   readonly onProgress: (step: "checking" | "importing", share: number) => void;
 }
@@ -28,14 +34,14 @@ const listRecordLines = ({ firstLine, lines }: Piece): number[] => lines.flatMap
 export class FileImport {
   /** The number of records in the file. Undefined until all of it is checked. */
   total: number | undefined;
-  /** The check's first warning of each kind. */
+  /** The first warning of each kind from the dry run that checks the file. */
   warnings: Warnings = [];
   stored = 0;
   /** All records before this line are stored. */
   nextLine = 1;
-  /** Stored lines after it. Each partition goes on until its own failure. */
+  /** The lines after `nextLine` that are already stored. They exist because a failure in one partition does not stop the others. */
   readonly storedLater = new Set<number>();
-  /** Lines that may be stored. */
+  /** The lines whose write was not confirmed, so that they may or may not be stored. */
   readonly unknown = new Set<number>();
   readonly #file: Blob;
   readonly #partitions: number;
@@ -46,7 +52,10 @@ export class FileImport {
     this.#file = file;
   }
 
-  /** Nothing is stored before the whole file is checked. False: it was stopped, or has warnings. Rejects with the first failure. */
+  /**
+   * Checks the whole file with dry runs, and then imports it. Returns false if it was stopped, or if the check found warnings. Another call
+   * then continues. Rejects with the first failure.
+   */
   async run({ send, signal, onProgress }: ImportRun): Promise<boolean> {
     if (this.total === undefined) {
       let [total, hasLastPartition] = [0, false];
@@ -66,7 +75,8 @@ export class FileImport {
       }
       if (total === 0) throw new Error("the file has no records");
       this.total = total;
-      // A piece of an export often has only the first partitions.
+      // The warning "keys-split" is dropped if the file also uses the topic's last partition. It then came from a request with only the
+      // first partitions of an export.
       if (hasLastPartition) this.warnings = this.warnings.filter(({ code }) => code !== "keys-split");
       if (this.warnings.length > 0) return false;
     }

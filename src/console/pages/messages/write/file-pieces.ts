@@ -1,22 +1,28 @@
-/** Splits an imported file of JSON lines into request bodies. It holds one piece at a time. The broker parses the lines. */
+/**
+ * Splits an imported file of JSON lines into request bodies, called pieces. Only one piece is in memory at a time. The broker parses the
+ * lines.
+ */
 
 const LINE_FEED = 0x0a;
 const MARK = [0xef, 0xbb, 0xbf];
 const PIECE_BYTES = 1024 * 1024;
 const PIECE_LINES = 5000;
-/** No broker takes a longer body. */
+/** The maximum size of one line. No broker accepts a longer request body. */
 const MAX_LINE_BYTES = 140 * 1024 * 1024;
 
 export interface Piece {
-  /** From 1. */
+  /** The number of the piece's first line in the file, counted from 1. */
   readonly firstLine: number;
-  /** Without their line feeds. One without a record is empty. */
+  /** The lines without their line feeds. A blank line has length 0. */
   readonly lines: readonly Uint8Array<ArrayBuffer>[];
   /** How much of the file has been read, from 0 to 1. */
   readonly share: number;
 }
 
-/** JSON begins with an ASCII character, so a zero beside it shows UTF-16 also without a byte order mark. */
+/**
+ * Detects UTF-16 from the first two bytes of a file. That works without a byte order mark too, because JSON begins with an ASCII character,
+ * which has a zero byte in UTF-16.
+ */
 function findUtf16([first, second]: Uint8Array): string | undefined {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? "utf-16be" : undefined;
@@ -41,7 +47,7 @@ async function* readAsUtf8(file: Blob): AsyncGenerator<readonly [bytes: Uint8Arr
   }
 }
 
-/** As `trimLine` of the broker decides it. */
+/** Returns whether a line has only byte order marks and white space, by the same rule as the broker's `trimLine`. */
 function isBlank(line: Uint8Array): boolean {
   let at = 0;
   while (MARK.every((byte, index) => line[at + index] === byte)) at += MARK.length;

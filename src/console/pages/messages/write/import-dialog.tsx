@@ -1,4 +1,7 @@
-/** Writes the records of a file. If that ends early, it says which lines are stored, and can go on with the others. */
+/**
+ * The dialog that imports the records of a file. If the import ends early, it shows which lines are stored, and can continue with the
+ * others.
+ */
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import type { Produced } from "../../../api/records/produce-schemas.ts";
 import {
@@ -26,7 +29,7 @@ const HEADERS = { "content-type": "application/x-ndjson" };
 function toAnswer(error: ApiError, firstLine: number): Answer {
   const { status, code, message, field, body } = error;
   const outcomes = (body as Partial<Produced>).records;
-  // Without a response of the route itself, the request may have been served.
+  // The records may be stored if there was no response, an internal error, or a proxy's error.
   const mayBeStored = status === 0 || status === 500 || (code === "http-error" && status > 500);
   const reword = (problem: { message: string; remedy: string }) => new ApiError(status, { code, ...problem });
   if (field === "partition")

@@ -32,7 +32,7 @@ import {
 
 const PLAIN_FORMATS = PLAIN_DECODERS.map((name) => [name, name === "text" ? "text or JSON" : nameDecoder(name)] as const);
 
-/** The API's own remedies name its parameters. */
+/** The remedies for write warnings, in the words of this page. The API's own remedies name query parameters. */
 const REMEDIES: Partial<Record<Warnings[number]["code"], string>> = {
   "key-placement": "A search for the key shows its partition.",
   "key-type": "Check the kind of the key.",
@@ -62,7 +62,7 @@ export function PartitionField(props: { value: string; max?: number; onChange: (
 
 interface PartEditorProps {
   name: PartName;
-  /** To which the record goes. */
+  /** The topic to which the record is written. */
   topic: string;
   draft: Draft;
   onChange: (draft: Draft) => void;

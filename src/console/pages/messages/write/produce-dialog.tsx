@@ -1,4 +1,6 @@
-/** Writes one record. The subjects TOPIC-key and TOPIC-value encode it, unless the user chooses otherwise. */
+/**
+ * The dialog that produces one record. The schemas of the subjects TOPIC-key and TOPIC-value encode it, unless the user chooses otherwise.
+ */
 import { useState } from "preact/hooks";
 import type { RecordPage } from "../../../api/records/record-schemas.ts";
 import type { SubjectList } from "../../../api/schemas/subject-schemas.ts";
@@ -20,13 +22,19 @@ interface ProduceDialogProps {
 
 const SAMPLE = { order: "newest", limit: 20, cut: true, decode: true };
 
-/** A number or a UUID, if the list shows the topic's records so. */
+/**
+ * Returns the default format of a new key or value without a schema. It is a number type or UUID if the topic's records are shown as that,
+ * and otherwise text.
+ */
 function findPlainFormat({ choice, usual }: Column): Draft["format"] {
   const shown = choice === "auto" ? usual : choice;
   return shown !== undefined && hasFixedSize(shown) ? shown : "text";
 }
 
-/** The user may type before the subjects and the records are known. */
+/**
+ * Holds the key or value that the user is typing. Only their changes are stored, because the default format depends on subjects and records
+ * that may be loaded later.
+ */
 function useDraft(name: PartName, topic: string, subjects: SubjectList | undefined, column: Column) {
   const [changes, setChanges] = useState<Partial<Draft>>({});
   const subject = `${topic}-${name}`;

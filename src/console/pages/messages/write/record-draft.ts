@@ -1,16 +1,19 @@
-/** A record while the user writes or edits it. A part whose text was not changed is sent as the bytes that it was. */
+/** A record that the user is writing or editing. A key, value or header whose text was not changed is sent with its original bytes. */
 import { encodePlain, type PlainDecoder, tryDecodePlain } from "../../../../client/records/plain-decoders.ts";
 import type { NewRecord } from "../../../api/records/produce-schemas.ts";
 import type { Bytes } from "../../../api/records/record-schemas.ts";
 import { type Decoder, hasFixedSize, type Part, type PartName } from "../pick-decoder.ts";
 import { layOutJson, toBytes } from "../record-text.ts";
 
-/** A longer part is not turned into text. A browser would take seconds for that, and for each key press. */
+/**
+ * The maximum size of a key or value that is shown for editing. With a longer one, the browser would take seconds to show it, and again for
+ * each key press.
+ */
 const MAX_EDITED_BYTES = 1024 * 1024;
 
 export type Format = Decoder | "null";
 
-/** How JSON is encoded. `id` counts instead of `version`. */
+/** The schema that encodes the JSON of a key or value. If `id` is set, it is used instead of `version`. */
 export interface Encoding {
   readonly subject: string;
   readonly version?: string;
@@ -24,7 +27,7 @@ export interface Draft {
   readonly format: Format;
   readonly text: string;
   readonly encoding?: Encoding | undefined;
-  /** Only for a record that is sent again. `text` is its text in this format, if it has one. */
+  /** The original key or value, if an existing record is resent. `text` is how it appears in the current format, if it fits that. */
   readonly original?: { readonly part: Part | undefined; readonly text: string | undefined };
 }
 
@@ -55,11 +58,14 @@ function tryShow(part: Part | undefined, format: Format): string | undefined {
   if (format === "schema" && part.decoded?.json === undefined) return undefined;
   if (part.bytes.bytes > MAX_EDITED_BYTES) return hasFixedSize(format) ? undefined : "";
   if (format === "schema") return indentJson(part.decoded!.json!);
-  // A text field of a browser has only line feeds.
+  // Line ends become line feeds, because a browser's text field does the same.
   return tryDecodePlain(toBytes(part.bytes), format)?.replace(/\r\n?/g, "\n");
 }
 
-/** `part` is whole, and undefined for null. `subject` names the context of its schema. */
+/**
+ * Makes the draft for editing an existing key or value. `part` must not be truncated, and is undefined for null. `subject` selects the
+ * registry context of its schema id.
+ */
 export function openDraft(part: Part | undefined, decoder: Decoder, subject = ""): Draft {
   const { id, type, message } = part?.decoded ?? {};
   const encoding = typeof id === "number" && type !== undefined ? { subject, id, type, message } : undefined;
@@ -71,13 +77,16 @@ export function openDraft(part: Part | undefined, decoder: Decoder, subject = ""
 
 export const isUnchanged = ({ text, original }: Draft): boolean => text === original?.text;
 
-/** For the empty field of a part that is kept without being shown. */
+/** Returns the placeholder for a key or value that is too long to show, and is sent unchanged. */
 export const tryDescribeHidden = (draft: Draft): string | undefined =>
   isUnchanged(draft) && (draft.original?.part?.bytes.bytes ?? 0) > MAX_EDITED_BYTES
     ? "Too long to edit here. It is kept, unless you type a replacement."
     : undefined;
 
-/** Unchanged bytes are shown in the new format if they fit it. Otherwise the text stays, and is read in the new format. */
+/**
+ * Switches a draft to another format. If the user has not edited it, the original bytes are shown in the new format if they fit. Otherwise
+ * the text stays, and is parsed in the new format.
+ */
 export function changeFormat(draft: Draft, format: Format): Draft {
   if (draft.original === undefined) return { ...draft, format };
   const { part } = draft.original;
@@ -99,7 +108,7 @@ function restoreLineEnds(text: string, original: Bytes | undefined): string {
 
 export const isEncodedBySchema = (draft: Draft): boolean => draft.format === "schema" && !isUnchanged(draft);
 
-/** Not for a draft that a schema encodes. Undefined is null. */
+/** Returns a draft's bytes as base64, or undefined for null. It must not be called for a draft that a schema encodes. */
 function toBase64(draft: Draft, field: string, subject: string): string | undefined {
   const original = draft.original?.part?.bytes;
   if (isUnchanged(draft)) return original?.encoding === "text" ? tryDecodePlain(toBytes(original), "base64") : original?.data;
@@ -109,7 +118,7 @@ function toBase64(draft: Draft, field: string, subject: string): string | undefi
   return tryDecodePlain(bytes, "base64");
 }
 
-/** The user's JSON becomes part of the line as it is, so that no number is rounded. */
+/** Returns the key or value as a member of the request's JSON. The user's JSON is inserted as text, so that no number is rounded. */
 function toMember(name: PartName, draft: Draft): string {
   if (!isEncodedBySchema(draft)) {
     const base64 = toBase64(draft, name, `the ${name}`);
@@ -130,7 +139,7 @@ function toQuery(name: PartName, draft: Draft) {
   return { [`${name}Subject`]: subject, [`${name}Version`]: version, [`${name}SchemaId`]: id, [`${name}Message`]: message };
 }
 
-/** One on each line, as name: value. */
+/** Parses record headers from text that has one `name: value` on each line. */
 export function parseHeaders(text: string): HeaderDraft[] {
   const lines = text.split("\n").filter((line) => line.trim() !== "");
   return lines.map((line) => {
@@ -140,7 +149,10 @@ export function parseHeaders(text: string): HeaderDraft[] {
   });
 }
 
-/** The query and the line that produce the record. An empty key is no key, unless it was empty before. */
+/**
+ * Returns the query and the JSON line of the request that produces the record. An empty key is sent as null, unless the original record had
+ * an empty key.
+ */
 export function toRequest(givenKey: Draft, value: Draft, headers: readonly HeaderDraft[]) {
   const key: Draft = givenKey.text === "" && !isUnchanged(givenKey) ? { format: "null", text: "" } : givenKey;
   const list: NewRecord["headers"] = headers.map((header) => {

@@ -46,7 +46,7 @@ interface ResendProps {
   onClose: () => void;
 }
 
-/** Where the record goes unless the user decides otherwise. */
+/** The default topic and partition for the resent record. */
 interface Proposal {
   readonly topic: string;
   readonly partition: string | undefined;
@@ -111,7 +111,8 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
   const isProposed = target === proposal.topic;
   const partition = typedPartition ?? (isProposed && isUnchanged(key) ? (proposal.partition ?? "") : "");
   const topics = useApi<{ items: { name: string }[] }>("/topics", { query: { search: target, limit: 10 } }).data?.items ?? [];
-  // What a schema encodes begins with the id. A reader that also finds the id in a header would take those bytes for data.
+  // The schema id header is dropped for a key or value that is encoded again, because its new bytes begin with the schema id. A consumer
+  // that also found an id in a header would take that prefix for data.
   const outdated = Object.entries({ key, value }).flatMap(([name, draft]) => (isEncodedBySchema(draft) ? [`__${name}_schema_id`] : []));
   const { send, warnings, errorOf } = useSend(["topic", "partition", "key", "value", "headers"]);
   const resend = () =>

@@ -1,4 +1,7 @@
-/** Produces the record of a dialog, and shows an error at its field. A record with warnings is written at the second try. */
+/**
+ * Produces the record of a dialog, and shows an error beside the field that caused it. If the dry run has warnings, the record is written
+ * only when the user submits again.
+ */
 import { useState } from "preact/hooks";
 import type { Produced } from "../../../api/records/produce-schemas.ts";
 import { ApiError, api, formatInteger, toast, toSentence } from "../../kit/kit.ts";
@@ -13,7 +16,7 @@ function toMistake(error: unknown, topic: string): DraftError | undefined {
   return error.code === "unknown-topic-or-partition" ? new DraftError("topic", `there is no topic ${topic}`) : undefined;
 }
 
-/** `send` answers false after a new warning or a mistake in one of `fields`, and throws other failures. */
+/** The returned `send` resolves to false after a new warning, or an error in one of `fields`. It throws other failures. */
 export function useSend(fields: readonly string[]) {
   const [mistake, setMistake] = useState<DraftError>();
   const [warnings, setWarnings] = useState<Warnings>([]);
