@@ -2,6 +2,7 @@
 import { hideSecrets } from "../hide-secrets.ts";
 import { toClientOptions, toFetchOptions } from "../tls-options.ts";
 import { type AskWeb, describeLongAnswer, type SendHttp, WEB_TIMEOUT_MS } from "../web.ts";
+import { FETCH_POOLS } from "./fetch-pools.ts";
 
 export const askWeb: AskWeb = async ({ url, form, headers = {}, ca }) => {
   const answer = await fetch(url, {
@@ -20,7 +21,7 @@ export const askWeb: AskWeb = async ({ url, form, headers = {}, ca }) => {
 export const sendHttp: SendHttp = async ({ url, method, headers, body, tls, timeoutMs, maxAnswerBytes }) => {
   const { serverName: _, ...options } = tls === undefined ? {} : toClientOptions("", tls);
   const anyName = tls?.verify === "chain" ? { checkServerIdentity: () => undefined } : {};
-  const answer = await fetch(url, {
+  const init: BunFetchRequestInit = {
     method,
     headers,
     body: body.length === 0 ? null : body,
@@ -28,7 +29,8 @@ export const sendHttp: SendHttp = async ({ url, method, headers, body, tls, time
     signal: AbortSignal.timeout(timeoutMs),
     ...toFetchOptions(undefined),
     tls: { ...options, ...anyName, rejectUnauthorized: tls?.verify !== "nothing" },
-  }).catch(rethrowWithoutSecrets);
+  };
+  const answer = await FETCH_POOLS.use(url, (session) => fetch(url, { ...init, session })).catch(rethrowWithoutSecrets);
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
   for await (const chunk of answer.body ?? []) {

@@ -12,6 +12,7 @@
  * Copying the body blocks the event loop for about a millisecond per MiB. So a broker sends large requests from the job thread
  * (`bulk-requests.ts`).
  */
+import { FETCH_POOLS } from "../../base/system/fetch-pools.ts";
 import { toFetchOptions } from "../../base/tls-options.ts";
 
 export interface HttpRequest {
@@ -39,7 +40,7 @@ export async function sendRequest(
   { ca, avoidsProxy = false }: SendOptions = {},
 ): Promise<Response> {
   signal?.throwIfAborted();
-  return fetch(url, {
+  const init: BunFetchRequestInit = {
     // Following a redirect would lose the signature, or repeat a create. So the caller gets the redirect, which names the right region or
     // URL.
     redirect: "manual",
@@ -49,7 +50,8 @@ export async function sendRequest(
     headers,
     ...(body === undefined || method === "GET" ? {} : { body: body as string | Uint8Array<ArrayBuffer> }),
     ...(signal === undefined ? {} : { signal }),
-  });
+  };
+  return FETCH_POOLS.use(url, (session) => fetch(url, { ...init, session }));
 }
 
 /** Percent-encodes a part of a URL strictly by RFC 3986, as request signatures require. */
