@@ -276,6 +276,11 @@ Resources:
                 Effect: Allow
                 Action: s3:ListBucket
                 Resource: { Fn::GetAtt: [Bucket, Arn] }
+              # Only `weir doctor` reads these.
+              - Sid: WeirDoctor
+                Effect: Allow
+                Action: ["s3:GetLifecycleConfiguration", "s3:GetBucketVersioning"]
+                Resource: { Fn::GetAtt: [Bucket, Arn] }
               # Every broker needs every bucket, because it may take over any WAL. Only `weir doctor` reads the lifecycle rules.
               - Fn::If:
                   - HasZoneBuckets

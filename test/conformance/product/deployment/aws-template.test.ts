@@ -23,6 +23,15 @@ test("the bucket is never deleted, because a rollback would fail on its objects"
   expect(Resources.Bucket).toMatchObject({ DeletionPolicy: "Retain", UpdateReplacePolicy: "Retain" });
 });
 
+test("the role may read the bucket's rules, as `weir doctor` does", () => {
+  expect(Resources.Role.Properties.Policies[0].PolicyDocument.Statement).toContainEqual({
+    Sid: "WeirDoctor",
+    Effect: "Allow",
+    Action: ["s3:GetLifecycleConfiguration", "s3:GetBucketVersioning"],
+    Resource: { "Fn::GetAtt": ["Bucket", "Arn"] },
+  });
+});
+
 test("a broker gets 60 s before its instance ends, and an outage of S3 replaces no instance", () => {
   const hook = { LifecycleTransition: "autoscaling:EC2_INSTANCE_TERMINATING", HeartbeatTimeout: 60, DefaultResult: "CONTINUE" };
   expect(Resources.GroupA.Properties).toMatchObject({
