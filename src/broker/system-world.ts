@@ -14,6 +14,7 @@ import type { Config, WalConfig } from "../config/config.ts";
 import { deriveMemoryWalBytes, deriveRingOnlyWalBytes } from "../config/limits.ts";
 import { areTablesSdkOnly, isSideSdkOnly } from "../config/sdk-only.ts";
 import type { SettingName } from "../config/settings.ts";
+import { addSideHeaders } from "../config/side-headers.ts";
 import { SYSTEM_FILES } from "../config/sources/config-files.ts";
 import { findSideStore } from "../config/storage-urls.ts";
 import { getWalKind, usesPeers } from "../config/wal-kinds.ts";
@@ -119,7 +120,7 @@ export function makeSystemWorld(
     populateRing: addon.populateRing,
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),
     openSideStore: (store) => {
-      const place = findSideStore(store, config.objectStore);
+      const place = findSideStore(addSideHeaders(config, store), config.objectStore);
       return openSideStore(place, { ...storeParts, storeUsage: findUsage(place), sdkOnly: isSideSdkOnly(config, store) });
     },
     openTableStore: (place) => openTableStore(place, { ...storeParts, sdkOnly: areTablesSdkOnly(config) }),

@@ -6,7 +6,7 @@
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
-import type { Config, WalRemoteConfig } from "../config/config.ts";
+import type { Config, SideBucket, WalRemoteConfig } from "../config/config.ts";
 import { usesZoneBuckets } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { MemoryStorage } from "../machine/memory-storage.ts";
@@ -73,7 +73,7 @@ interface Status {
    * The configured remote replica of the broker's WAL. It is never `express:` or `auto:`, which older releases cannot read. Those are sent
    * in `isExpress` and `auto`. Older releases see `auto:` as `express:`, or as `peer:` if there are no zone buckets.
    */
-  readonly walRemote?: WalRemoteConfig;
+  readonly walRemote?: Exclude<WalRemoteConfig, SideBucket> | Omit<Extract<WalRemoteConfig, SideBucket>, "headerOptions">;
   readonly isExpress?: true;
   readonly auto?: { readonly reason?: string | undefined };
   /** Why the WAL's remote replica stays on a slow or cordoned broker. Missing before version 0.4.0. */
@@ -275,6 +275,10 @@ export class PeerClusterAdmin implements ClusterAdmin {
     const { config, explainSide } = this.#options;
     const { walRemote } = config;
     const reason = explainSide?.()?.reason;
+    if (walRemote?.kind === "bucket") {
+      const { headerOptions: _, ...shared } = walRemote;
+      return { walRemote: shared };
+    }
     if (walRemote?.kind !== "auto") return walRemote === undefined ? {} : usesZoneBuckets(config) ? { isExpress: true } : { walRemote };
     return { auto: { reason }, ...(usesZoneBuckets(config) ? { isExpress: true } : { walRemote: { kind: "peer" } }) };
   }

@@ -50,10 +50,12 @@ export type WalConfig =
 
 /** A bucket of `wal` or of `zone.buckets`. */
 export interface SideBucket {
-  /** The bucket's URL in the syntax of `object.store`, without the option `sdkOnly`. The metadata log records this text. */
+  /** The bucket's URL in the syntax of `object.store`, without the options below. The metadata log records this text. */
   readonly store: string;
   /** The option `sdkOnly`, as it was written. */
   readonly sdkOnly?: boolean;
+  /** The options that add headers to requests, such as `sse`. */
+  readonly headerOptions?: NonNullable<StorePlace["headerOptions"]>;
 }
 
 /** An entry of `zone.buckets`. */

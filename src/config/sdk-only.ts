@@ -7,16 +7,22 @@
 import { addOption, removeOption } from "../base/text/place-options.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import { SDK_ONLY } from "../objectstore/s3/s3-bucket.ts";
+import { HEADER_OPTIONS, renderHeaderOptions } from "../objectstore/s3/s3-header-options.ts";
 import type { Config, SideBucket } from "./config.ts";
 
-/** Splits the option `sdkOnly` off a bucket's URL, so that the metadata log can record the URL without it. `place` is the parsed `url`. */
-export function toSideBucket(url: string, { sdkOnly }: StorePlace): SideBucket {
-  return sdkOnly === undefined ? { store: url } : { store: removeOption(url, SDK_ONLY), sdkOnly };
+/**
+ * Splits `sdkOnly` and the header options (`side-headers.ts`) off a bucket's URL, so that the metadata log can record the URL without them.
+ * `place` is the parsed `url`.
+ */
+export function toSideBucket(url: string, { sdkOnly, headerOptions }: StorePlace): SideBucket {
+  const store = [SDK_ONLY, ...HEADER_OPTIONS].reduce(removeOption, url);
+  return { store, ...(sdkOnly === undefined ? {} : { sdkOnly }), ...(headerOptions === undefined ? {} : { headerOptions }) };
 }
 
 /** The inverse of `toSideBucket`. */
-export function renderSideBucket({ store, sdkOnly }: SideBucket): string {
-  return sdkOnly === undefined ? store : addOption(store, `${SDK_ONLY}=${sdkOnly}`);
+export function renderSideBucket({ store, sdkOnly, headerOptions }: SideBucket): string {
+  const url = renderHeaderOptions(headerOptions).reduce(addOption, store);
+  return sdkOnly === undefined ? url : addOption(url, `${SDK_ONLY}=${sdkOnly}`);
 }
 
 /**

@@ -18,7 +18,7 @@ export const WEIR_SETTINGS = [
     "object.store",
     "string",
     "file:./weir-data/objects",
-    "The cluster's object store: s3://BUCKET/PREFIX?region=R&endpoint=URL&pathStyle=true&checksum=md5, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=NAME, oss://BUCKET/PREFIX?region=R, file:DIR or memory:. Credentials come from the environment or from the machine's identity, never from the URL. With sdkOnly=true in an s3:// URL, every request goes through the AWS SDK, also to the buckets of `wal`, `zone.buckets` and `table.store`.",
+    "The cluster's object store: s3://BUCKET/PREFIX?region=R&endpoint=URL&pathStyle=true&checksum=md5, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=NAME, oss://BUCKET/PREFIX?region=R, file:DIR or memory:. Credentials come from the environment or from the machine's identity, never from the URL. With sdkOnly=true in an s3:// URL, every request goes through the AWS SDK, also to the buckets of `wal`, `zone.buckets` and `table.store`. The options sse, sseKmsKeyId, acl and expectedBucketOwner of an s3:// URL add the headers that a policy may demand.",
     {},
     "high",
   ),

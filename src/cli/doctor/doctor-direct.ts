@@ -7,6 +7,7 @@ import { escapeControls, ignoreTrouble, keepTrouble } from "../../base/trouble.t
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { areTablesSdkOnly, isSideSdkOnly } from "../../config/sdk-only.ts";
+import { addSideHeaders } from "../../config/side-headers.ts";
 import { showPlace } from "../../config/sources/harmless-values.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
@@ -50,7 +51,7 @@ export async function checkDirectRequests(config: BucketsConfig, world: ProbeWor
 function listBuckets(config: BucketsConfig): readonly Bucket[] {
   const { walRemote, zoneBuckets } = config;
   const ofSide = (prefix: string, setting: Bucket["setting"], url: string): Bucket => {
-    return { prefix, setting, url, isSdkOnly: isSideSdkOnly(config, url) };
+    return { prefix, setting, url: addSideHeaders(config, url), isSdkOnly: isSideSdkOnly(config, url) };
   };
   const buckets: Bucket[] = [{ ...ofSide("", "object.store", ""), url: config.get("object.store").trim() }];
   if (walRemote?.kind === "bucket" && walRemote.store !== "") buckets.push(ofSide("WAL bucket ", "wal", walRemote.store));

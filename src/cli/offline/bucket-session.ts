@@ -4,6 +4,7 @@ import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";
 import { mistake } from "../../base/trouble.ts";
 import { isSideSdkOnly } from "../../config/sdk-only.ts";
+import { addSideHeaders } from "../../config/side-headers.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import { loadAddon } from "../../native/load-addon.ts";
 import type { BodyParts, StorePlace } from "../../objectstore/kinds/store-kind.ts";
@@ -40,7 +41,8 @@ export function withBucket<T>(options: StartOptions, body: (session: BucketSessi
     return body({
       cluster: await openAuditedCluster(await open(objectStore, { isReadOnly: true }), world),
       world,
-      openSideStore: (store) => openSideStore(parseObjectStore(store, "wal"), { ...parts, sdkOnly: isSideSdkOnly(config, store) }),
+      openSideStore: (store) =>
+        openSideStore(parseObjectStore(addSideHeaders(config, store), "wal"), { ...parts, sdkOnly: isSideSdkOnly(config, store) }),
     });
   });
 }

@@ -25,7 +25,7 @@ const PLACES = toSet(
 const WEB_ADDRESSES = toSet(
   "console.connect.urls console.oidc.issuer console.url sasl.oauthbearer.jwks.endpoint.url table.catalog.oauth2.uri table.catalog.uri",
 );
-const PLACE_OPTIONS = toSet("account checksum internal pathStyle region sdkOnly size");
+const PLACE_OPTIONS = toSet("account acl checksum expectedBucketOwner internal pathStyle region sdkOnly size sse");
 const PLAIN_TEXT = /^[\w .,:;/=+*[\]-]*$/;
 
 const isFreeText = (type: Setting["type"]): boolean => type === "string" || type === "list" || type === "class";

@@ -44,6 +44,7 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
     checksum,
     hasDirectPath: true,
     sdkOnly: named.sdkOnly,
+    headerOptions: named.headerOptions,
     prices: S3_PRICES,
     permissions: isDirectory
       ? { put: SESSION_PERMISSION, get: SESSION_PERMISSION, list: SESSION_PERMISSION, delete: SESSION_PERMISSION }

@@ -17,9 +17,13 @@ export const S3_URIS: UriKind = {
     if (isDirectoryBucket(bucket)) throw fail("a general purpose bucket, because it lists a table's files in their order");
     const credentials = readCredentials(access, fail);
     const server = chooseServer(access, own.access, credentials !== undefined, fail);
-    const checksum = server.endpoint === readEndpoint(own.access, fail) ? own.checksum : undefined;
+    const isOwnServer = server.endpoint === readEndpoint(own.access, fail);
+    const checksum = isOwnServer ? own.checksum : undefined;
+    // Another bucket does not get these options, because its readers may have no access to that KMS key.
+    const headerOptions = isOwnServer && `${own.uri}/`.startsWith(`s3://${bucket}/`) ? own.headerOptions : undefined;
     const { prefix, folder } = splitFolder(parts);
-    return { place: toS3Place({ bucket, prefix, ...server, checksum }, credentials), folder, login: JSON.stringify([server, credentials]) };
+    const place = toS3Place({ bucket, prefix, ...server, checksum, headerOptions }, credentials);
+    return { place, folder, login: JSON.stringify([server, credentials]) };
   },
   properties:
     /^(?:s3\.(?:access-key-id|secret-access-key|session-token(?:-expires-at-ms)?|endpoint|region|path-style-access)|client\.region)$/,

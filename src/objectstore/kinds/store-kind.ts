@@ -9,6 +9,7 @@ import type { Random } from "../../base/random.ts";
 import type { Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../object-store.ts";
 import type { S3Access } from "../s3/s3-access.ts";
+import type { HeaderOptions } from "../s3/s3-header-options.ts";
 import type { StorePrices } from "../store-usage.ts";
 import type { Vendor } from "./vendors.ts";
 
@@ -66,6 +67,8 @@ export interface StorePlace {
    * chooses.
    */
   readonly sdkOnly?: boolean | undefined;
+  /** The options of the URL that add headers to requests, such as `sse`. */
+  readonly headerOptions?: HeaderOptions | undefined;
   /** The default prices, which the `cost.` settings override. */
   readonly prices: StorePrices;
   /** The vendor's names of the permissions, for remedies. */

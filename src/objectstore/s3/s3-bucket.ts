@@ -1,5 +1,6 @@
 /** Parses `s3://` URLs. This file must not load the AWS SDK. */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
+import { HEADER_OPTIONS, type HeaderOptions, parseHeaderOptions } from "./s3-header-options.ts";
 
 export interface S3Bucket {
   readonly bucket: string;
@@ -11,6 +12,7 @@ export interface S3Bucket {
   readonly checksum?: "crc32c" | "md5" | undefined;
   /** The URL's `sdkOnly` option. If it is true, every request goes through the AWS SDK. */
   readonly sdkOnly?: boolean | undefined;
+  readonly headerOptions?: HeaderOptions | undefined;
 }
 
 /** The URL option that turns off Weir's own S3 client (`direct/`). It affects only one process, and is no part of a bucket's address. */
@@ -20,7 +22,7 @@ export const SDK_ONLY = "sdkOnly";
 export function parseS3Bucket(rest: string, fail: (expected: string) => Error, form: string): S3Bucket {
   if (/^[^/]*:.*@/.test(rest)) throw fail(`${form}, without credentials; they come from the AWS default chain`);
   const place = splitOptions(rest);
-  const option = findUnknownOption(place, ["region", "endpoint", "pathStyle", "checksum", SDK_ONLY]);
+  const option = findUnknownOption(place, ["region", "endpoint", "pathStyle", "checksum", SDK_ONLY, ...HEADER_OPTIONS]);
   if (option !== undefined) throw fail(`${form}; ${/^[\w.-]+$/.test(option) ? option : "this"} is not an option`);
   const slash = place.path.indexOf("/");
   const bucket = slash < 0 ? place.path : place.path.slice(0, slash);
@@ -40,7 +42,9 @@ export function parseS3Bucket(rest: string, fail: (expected: string) => Error, f
   const choice = place.options.get(SDK_ONLY);
   if (choice !== undefined && choice !== "true" && choice !== "false") throw fail(`${form}, with ${SDK_ONLY} true or false`);
   const sdkOnly = choice === undefined ? undefined : choice === "true";
-  return { bucket, prefix, region: place.options.get("region"), endpoint, pathStyle: pathStyle === "true", checksum, sdkOnly };
+  const headerOptions = parseHeaderOptions(place.options, isDirectoryBucket(bucket), (expected) => fail(`${form}, ${expected}`));
+  const region = place.options.get("region");
+  return { bucket, prefix, region, endpoint, pathStyle: pathStyle === "true", checksum, sdkOnly, headerOptions };
 }
 
 export function isCloudflareR2(endpoint: string | undefined): boolean {

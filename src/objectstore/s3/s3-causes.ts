@@ -33,11 +33,13 @@ const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remed
     "store-access-denied",
     "Restore the object from its archive class, and exclude this prefix from lifecycle rules and Intelligent-Tiering's archive tiers.",
   ],
+  [/^AccessControlListNotSupported:/, "store-refused", "Remove the option acl from this bucket's URL. The bucket has ACLs turned off."],
+  [/^InvalidTlsVersion:/, "store-access-denied", "Let the proxy in front of the store use TLS 1.2 or later, as Weir does."],
   [/^KMS\.ThrottlingException:/, "store-unavailable", "Turn on S3 Bucket Keys, or raise the request quota of KMS. Requests are retried."],
   [
     /^KMS\.(?:Disabled|NotFound|KMSInvalidState|InvalidKeyUsage)Exception:/,
     "store-refused",
-    "Check that the bucket's KMS key exists, is symmetric and enabled, and is not pending deletion.",
+    "Check that the bucket's KMS key, or that of sseKmsKeyId, exists, is symmetric and enabled, and is not pending deletion.",
   ],
   // MinIO calls its KMS with an identity of its own, so no permission of the broker helps.
   [

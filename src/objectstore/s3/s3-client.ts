@@ -12,6 +12,7 @@ import type { AnswerFacts } from "../http/store-calls.ts";
 import type { S3Access } from "./s3-access.ts";
 import type { Credentials } from "./s3-credentials.ts";
 import { isSessionRefused } from "./s3-errors.ts";
+import { type HeaderList, type HeaderOptions, listOptionHeaders } from "./s3-header-options.ts";
 import { S3HttpHandler } from "./s3-http.ts";
 import type { S3Sessions } from "./s3-sessions.ts";
 import { recallAuthorities } from "./s3-trust.ts";
@@ -22,10 +23,16 @@ export interface S3Place {
   readonly endpoint: string | undefined;
   readonly pathStyle: boolean;
   readonly access?: S3Access | undefined;
+  readonly headerOptions?: HeaderOptions | undefined;
 }
 
 /** Without a logger, the SDK prints a hint on the console for each response that an abort has interrupted. */
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
+
+interface CommandFacts {
+  readonly commandName?: string;
+  readonly isS3ExpressBucket?: boolean;
+}
 
 interface BuiltRequest {
   readonly protocol: string;
@@ -75,7 +82,7 @@ export interface ClientOptions {
 }
 
 export function makeS3Client(
-  { region, endpoint, pathStyle, access = {} }: S3Place,
+  { region, endpoint, pathStyle, access = {}, headerOptions }: S3Place,
   credentials: (context?: unknown) => Promise<Credentials>,
   { onSent, sessions, isMd5 = false }: ClientOptions = {},
 ): S3Client {
@@ -102,6 +109,7 @@ export function makeS3Client(
       if (config.region === undefined && access.region === undefined) void noteRegion(client, access);
       // With an IP address as the endpoint, the SDK puts two slashes after a directory bucket's name. Every key would begin with one.
       if (endpoint !== undefined) request.path = request.path.replace(/(--xa?-s3\/)\//, "$1");
+      for (const [name, value] of listCommandHeaders(headerOptions, context)) request.headers[name] = value;
       if (request.method === "PUT") request.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
       // The checksum is requested by a header, because with ChecksumMode the SDK would verify it in JavaScript, which is slower than the
       // addon.
@@ -139,6 +147,14 @@ export function makeS3Client(
   return client;
 }
 
+function listCommandHeaders(options: HeaderOptions | undefined, { commandName, isS3ExpressBucket }: CommandFacts): HeaderList {
+  if (commandName === "PutObjectCommand") return listOptionHeaders(options, "put");
+  if (commandName === "CreateSessionCommand") return listOptionHeaders(options, "session");
+  // A directory bucket takes no expected owner with this request.
+  if (commandName === "GetBucketLifecycleConfigurationCommand" && isS3ExpressBucket === true) return [];
+  return listOptionHeaders(options, "other");
+}
+
 /** Saves the client's region in `access`, so that later clients need not look it up. The client must have built a request already. */
 async function noteRegion(client: S3Client, access: S3Access): Promise<void> {
   const region = await client.config.region().catch(() => undefined);
@@ -150,6 +166,9 @@ async function noteRegion(client: S3Client, access: S3Access): Promise<void> {
  */
 function useSessions(sessions: S3Sessions): S3ClientConfig {
   return {
+    // With a session, the SDK signs for the service of the client's first request. It expects that to be CreateSession, which another
+    // client sends here.
+    ...{ signingName: "s3express" },
     disableS3ExpressSessionAuth: async () => (await sessions.provide()) === undefined,
     s3ExpressIdentityProvider: { getS3ExpressIdentity: async (ordinary) => (await sessions.provide()) ?? ordinary },
   };

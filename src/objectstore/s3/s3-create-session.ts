@@ -5,6 +5,7 @@ import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import type { RenewedCredentials } from "../http/renewed-credentials.ts";
 import { endingWith } from "../http/store-calls.ts";
 import { makeS3Client, type S3Place } from "./s3-client.ts";
+import { adviseOnConditions } from "./s3-conditions.ts";
 import type { Credentials } from "./s3-credentials.ts";
 import { areCredentialsRefused, classifyS3Error, isUnknownRequest } from "./s3-errors.ts";
 import type { Session } from "./s3-sessions.ts";
@@ -48,7 +49,7 @@ export async function createSession({ place, description, credentials, clock }: 
     if (place.endpoint !== undefined && isUnknownRequest(error)) return undefined;
     if (areCredentialsRefused(error)) credentials.noteRefused(generation);
     const context = { store: description, operation: "CreateSession", key: "", region: place.region };
-    throw classifyS3Error({
+    const trouble = classifyS3Error({
       ...context,
       error,
       credentialsWorked: credentials.hasWorked,
@@ -56,6 +57,7 @@ export async function createSession({ place, description, credentials, clock }: 
       timedOut: timeout.expired,
       aborted: false,
     });
+    throw adviseOnConditions(trouble, context.operation, place);
   } finally {
     timeout.dispose();
     client.destroy();

@@ -34,6 +34,7 @@ import { type DirectRead, S3Direct, type S3DirectOptions } from "./direct/s3-dir
 import { isDirectoryBucket } from "./s3-bucket.ts";
 import { S3Checksums } from "./s3-checksums.ts";
 import { askChain, type ClientOptions, makeS3Client, type S3Place } from "./s3-client.ts";
+import { adviseOnConditions } from "./s3-conditions.ts";
 import { createSession } from "./s3-create-session.ts";
 import type { Credentials } from "./s3-credentials.ts";
 import {
@@ -112,7 +113,7 @@ export class S3Store extends ServerStore<S3Call> {
     const clientOptions: ClientOptions = { sessions: this.#sessions, onSent, isMd5 };
     const access = options.access ?? {};
     this.#client = makeS3Client({ ...options, access }, this.#credentials.provide, clientOptions);
-    const place = { client: this.#client, bucket: options.bucket, keyPrefix, ca: access.authorities };
+    const place = { client: this.#client, bucket: options.bucket, keyPrefix, ca: access.authorities, headerOptions: options.headerOptions };
     const parts = { ...clientOptions, credentials: this.#credentials, clock: options.clock, wantsSpare: () => this.warmth.isHeld };
     const { isDirect = false, onDeclined } = options;
     this.#direct = isDirect ? new S3Direct({ ...place, ...parts, bulk, getProgress, onDeclined }) : undefined;
@@ -306,7 +307,9 @@ export class S3Store extends ServerStore<S3Call> {
       if (areCredentialsRefused(failure.error)) credentials.noteRefused(generation);
       const { region } = this.#options;
       const trouble = classifyS3Error({ ...failure, region, isMd5: this.#checksums.isMd5, credentialsWorked: credentials.hasWorked });
-      return call?.isDirect === true ? adviseOnDirectFailure(trouble) : trouble;
+      // A Trouble from elsewhere, such as that of a denied session, has its remedy already.
+      if (trouble === failure.error && call?.isDirect !== true) return trouble;
+      return call?.isDirect === true ? adviseOnDirectFailure(trouble) : adviseOnConditions(trouble, operation, this.#options);
     });
     credentials.noteAccepted();
     return answer;

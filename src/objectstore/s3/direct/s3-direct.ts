@@ -24,6 +24,7 @@ import { describeError } from "../../troubles.ts";
 import type { ClientOptions } from "../s3-client.ts";
 import type { Credentials } from "../s3-credentials.ts";
 import { toServiceError } from "../s3-errors.ts";
+import { type HeaderList, type HeaderOptions, listOptionHeaders } from "../s3-header-options.ts";
 import type { HttpAnswer } from "./answer-parser.ts";
 import { CONNECTIONS_JOB, ConnectionPool } from "./connection-pool.ts";
 import type { HttpRequest } from "./http-connection.ts";
@@ -39,6 +40,7 @@ export interface S3DirectOptions extends ClientOptions {
   readonly keyPrefix: string;
   /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca: string | undefined;
+  readonly headerOptions?: HeaderOptions | undefined;
   readonly clock: Clock;
   /** Returns whether a spare connection should be kept open in addition to those in use. */
   readonly wantsSpare: () => boolean;
@@ -87,6 +89,7 @@ const HEADER_VALUE = /^[!-~]*$/;
 
 export class S3Direct {
   readonly #options: S3DirectOptions;
+  readonly #headers: Readonly<Record<"put" | "get", HeaderList>>;
   #route: Route | undefined;
   #declinesUntilMs = Number.NEGATIVE_INFINITY;
   #checkedCredentials: Credentials | undefined;
@@ -94,6 +97,7 @@ export class S3Direct {
 
   constructor(options: S3DirectOptions) {
     this.#options = options;
+    this.#headers = { put: listOptionHeaders(options.headerOptions, "put"), get: listOptionHeaders(options.headerOptions, "other") };
   }
 
   /**
@@ -135,6 +139,7 @@ export class S3Direct {
       isCreate: isCreate && request.replaces !== true,
       range,
       wantsChecksum,
+      more: isCreate ? this.#headers.put : this.#headers.get,
     };
     const signed = route.signer.sign(unsigned, credentials, session !== undefined, wallMs);
     const content = isCreate ? `content-type: application/octet-stream\r\ncontent-length: ${body.length}\r\n` : "";

@@ -4,6 +4,7 @@
  */
 import { createHmac } from "node:crypto";
 import type { Credentials } from "../s3-credentials.ts";
+import type { HeaderList } from "../s3-header-options.ts";
 
 export interface SigningScope {
   readonly region: string;
@@ -26,10 +27,13 @@ export interface UnsignedRequest {
   readonly range?: string | undefined;
   /** Whether to ask the server for the object's checksum in the response. */
   readonly wantsChecksum?: boolean;
+  /** The headers of the URL's options, in the order of their names. */
+  readonly more?: HeaderList;
 }
 
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const PAYLOAD = "UNSIGNED-PAYLOAD";
+const NO_HEADERS: HeaderList = [];
 const BLOCK_BYTES = 64;
 const DIGEST_BYTES = 32;
 
@@ -49,7 +53,7 @@ export class S3Signer {
    * CreateSession.
    */
   sign(request: UnsignedRequest, credentials: Credentials, isSession: boolean, wallMs: number): string {
-    const { method, host, path, checksum, md5, isCreate, range, wantsChecksum } = request;
+    const { method, host, path, checksum, md5, isCreate, range, wantsChecksum, more = NO_HEADERS } = request;
     const time = this.#formatTime(wallMs);
     const key = this.#getKey(time, credentials.secretAccessKey);
     let [names, canonical, lines] = ["host", `host:${host}\n`, `host: ${host}\r\n`];
@@ -60,14 +64,20 @@ export class S3Signer {
       canonical += `${name}:${value}\n`;
       lines += `${name}: ${value}\r\n`;
     };
+    const addMore = (after: string, before: string): void => {
+      for (const [name, value] of more) if (name > after && name < before) add(name, value);
+    };
     // The headers are added in the order of their names, as the signature requires.
     if (isCreate === true) add("if-none-match", "*");
     if (range !== undefined) add("range", range);
+    addMore("", "x-amz-checksum");
     if (checksum !== undefined) add("x-amz-checksum-crc32c", checksum);
     if (wantsChecksum === true) add("x-amz-checksum-mode", "ENABLED");
     add("x-amz-content-sha256", PAYLOAD);
     add("x-amz-date", time);
+    addMore("x-amz-date", "x-amz-s3session-token");
     if (credentials.sessionToken) add(isSession ? "x-amz-s3session-token" : "x-amz-security-token", credentials.sessionToken);
+    addMore("x-amz-security-token", "y");
     const signature = key.sign(time, `${method}\n${path}\n\n${canonical}\n${names}\n${PAYLOAD}`);
     return `${lines}authorization: ${ALGORITHM} Credential=${credentials.accessKeyId}/${key.scope}, SignedHeaders=${names}, Signature=${signature}\r\n`;
   }

@@ -4,12 +4,14 @@ import { findAddress } from "../../../../../src/objectstore/s3/direct/s3-address
 import { S3Signer, type UnsignedRequest } from "../../../../../src/objectstore/s3/direct/s3-signer.ts";
 import { makeS3Client } from "../../../../../src/objectstore/s3/s3-client.ts";
 import type { Credentials } from "../../../../../src/objectstore/s3/s3-credentials.ts";
+import { listOptionHeaders } from "../../../../../src/objectstore/s3/s3-header-options.ts";
 import { S3Sessions } from "../../../../../src/objectstore/s3/s3-sessions.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const AWS = { region: "eu-central-1", endpoint: undefined, pathStyle: false };
 const KEYS = { accessKeyId: "a", secretAccessKey: "b" };
 const PLACE = { host: "store.test:9000", path: "/bucket/a%3Db/wal/0001.x" };
+const MORE = listOptionHeaders({ sse: "aws:kms", sseKmsKeyId: "key/1", acl: "private", expectedBucketOwner: "111122223333" }, "put");
 
 const REQUESTS: readonly [UnsignedRequest, Record<string, string>][] = [
   [
@@ -18,6 +20,10 @@ const REQUESTS: readonly [UnsignedRequest, Record<string, string>][] = [
   ],
   [{ ...PLACE, method: "GET", range: "bytes=3-9" }, { range: "bytes=3-9" }],
   [{ ...PLACE, method: "GET", wantsChecksum: true }, { "x-amz-checksum-mode": "ENABLED" }],
+  [
+    { ...PLACE, method: "PUT", checksum: "4waSgw==", more: MORE },
+    { "x-amz-checksum-crc32c": "4waSgw==", ...Object.fromEntries(MORE) },
+  ],
 ];
 
 test.each(["s3", "s3express"])("signs for %s as the SDK does, across midnight and with other credentials", async (service) => {
@@ -51,8 +57,7 @@ test("the address is that of the SDK, for a directory bucket its zone's endpoint
   expect(await find("bucket")).toEqual(expected("bucket.s3.eu-central-1.amazonaws.com", "s3"));
   const sessions = new S3Sessions(async () => ({ credentials: { ...KEYS, sessionToken: "s" }, lifetimeMs: 300_000 }), new ManualClock());
   expect((await find("b--euc1-az1--x-s3")).service).toBe("s3express");
-  // With a session, the SDK signs for the service "s3".
   expect(await find("b--euc1-az1--x-s3", sessions)).toEqual(
-    expected("b--euc1-az1--x-s3.s3express-euc1-az1.eu-central-1.amazonaws.com", "s3"),
+    expected("b--euc1-az1--x-s3.s3express-euc1-az1.eu-central-1.amazonaws.com", "s3express"),
   );
 });
