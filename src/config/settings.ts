@@ -68,7 +68,9 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "fetch.max.bytes": used("Maximum bytes in one Fetch response. The first batch may be larger."),
   "max.incremental.fetch.session.cache.slots": used("Maximum number of incremental fetch sessions."),
   "max.request.partition.size.limit": used("Maximum partitions in one DescribeTopicPartitions response."),
-  "producer.id.expiration.ms": used("How long an idle producer's sequence state is kept."),
+  "producer.id.expiration.ms": used(
+    "How long an idle producer's sequence state is kept. A broker with too many producers keeps it for 10 minutes or more.",
+  ),
   "transaction.partition.verification.enable": used(
     "Whether a producer's first batch of a transaction in a partition is verified with the coordinator; Produce 12 and above always verifies.",
   ),

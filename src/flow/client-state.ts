@@ -188,6 +188,11 @@ export class ClientState {
       metrics.observedSeries(name, help, ["kind"], () =>
         this.#measure().flatMap(({ kind, [field]: value }) => (value === undefined ? [] : [{ labels: { kind }, value }])),
       );
+    metrics.observedGauge(
+      "weir_producer_entries",
+      "Producers that the open partitions remember. A producer counts once in each.",
+      () => this.budgets.producers.items,
+    );
     declare("weir_client_state_items", "What clients make this broker keep, such as producer entries, groups and connections.", "items");
     declare("weir_client_state_bytes", "The estimated memory of that state.", "bytes");
     declare("weir_client_state_limit_items", "The limit of a kind of state that is limited by its number.", "limitItems");

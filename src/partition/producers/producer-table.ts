@@ -14,8 +14,8 @@
  *    66     2  the application that has created the entry
  *    68     2  the `minute` of the last use
  *    70     1  number of batches
- *    71     1  1 if the older batches are in `#irregular`
- *    72  4x12  the older batches, newest first: first sequence (4), and the distances to the next batch's last offset (4) and timestamp (4)
+ *    71     1  the slot of the newest older batch, or IRREGULAR if the older batches are in `#irregular`
+ *    72  4x12  a ring of older batches: first sequence (4), and the distances to the next batch's last offset (4) and timestamp (4)
  *
  * An older batch ends at the sequence before that of the next batch. If that is not so, or if a distance needs more than 32 bits, the
  * producer's older batches are objects. An example is a producer whose timestamps jump by a month.
@@ -47,14 +47,17 @@ const EPOCH = 64;
 const OWNER = 66;
 const MINUTE = 68;
 const COUNT = 70;
-const IS_IRREGULAR = 71;
+const SLOT = 71;
 const OLDER = 72;
 const OLDER_BYTES = 12;
-const ROW_BYTES = OLDER + (DUPLICATE_WINDOW - 1) * OLDER_BYTES;
+const SLOT_COUNT = DUPLICATE_WINDOW - 1;
+const IRREGULAR = 255;
+const ROW_BYTES = OLDER + SLOT_COUNT * OLDER_BYTES;
 const PAGE_SHIFT = 7;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 /** A table of up to this many rows has no index. Most partitions have few producers. */
-const SCANNED_ROWS = 8;
+const SCANNED_ROWS = 2;
+const PER_WORD = 2 ** -32;
 const SEQUENCE_MASK = 0x7fffffff;
 
 export interface RememberedBatch {
@@ -77,7 +80,7 @@ const startOf = (row: number): number => (row & (PAGE_ROWS - 1)) * ROW_BYTES;
 const toBytes = (page: DataView): Uint8Array => new Uint8Array(page.buffer);
 
 function hash(producerId: number, buckets: Int32Array): number {
-  return Math.imul(producerId ^ (producerId / 2 ** 32), 0x9e3779b1) >>> (Math.clz32(buckets.length) + 1);
+  return Math.imul(producerId ^ (producerId * PER_WORD), 0x9e3779b1) >>> (Math.clz32(buckets.length) + 1);
 }
 
 export class ProducerTable {
@@ -125,7 +128,10 @@ export class ProducerTable {
 
   /** Returns the producer's row, or NO_ROW. */
   find(producerId: number): number {
-    if (producerId === this.#foundId) return this.#foundRow;
+    return producerId === this.#foundId ? this.#foundRow : this.#search(producerId);
+  }
+
+  #search(producerId: number): number {
     const buckets = this.#buckets;
     let row = buckets === undefined ? this.#size - 1 : buckets[hash(producerId, buckets)]!;
     while (row !== NO_ROW && this.getProducerId(row) !== producerId)
@@ -292,18 +298,15 @@ export class ProducerTable {
   }
 
   #isIrregular(row: number): boolean {
-    return this.#page(row).getUint8(startOf(row) + IS_IRREGULAR) !== 0;
+    return this.#page(row).getUint8(startOf(row) + SLOT) === IRREGULAR;
   }
 
   /** Returns false only if no batch of the row begins at that sequence. Unlike `listBatches`, it allocates nothing. */
   mayHaveBatch(row: number, firstSequence: number): boolean {
     const page = this.#page(row);
     const at = startOf(row);
-    const count = page.getUint8(at + COUNT);
-    if (count === 0) return false;
-    if (page.getInt32(at + FIRST_SEQUENCE, true) === firstSequence || page.getUint8(at + IS_IRREGULAR) !== 0) return true;
-    for (let index = 0; index < count - 1; index++)
-      if (page.getInt32(at + OLDER + index * OLDER_BYTES, true) === firstSequence) return true;
+    if (page.getInt32(at + FIRST_SEQUENCE, true) === firstSequence || page.getUint8(at + SLOT) === IRREGULAR) return true;
+    for (let slot = 0; slot < SLOT_COUNT; slot++) if (page.getInt32(at + OLDER + slot * OLDER_BYTES, true) === firstSequence) return true;
     return false;
   }
 
@@ -321,7 +324,8 @@ export class ProducerTable {
     };
     if (this.#isIrregular(row)) return [...this.#irregular!.get(this.getProducerId(row))!, batch];
     const batches = [batch];
-    for (let older = at + OLDER; batches.length < count; older += OLDER_BYTES) {
+    for (let slot = page.getUint8(at + SLOT) + SLOT_COUNT; batches.length < count; slot--) {
+      const older = at + OLDER + (slot % SLOT_COUNT) * OLDER_BYTES;
       batch = {
         firstSequence: page.getInt32(older, true),
         lastSequence: (batch.firstSequence - 1) & SEQUENCE_MASK,
@@ -348,14 +352,16 @@ export class ProducerTable {
       const timeMs = maxTimestampMs - page.getFloat64(at + MAX_TIMESTAMP, true);
       const isNext = ((firstSequence - 1) & SEQUENCE_MASK) === page.getInt32(at + LAST_SEQUENCE, true);
       if (!isNext || (offsets | 0) !== offsets || (timeMs | 0) !== timeMs) return false;
-      for (let to = at + ROW_BYTES - 4; to >= at + OLDER + OLDER_BYTES; to -= 4)
-        page.setInt32(to, page.getInt32(to - OLDER_BYTES, true), true);
-      page.setInt32(at + OLDER, page.getInt32(at + FIRST_SEQUENCE, true), true);
-      page.setInt32(at + OLDER + 4, offsets, true);
-      page.setInt32(at + OLDER + 8, timeMs, true);
+      const slot = (page.getUint8(at + SLOT) + 1) % SLOT_COUNT;
+      const older = at + OLDER + slot * OLDER_BYTES;
+      page.setUint8(at + SLOT, slot);
+      // Without `| 0`, the compiler does not inline the store of a number that may be a double.
+      page.setInt32(older, page.getInt32(at + FIRST_SEQUENCE, true), true);
+      page.setInt32(older + 4, offsets | 0, true);
+      page.setInt32(older + 8, timeMs | 0, true);
     }
-    page.setInt32(at + FIRST_SEQUENCE, firstSequence, true);
-    page.setInt32(at + LAST_SEQUENCE, lastSequence, true);
+    page.setInt32(at + FIRST_SEQUENCE, firstSequence | 0, true);
+    page.setInt32(at + LAST_SEQUENCE, lastSequence | 0, true);
     page.setFloat64(at + LAST_OFFSET, lastOffset, true);
     page.setFloat64(at + MAX_TIMESTAMP, maxTimestampMs, true);
     if (count < DUPLICATE_WINDOW) this.#setCount(row, count + 1);
@@ -386,7 +392,7 @@ export class ProducerTable {
   }
 
   #setIrregular(row: number, isIrregular: boolean): void {
-    this.#page(row).setUint8(startOf(row) + IS_IRREGULAR, Number(isIrregular));
+    this.#page(row).setUint8(startOf(row) + SLOT, isIrregular ? IRREGULAR : 0);
     this.#memory.budget.add(this.getOwner(row), 0, isIrregular ? IRREGULAR_BYTES : -IRREGULAR_BYTES);
   }
 }

@@ -15,6 +15,7 @@ import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/message
 import { ZERO_UUID } from "../../../src/protocol/reader.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { fetchRequest, fetchVersion, readMetadata } from "../../support/raw-client.ts";
+import { takeTransactionalId, writeWithNewProducer } from "./producer-floods.ts";
 
 /** The topic that all floods use. */
 export const WIDE = { name: "wide", partitions: 50 };
@@ -71,6 +72,9 @@ async function beatStreams(connection: KafkaConnection, groupId: string, memberE
 }
 
 export const FLOODS: Readonly<Record<string, Flood>> = {
+  producers: { kind: "producers", step: (connection) => writeWithNewProducer(connection, WIDE) },
+  // With short ids, ten times the limit would take 40 million requests.
+  "transactional-ids": { kind: "transactional_ids", step: (connection, name) => takeTransactionalId(connection, name.padEnd(4_000, "x")) },
   offsets: { kind: "offsets", step: (connection, name) => commitOffsets(connection, name, WIDE.partitions) },
   "groups-with-one-offset": { kind: "total", step: (connection, name) => commitOffsets(connection, name, 1) },
   "classic-groups": {
