@@ -6,6 +6,8 @@
  * `PartitionLog.expectsFirstBatches`.
  */
 
+import { BoundedMap } from "../base/collections/bounded-map.ts";
+
 /** The time for which a rejected sequence is remembered. A client that has given up by then continues under a new epoch. */
 const REMEMBERED_MS = 300_000;
 /** The maximum number of entries. Above it, the oldest are evicted. */
@@ -30,7 +32,7 @@ interface Refused {
 
 export class RefusedSequences {
   /** By partition and producer, in the order in which they were last refused. */
-  readonly #refused = new Map<string, Refused>();
+  readonly #refused = new BoundedMap<string, Refused>(MAX_REFUSED);
   readonly #rememberedMs: number;
 
   constructor(rememberedMs = REMEMBERED_MS) {
@@ -49,13 +51,7 @@ export class RefusedSequences {
     if (known !== undefined && known.epoch > epoch) return;
     // Later batches do not prolong the wait for a batch that may have gone to another broker.
     if (this.followsRefused(place, nowMs)) return;
-    this.#refused.delete(key);
     this.#refused.set(key, { epoch, lowestSequence: baseSequence, untilMs: nowMs + this.#rememberedMs });
-    if (this.#refused.size <= MAX_REFUSED) return;
-    for (const oldest of this.#refused.keys()) {
-      this.#refused.delete(oldest);
-      break;
-    }
   }
 
   /** Returns whether an earlier batch of this producer epoch was rejected and has not been retried. */

@@ -64,7 +64,6 @@ import { tableCrc32c } from "./table-crc32c.ts";
 
 /** What a harness takes from the test instead of making its own. */
 export interface HarnessParts {
-  readonly stateLimits?: Partial<ClientStateLimits>;
   readonly clock?: ManualClock;
   readonly ranges?: CommittedRangesPort;
   readonly fencing?: Fencing;
@@ -173,7 +172,6 @@ export class ApiHarnessOver<Held extends Storage> {
       logger,
       metrics: NO_METRICS,
       onBug,
-      clientState: makeClientState(clock, parts.stateLimits, logger),
       storeUsage: new StoreUsage(),
       zoneTraffic,
       metadata,
