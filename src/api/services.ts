@@ -73,7 +73,6 @@ export interface ApiServices {
   readonly logger: Logger;
   readonly logLevel: LiveLogLevel;
   readonly metrics: Metrics;
-  readonly clientState: ClientState;
 
   // The cluster.
   readonly metadata: ClusterMetadata;

@@ -55,7 +55,6 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     partitions,
     topicRules,
     waiters,
-    clientState: inputs.clientState,
     fetchInterval: new FetchInterval(world),
     authorizer,
     credentials,
