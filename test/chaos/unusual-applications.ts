@@ -3,14 +3,13 @@
  *
  *   bun test/chaos/unusual-applications.ts [--executable FILE] [--minutes 30]
  *
- * The exit code is 1 after any warning in `weir cluster` or in `weir_findings`, if the cluster is not healthy, or if an application has not
+ * The exit code is 1 after any warning in the HTTP API or in `weir_findings`, if the cluster is not healthy, or if an application has not
  * worked. Notes are only printed. The long waits need more than 20 minutes to repeat.
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { askBrokersById } from "../../src/client/admin/ask-brokers.ts";
-import { readFindings } from "../../src/client/admin/findings/read-findings.ts";
-import { readAttention } from "../../src/client/admin/read-attention.ts";
+import type { FindingList } from "../../src/console/api/clients/client-schemas.ts";
+import type { ClusterOverview } from "../../src/console/api/cluster/cluster-schemas.ts";
 import { whyNoPythonClient } from "../support/installed-tools.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { deleteRecordsRaw } from "../support/raw-client.ts";
@@ -64,9 +63,10 @@ function watch(stage: Stage, say: (line: string) => void): void {
     if (isFailure) stage.failures.push(`${stage.time} ${text}`);
   };
   stage.repeat(POLL_MS, async () => {
-    for (const { severity, code, group, transactionalId, message } of await readFindings(stage.kafka))
+    for (const { severity, code, group, transactionalId, message } of (await stage.brokers.read<FindingList>(1, "/findings?limit=1000"))
+      .items)
       report(JSON.stringify([severity, code, group, transactionalId]), `${severity} ${code}: ${message}`, severity !== "info");
-    const { health } = (await readAttention(stage.kafka, await askBrokersById(stage.kafka, { isSurveyed: true }))).judgement;
+    const { health } = await stage.brokers.read<ClusterOverview>(1, "/cluster");
     if (health.status !== "healthy") report(health.status, `the cluster is ${health.status}: ${health.reasons.join(" ")}`, true);
     for (const nodeId of NODE_IDS) {
       const metrics = await (await fetch(`${stage.brokers.originOf(nodeId)}/metrics`)).text();
