@@ -44,9 +44,15 @@ export interface ConnectionOptions {
   readonly softwareVersion: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** If true, a member of a tenant sees that tenant's names as other Kafka clients do. Otherwise the client asks for stored names. */
+  /**
+   * If true, a member of a tenant sees names without the tenant's prefix, as other Kafka clients do. Otherwise it sees them as they are
+   * stored, such as "shop.orders".
+   */
   readonly usesShortNames?: boolean;
-  /** A prefix that the caller sees before the cluster's names of topics, groups and transactional ids (`prefixed-names.ts`). */
+  /**
+   * A prefix that is added to the names of topics, groups and transactional ids in responses, and removed in requests
+   * (`prefixed-names.ts`).
+   */
   readonly namePrefix?: string;
   /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
   readonly reword?: (trouble: Trouble) => Trouble;
@@ -54,7 +60,7 @@ export interface ConnectionOptions {
   readonly onRequest?: () => Disposable;
 }
 
-/** Which versions a call is able to use, within the definition's. */
+/** The API versions that a caller can use. They narrow the range of the API's definition. */
 export interface VersionBounds {
   readonly min?: number;
   readonly max?: number;
@@ -92,14 +98,14 @@ export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(
 const FRAME_POOL = { retainedBytes: 3 * 1024 * 1024, idleMs: 500 };
 
 /**
- * Maps the buffer of each response that arrived in several chunks to a function that returns it to its connection. No other response shares
- * the buffer.
+ * Maps the buffer of each response that arrived in several chunks to a function that returns the buffer to its connection's pool. No other
+ * response shares that buffer.
  */
 const assembledFrames = new WeakMap<ArrayBufferLike, () => void>();
 
 /**
- * Frees the response that `part` is a view of. Nothing may refer to it any more. Leaving much memory to the garbage collector causes
- * frequent pauses.
+ * Returns the buffer of the response that `part` is a view of to its pool. Nothing may refer to that response any more. Leaving large
+ * responses to the garbage collector would cause frequent pauses.
  */
 export function freeAnswer(part: Uint8Array): void {
   const giveBack = assembledFrames.get(part.buffer);
@@ -125,7 +131,7 @@ export class ClientConnection {
   #correlationId = 0;
   #answerCount = 0;
   #isClosed = false;
-  /** Whether the broker has reported in ApiVersions that it is cut off. */
+  /** Whether the broker has reported in ApiVersions that it reaches neither the object store nor another broker. */
   #isCutOff = false;
   /** When to re-authenticate, by the monotonic clock. */
   #renewAtMs = Number.POSITIVE_INFINITY;
@@ -133,8 +139,8 @@ export class ClientConnection {
   #held: Held[] | undefined;
 
   /**
-   * Settles when the last request that had to wait for an encoding across event-loop iterations is ready. Later requests must not overtake
-   * it.
+   * Large requests are encoded over several event-loop iterations. This promise settles when the last request in that queue is encoded.
+   * Later requests wait for it, so that they keep their order.
    */
   #encoding: Promise<unknown> | undefined;
 
@@ -144,7 +150,7 @@ export class ClientConnection {
     this.#framePool = new BufferPool({ clock: options.clock, ...FRAME_POOL });
   }
 
-  /** Rejects with Trouble "broker-unreachable" (retryable), or with one of `logIn`. */
+  /** Connects and authenticates. Rejects with the retryable Trouble "broker-unreachable", or with a Trouble from `logIn`. */
   static async open(place: Place, options: ConnectionOptions): Promise<ClientConnection> {
     const connection = new ClientConnection(place, options);
     await connection.#connect();
@@ -268,7 +274,10 @@ export class ClientConnection {
       sessionMs === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + Math.max(sessionMs * RENEWAL_SHARE, LEAST_SESSION_MS);
   }
 
-  /** During authentication, the broker accepts no other requests. */
+  /**
+   * Sends a request, or queues it during re-authentication, when the broker accepts no other requests. It starts the re-authentication if
+   * that is due.
+   */
   #sendLoggedIn(request: Held): void {
     const { clock, login } = this.#options;
     if (this.#held === undefined && login !== undefined && clock.monotonicMs() >= this.#renewAtMs) void this.#renewLogin(login);
@@ -281,7 +290,7 @@ export class ClientConnection {
     try {
       await this.#logIn(login);
     } catch (error) {
-      // The caller that reconnects gets the cause, if it is more than a lost connection.
+      // The connection is closed. If the cause is more than a lost connection, the caller gets that error when it reconnects.
       this.#end(`re-authentication failed: ${messageOf(error)}`);
       this.#socket?.close();
     }
@@ -308,7 +317,7 @@ export class ClientConnection {
         () => {},
       );
       if (error instanceof Trouble && error.code === "broker-unreachable") throw error;
-      // The pattern below matches the runtime's error messages.
+      // A TLS failure is recognized by the text of the runtime's error message.
       const said = messageOf(error);
       throw connectionTrouble(
         formatPlace(this.place),
@@ -443,7 +452,8 @@ export class ClientConnection {
   }
 
   /**
-   * Copies chunk by chunk, because one copy of a large response would block a broker's event loop. Returns the bytes that follow the frame.
+   * Copies received bytes into the current response, and returns those that follow it. Each chunk is copied as it arrives, because one copy
+   * of a whole large response would block a broker's event loop.
    */
   #fillFrame(frame: Uint8Array, bytes: Uint8Array): Uint8Array {
     const part = bytes.subarray(0, frame.length - this.#filledBytes);
@@ -461,12 +471,18 @@ export class ClientConnection {
     this.#waiting.shift()?.resolve(frame);
   }
 
-  /** Throws "broker-unreachable" if the broker has said that it serves no clients, because it is cut off. */
+  /**
+   * Throws "broker-unreachable" if the broker has said that it serves no clients, because it reaches neither the object store nor another
+   * broker.
+   */
   expectNotCutOff(): void {
     if (this.#isCutOff) throw connectionTrouble(formatPlace(this.place), `the broker ${CUT_OFF}`, new CutOff());
   }
 
-  /** A listener with TLS closes a plain connection before any response. One with SASL responds only to ApiVersions before the login. */
+  /**
+   * Ends a connection that the broker has closed, and guesses why. A TLS listener closes a plain connection before any response. A SASL
+   * listener responds only to ApiVersions before the login.
+   */
   #endByBroker(): void {
     if (this.#isCutOff) {
       this.#end(`the broker closed the connection, because it ${CUT_OFF}`, new CutOff());

@@ -3,7 +3,7 @@ import type { Random } from "../base/random.ts";
 import { ScramClient, type ScramIdentity } from "../security/sasl/scram-client.ts";
 import { randomText, SCRAM_MECHANISMS } from "../security/scram.ts";
 
-/** A mechanism with its credentials. A schema registry may inherit `user` and `password`, or `getToken`. */
+/** A SASL mechanism with its credentials. The client of a schema registry may reuse `user` and `password`, or `getToken`. */
 export interface ClientLogin extends Partial<ScramIdentity> {
   readonly mechanism: string;
   /** Returns a valid token. Rejects with a Trouble. */

@@ -27,7 +27,7 @@ export class KafkaTrouble extends Trouble {
   readonly plainRemedy: string | undefined;
   /** The permissions that are known to be missing. */
   missing: readonly Need[] = [];
-  /** Set if the remedy is to ask an administrator. */
+  /** The permissions to ask an administrator for, if that is the remedy. */
   wanted: WantedAccess | undefined;
   /** The setting whose name or value was rejected. */
   setting: string | undefined;
@@ -39,8 +39,8 @@ export class KafkaTrouble extends Trouble {
 }
 
 /**
- * `code` is Kafka's numeric error code, not NONE. `said` is the broker's error message, if any. Kafka calls an unknown topic retriable, but
- * here it is retried only if the caller has just requested its creation (`isAwaited`).
+ * Makes the Trouble for a Kafka error. `code` is the numeric error code, and must not be NONE. `said` is the broker's error message, if
+ * any. Kafka calls an unknown topic retriable, but here it is retried only if the caller has just requested its creation (`isAwaited`).
  */
 export function kafkaTrouble(code: number, subject: string | Task, said?: string | null, isAwaited = false, cause?: ErrorCause): Trouble {
   const info = errorInfo(code);
@@ -52,13 +52,13 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   const [standard, sentence] = [info?.message ?? `error code ${code}`, said ?? ""].map((text) => text.replace(/\.$/, ""));
   const detail = sentence === standard ? undefined : rewordSentence(sentence!);
   const area = cause?.kind === "tenant-rule" ? cause.kind : typeof subject === "string" ? undefined : subject.area;
-  // A broker that explains its refusal knows better what is missing.
+  // The missing permissions are derived from the task only if the broker has sent no explanation of its own, which would be more exact.
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
   if (refusal !== undefined) return denialTrouble({ ...facts, message: refusal.message }, { grant: refusal.grant, area }, refusal.missing);
   const { text = standard, remedy, commandRemedy, grant } = (info && PLAIN_ERRORS[info.name]) ?? {};
   const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail?.text ?? text!);
   if (grant !== undefined) return denialTrouble({ ...facts, message }, { grant, area });
-  // The password was right if the tenant is the cause.
+  // A login that the tenant's state or limit has rejected does not get the usual remedy, because its password was right.
   if (cause?.kind === "tenant-closed") return new KafkaTrouble({ ...facts, message }, undefined);
   if (cause?.kind === "tenant-connections") return new KafkaTrouble({ ...facts, message }, FEWER_CONNECTIONS);
   return Object.assign(new KafkaTrouble({ ...facts, message }, remedy, commandRemedy), { setting: detail?.setting });
@@ -74,8 +74,8 @@ export function expectNone(code: number, subject: string | Task, said?: string |
 }
 
 /**
- * Works like `expectNone`, for a response or one result in it, with the cause that the broker has added. A result that is missing is an
- * error too.
+ * Throws unless a response, or one result in it, has the error code NONE. A missing result is an error too. Unlike `expectNone`, it also
+ * uses the cause that a Weir broker adds in a tagged field.
  */
 export function expectSuccess(
   result: (Tagged & { readonly errorCode: number; readonly errorMessage?: string | null }) | undefined,
@@ -126,7 +126,7 @@ export class TlsFailure extends Error {}
 /** The cause of a "broker-unreachable" whose broker has closed the connection so early that it may demand TLS or authentication. */
 export class ClosedEarly extends Error {}
 
-/** If several addresses were tried, the cause of any one of them counts. */
+/** Returns whether `error` or one of its causes is of this class. If several addresses were tried, the failure of any one counts. */
 export function hasCause(error: unknown, kind: new () => Error): boolean {
   if (error instanceof AggregateError) return error.errors.some((each) => hasCause(each, kind));
   return error instanceof kind || (error instanceof Error && hasCause(error.cause, kind));
@@ -147,7 +147,7 @@ export function peerTrouble(who: string, cause: Trouble): Trouble {
 
 const OWNER_IS_AWAY = new Set(["leader-not-available", "not-leader-or-follower", "coordinator-not-available", "not-coordinator"]);
 
-/** Returns whether the cluster responds but a partition's leader does not, which a takeover fixes. */
+/** Returns whether the cluster responds, but a partition's leader or a coordinator is unavailable. A failover ends such an error. */
 export function isEndedByTakeover({ code, cause }: Trouble): boolean {
   return OWNER_IS_AWAY.has(code) || (code === "broker-unreachable" && cause instanceof Trouble);
 }

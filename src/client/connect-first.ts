@@ -22,7 +22,7 @@ export async function connectFirst<Connection>(
     connect(place).then(
       (connection) => outcome.resolve({ connection }),
       (error: unknown) => {
-        // Any other failure would be the same at the next address.
+        // Only an unreachable broker leads to the next address. Any other failure would be the same there.
         if (error instanceof Trouble && error.code === "broker-unreachable") failure.resolve(error);
         else outcome.reject(error);
       },

@@ -127,7 +127,7 @@ export interface FetchedBatch {
   readonly isHidden: boolean;
 }
 
-/** The whole batches of an answer, not decompressed. */
+/** Splits one partition of a Fetch response into its complete batches, without decompressing them. */
 export function listBatches({ records, abortedTransactions }: Pick<PartitionData, "records" | "abortedTransactions">): FetchedBatch[] {
   if (!(records instanceof Uint8Array)) return [];
   const ahead = (abortedTransactions ?? []).toSorted((left, right) => Number(right.firstOffset - left.firstOffset));
@@ -140,7 +140,7 @@ export function listBatches({ records, abortedTransactions }: Pick<PartitionData
     while (ahead.length > 0 && ahead.at(-1)!.firstOffset < nextOffset) aborting.add(ahead.pop()!.producerId);
     const attributes = batchAttributes(bytes, 0);
     const isControl = (attributes & CONTROL_BIT) !== 0;
-    // A producer has one transaction at a time, so its next marker ends the aborted one.
+    // A producer has one transaction at a time, so its next control batch ends its aborted transaction.
     if (isControl) aborting.delete(batchProducerId(bytes, 0));
     const isAborted = (attributes & TRANSACTIONAL_BIT) !== 0 && aborting.has(batchProducerId(bytes, 0));
     batches.push({ bytes, baseOffset, nextOffset, isHidden: isControl || isAborted });
@@ -159,7 +159,7 @@ export class Consumer {
   readonly #isCommitted: boolean;
   readonly #heldAt = new Map<number, bigint>();
   #topic: TopicInfo;
-  /** Partition -> next offset. */
+  /** Maps each partition to the next offset to fetch. */
   readonly #positions: Map<number, bigint>;
   /** The preferred read replica of each partition (KIP-392). After a failure, fetches go to the leaders again. */
   readonly #replicas = new Map<number, number>();

@@ -35,7 +35,9 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly retryBackoffMs: number;
   /** When it aborts, the connections are closed and nothing is tried again. */
   readonly signal?: AbortSignal;
-  /** Called at the first retry of a call, with a function that gives its newest trouble. The result is disposed when the call ends. */
+  /**
+   * Called at the first retry of a call, with a function that returns the call's latest Trouble. The result is disposed when the call ends.
+   */
   readonly onRetrying?: (getTrouble: () => Trouble) => Disposable;
   /** Called with a sentence that names the address, once for each address whose connection is still not open after 5 s. */
   readonly onSilence?: (text: string) => void;
@@ -113,8 +115,8 @@ export class KafkaClient {
   }
 
   /**
-   * A connection to the server that answered last. Otherwise it is to the first one that answers, of the bootstrap servers and then of the
-   * brokers that metadata has named. Rejects with Trouble "broker-unreachable" that names all of them.
+   * Returns a connection to any broker. It prefers the one that responded last, then the bootstrap servers, and then the brokers from
+   * metadata. If none responds, it rejects with Trouble "broker-unreachable", which names all of them.
    */
   async any(): Promise<ClientConnection> {
     const { bootstrap, clock } = this.options;
@@ -163,7 +165,7 @@ export class KafkaClient {
     return this.#reach(`broker ${nodeId}, which coordinates group ${groupId}`, nodeId, { host, port });
   }
 
-  /** Null requests all topics. The topics' own error codes are left to the caller. */
+  /** Sends a Metadata request for `topics`, or for all if that is null. The topics' error codes are left to the caller. */
   async metadata(topics: readonly string[] | null, allowAutoTopicCreation = false, wantsOwners = false): Promise<MetadataResponse> {
     const connection = await this.any();
     const request = (version: number) =>
@@ -179,7 +181,7 @@ export class KafkaClient {
     return answer;
   }
 
-  /** Works like `topics`, but each leader is the partition's owner, and never a relay. */
+  /** Works like `topics`, but returns each partition's real leader, and never a relay (a broker that forwards requests from its zone). */
   owners(names: readonly string[] | null): Promise<readonly TopicInfo[]> {
     return this.topics(names, false, true);
   }
@@ -241,7 +243,10 @@ export class KafkaClient {
     return { [Symbol.dispose]: () => timer.cancel() };
   }
 
-  /** A lost machine sends no reset. Metadata omits its broker from the takeover on, which is before the connection's timeout. */
+  /**
+   * Connects to a broker, and gives up as soon as the metadata no longer lists it. A lost machine sends no TCP reset, but its failover
+   * removes it from the metadata before the connection attempt times out.
+   */
   async #connectWhileListed(nodeId: number, place: Place): Promise<ClientConnection> {
     const connecting = this.#connectTo(place);
     for (;;) {

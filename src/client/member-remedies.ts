@@ -19,7 +19,7 @@ const FOR_OPERATORS: Readonly<Record<string, string>> = {
 
 export const dependsOnMembership = (code: string): boolean => code.endsWith("-authorization-failed") || Object.hasOwn(FOR_OPERATORS, code);
 
-/** `code` and `remedy` are those that other users get for `error`. */
+/** Returns the remedy for a member of `tenant`. `code` and `remedy` are those that other users get for `error`. */
 export function findMemberRemedy(
   tenant: Pick<TenantReport, "name" | "admins">,
   { code, remedy }: { readonly code: string; readonly remedy: string | undefined },
@@ -47,7 +47,7 @@ export function findMemberRemedy(
   return missing.length > 0 ? ask : `check that the name begins with "${prefix}", and then ${ask}`;
 }
 
-/** A trouble that only adds words to a denial has that denial as its cause. */
+/** Finds the permissions that a denied request needed. It follows `cause`, because another Trouble may wrap the denial. */
 function findWantedAccess(error: unknown): WantedAccess | undefined {
   if (error instanceof KafkaTrouble) return error.wanted;
   return error instanceof Error ? findWantedAccess(error.cause) : undefined;

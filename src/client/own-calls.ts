@@ -8,8 +8,8 @@ import type { Task } from "./plain-errors.ts";
 import { startListing } from "./start-listing.ts";
 
 /**
- * Returns undefined if the server does not know the call. An error code rejects with a Trouble that begins with `failure`. Without
- * `failure`, it gives undefined.
+ * Sends the request, and returns the answer, or undefined if the server does not know the call. After an error code, it rejects with a
+ * Trouble whose message begins with `failure`. If `failure` is not given, it returns undefined instead.
  */
 export async function askBroker<Question, Answer>(
   connection: ClientConnection,

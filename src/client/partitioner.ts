@@ -1,12 +1,12 @@
 /**
- * Kafka's default partitioner for records with a key: murmur2 of the key, made positive, modulo partitions. Fixed by every Java client that
- * exists.
+ * Kafka's default partitioner for records with a key: murmur2 of the key, made positive, modulo the number of partitions. It must never
+ * change, because it has to agree with every Java client.
  */
 const SEED = 0x9747b28c;
 const MULTIPLIER = 0x5bd1e995;
 const ROTATION = 24;
 
-/** Signed 32 bits, as Java's. */
+/** Returns the hash as a signed 32-bit integer, as Java's client does. */
 export function murmur2(bytes: Uint8Array): number {
   const { length } = bytes;
   const view = new DataView(bytes.buffer, bytes.byteOffset, length);

@@ -6,12 +6,12 @@ import { AclResource, Operation } from "../security/authorizer.ts";
 import { ROLE_NAMES, ROLES } from "../security/roles.ts";
 
 export interface PlainError {
-  /** It replaces Kafka's standard sentence. What a broker adds to that is kept. */
+  /** The text that replaces Kafka's standard message. A broker's own explanation takes priority over it. */
   readonly text?: string;
   readonly remedy?: string;
   /** It names commands or their options, so it replaces `remedy` only on the command line. */
   readonly commandRemedy?: string;
-  /** Instead of a remedy, as in `WantedAccess`. */
+  /** The permission to ask an administrator for (`WantedAccess.grant`). It is used instead of a remedy. */
   readonly grant?: string;
 }
 
@@ -20,8 +20,8 @@ export interface WantedAccess {
   /** The text that follows "ask for", such as "READ on topic orders". */
   readonly grant: string;
   /**
-   * The subject of a cluster authorization failure, if a member of a tenant gets a remedy of its own for that. "topic": a permission on a
-   * topic is missing. "tenant-rule": as in `ErrorCause`.
+   * What a cluster authorization failure was about, so that a member of a tenant can get a suitable remedy. "topic" means that a permission
+   * on a topic is missing. "tenant-rule" means that the broker has named that `ErrorCause`.
    */
   readonly area?: "topic" | "users-and-acls" | "costs" | "tenant-rule" | undefined;
 }
@@ -99,7 +99,10 @@ interface Reworded {
 
 type Rewording = readonly [RegExp, (...parts: string[]) => string | Reworded];
 
-/** Brokers answer in the sentences of Apache Kafka, which its tools and tests expect. The first match counts. */
+/**
+ * Rewordings for the error messages of brokers. Brokers use Apache Kafka's wording, because Kafka's tools and tests expect it. The first
+ * match applies.
+ */
 const SENTENCES: readonly Rewording[] = [
   [/^Invalid value (.*) for configuration ([\w.-]+): (.*)$/s, (value, name, why) => refuseValue(name, value, rewordRule(name, value, why))],
   [/^Unknown topic config name: (.*)$/s, (setting) => ({ text: `topics have no setting ${setting}`, setting })],
@@ -141,7 +144,10 @@ export function rewordSentence(said: string): Reworded | undefined {
   return { text: said };
 }
 
-/** A subject that is only a name takes the place of "it": "topic orders does not exist". */
+/**
+ * Joins a subject and a reason into a message. If the subject is only a name, it replaces a leading "it", as in "topic orders does not
+ * exist".
+ */
 export function joinPlainly(subject: string, reason: string): string {
   return /^(topic|group) \S+$/.test(subject) && reason.startsWith("it ") ? subject + reason.slice("it".length) : `${subject}: ${reason}`;
 }
@@ -153,7 +159,7 @@ export type Need = readonly [keyof typeof Operation, "topic" | "group", name: st
 
 /** Describes the purpose of a request, for its error messages. */
 export interface Task {
-  /** How the message of any other error begins: "topic orders was not deleted". */
+  /** How the message begins for errors other than a missing permission, such as "topic orders was not deleted". */
   readonly failure: string;
   /** The text that follows "you may not", such as "delete topic orders". */
   readonly action: string;

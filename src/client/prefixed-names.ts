@@ -1,6 +1,7 @@
 /**
- * Lets a client see another cluster with a prefix before each topic, group and transactional id. So a link with a tenant uses stored names
- * everywhere. ACLs and quotas are not renamed here, because they change their form too (`links/tenant-permissions.ts`).
+ * Lets a client see another cluster with a prefix before each topic, group and transactional id. A cluster link into a tenant uses this, so
+ * that all its code sees names with the tenant's prefix. ACLs and quotas are not renamed here, because more than their names must change
+ * (`links/tenant-permissions.ts`).
  */
 import { DecodeError } from "../protocol/codec-error.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -11,7 +12,10 @@ import { MAX_STRING_BYTES, Reader } from "../protocol/reader.ts";
 import { addPrefix, removePrefix } from "../protocol/tenants/name-prefix.ts";
 import { Writer } from "../protocol/writer.ts";
 
-/** A broker's reader lets a name lead to another tenant's shared topic. No name of a source may do that. */
+/**
+ * Adds the prefix to every name. The broker's own Reader would let a special name refer to another tenant's shared topic, which no name
+ * from a link's source may do.
+ */
 class PrefixingReader extends Reader {
   override toStoredName(name: string): string;
   override toStoredName(name: string | null): string | null;
@@ -47,7 +51,10 @@ function renameTopics<Resource extends { readonly resourceType: number; readonly
   );
 }
 
-/** Removes the prefix from the names that the codecs cannot tell from other strings, in the requests that links send. */
+/**
+ * Removes the prefix from the topic names in a DescribeConfigs request. The codec cannot do that, because it does not know that these
+ * strings are topic names.
+ */
 export function shortenRequest<Request>(apiKey: number, request: Request, prefix: string): Request {
   if (prefix === "" || apiKey !== describeConfigsApi.key) return request;
   return { ...request, resources: renameTopics((request as DescribeConfigsRequest).resources, (name) => removePrefix(prefix, name)) };

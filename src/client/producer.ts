@@ -1,6 +1,6 @@
 /**
- * A producer with one batch in flight for each partition. With acks=all it is idempotent by default (KIP-98): a batch keeps its sequence
- * through every retry, so a lost response causes no duplicate. The partitions of one `send` go out together, by leader.
+ * A producer with one batch in flight for each partition. With acks=all it is idempotent by default (KIP-98). A batch then keeps its
+ * sequence number through every retry, so a lost response causes no duplicate.
  */
 
 import { groupBySize } from "../base/collections/lists.ts";
@@ -31,7 +31,7 @@ export interface ProducerOptions {
   readonly codec: number;
   readonly blocks: BlockCodecs;
   readonly crc32c: Crc32c;
-  /** Receives the throttle time of an response that has one. */
+  /** Receives the throttle time of each response that has one. */
   readonly onThrottle?: (throttleMs: number) => void;
 }
 
@@ -73,7 +73,7 @@ export class Producer {
       try {
         await this.#options.client.retrying(() => this.#sendBatch(partition, batch));
       } catch (error) {
-        // The caller may go on with smaller batches.
+        // A batch that was too large gives its sequence numbers back, because the caller may continue with smaller batches.
         if (isTooLarge(error)) this.#sequences.set(partition, sequence);
         throw error;
       }

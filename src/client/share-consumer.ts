@@ -12,7 +12,10 @@ import type { KafkaClient, TopicInfo } from "./kafka-client.ts";
 import { type AcknowledgeType, type DeliveredRecord, ShareSession } from "./share-session.ts";
 
 const [JOIN_EPOCH, LEAVE_EPOCH] = [0, -1];
-/** A new group has its assignment soon after the first heartbeat, so a member without one asks early. The pause doubles up to the group's interval. */
+/**
+ * The first pause between heartbeats while the member has no assignment. It is short, because a new group has its assignment soon. The
+ * pause doubles up to the group's heartbeat interval.
+ */
 const FIRST_PAUSE_MS = 50;
 /** The maximum fetch wait with several leaders. A poll ends with its slowest leader, and the records of the others wait for that. */
 const SHARED_WAIT_MS = 100;
@@ -21,7 +24,7 @@ export class ShareConsumer {
   readonly #client: KafkaClient;
   readonly #blocks: BlockCodecs;
   readonly #member: { readonly groupId: string; readonly memberId: string };
-  /** By leader. */
+  /** The share sessions by the node id of their leader. */
   readonly #sessions = new Map<number, ShareSession>();
   #topic: TopicInfo;
   #isTopicStale = false;
@@ -29,7 +32,7 @@ export class ShareConsumer {
   #assigned: readonly number[] = [];
   #heartbeatAtMs = Number.NEGATIVE_INFINITY;
   #pauseMs = FIRST_PAUSE_MS;
-  /** Rotates the leaders. */
+  /** A counter that rotates which leaders get the remainder when `maxRecords` is divided among them. */
   #turn = 0;
 
   constructor(client: KafkaClient, groupId: string, topic: TopicInfo, blocks: BlockCodecs) {
@@ -78,7 +81,7 @@ export class ShareConsumer {
   async #heartbeat(): Promise<void> {
     const { groupId } = this.#member;
     const coordinator = await this.#client.coordinator(groupId);
-    // With the subscription, every response has the assignment.
+    // Every heartbeat repeats the subscription, so that every response has the assignment.
     const request = newShareGroupHeartbeatRequest({ ...this.#member, memberEpoch: this.#epoch, subscribedTopicNames: [this.#topic.name] });
     const answer = await coordinator.request(shareGroupHeartbeatApi, request);
     const isRemoved = answer.errorCode === ErrorCodes.UNKNOWN_MEMBER_ID || answer.errorCode === ErrorCodes.FENCED_MEMBER_EPOCH;
@@ -86,7 +89,7 @@ export class ShareConsumer {
       this.#epoch = JOIN_EPOCH;
       return this.#heartbeat();
     }
-    // If the format is too old, the broker's message names the remedy.
+    // If the cluster format is too old for share groups, the broker's own message is kept, because it names the remedy.
     if (answer.errorCode === ErrorCodes.UNSUPPORTED_VERSION && tryReadCause(answer)?.kind !== "format-too-old") throw sharingIsOff();
     expectSuccess(answer, `share group ${groupId}`);
     this.#isTopicStale ||= answer.memberEpoch !== this.#epoch;
@@ -108,11 +111,14 @@ export class ShareConsumer {
     return [];
   }
 
-  /** Records that were acquired are given to the caller even if another partition has failed. That one fails again in the next round. */
+  /**
+   * Fetches from the leaders in parallel. Acquired records are returned even if another partition has failed. That partition then fails
+   * again in the next poll.
+   */
   async #fetchInTurn(leaders: readonly [number, number[]][], waitMs: number, maxRecords: number): Promise<readonly DeliveredRecord[]> {
     this.#turn = (this.#turn + maxRecords) % leaders.length;
     const work = leaders.map(async ([leaderId, partitions], index) => {
-      // The shares add up to `maxRecords`, and the leaders take turns at the remainder.
+      // `maxRecords` is divided among the leaders. They take turns at getting the remainder.
       const share = Math.floor((maxRecords + ((index + this.#turn) % leaders.length)) / leaders.length);
       try {
         if (leaderId < 0) throw kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${this.#topic.name}-${partitions[0]}`);
@@ -130,7 +136,9 @@ export class ShareConsumer {
     throw trouble;
   }
 
-  /** A share session ends with its connection. */
+  /**
+   * Returns the share session at a leader. It opens a new one if the connection has changed, because a session ends with its connection.
+   */
   async #sessionAt(leaderId: number): Promise<ShareSession> {
     const connection = await this.#client.broker(leaderId);
     let session = this.#sessions.get(leaderId);

@@ -13,7 +13,7 @@ import type { TopicInfo } from "./kafka-client.ts";
 /** The acknowledge types, with Kafka's numeric ids. */
 export const AcknowledgeType = { accept: 1, release: 2, reject: 3 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
-/** The acknowledge type of an acquired offset that has no record. Log compaction has removed it, or it is a marker. */
+/** The acknowledge type of an acquired offset that has no record. Log compaction has removed it, or it is a transaction marker. */
 const GAP = 0;
 
 const RECORD_LIMIT_MODE = 1;
@@ -31,7 +31,7 @@ export interface Acquired {
   readonly records: readonly DeliveredRecord[];
 }
 
-/** The response has whole batches, which can hold records of other members. */
+/** Returns the records that this member has acquired. The response has whole batches, which can also hold records of other members. */
 export function findAcquired({ partitionIndex: partition, records, acquiredRecords }: PartitionData, blocks: BlockCodecs): Acquired {
   const ranges = acquiredRecords.toSorted((left, right) => Number(left.firstOffset - right.firstOffset));
   const delivered = (records instanceof Uint8Array ? decodeRecords(records, blocks).records : []).flatMap((record) => {
@@ -41,7 +41,7 @@ export function findAcquired({ partitionIndex: partition, records, acquiredRecor
   return { partition, ranges, records: delivered };
 }
 
-/** Covers every acquired offset, with one batch for each run of one type. */
+/** Builds the acknowledgements for all acquired offsets. Consecutive offsets with the same type share one acknowledgement batch. */
 export function planAcknowledgements(
   { ranges, records }: Acquired,
   typeOf: (record: DeliveredRecord) => AcknowledgeType,

@@ -21,7 +21,10 @@ import { askBroker } from "../own-calls.ts";
 import { accessTask } from "../plain-errors.ts";
 import { startListing } from "../start-listing.ts";
 
-/** `onAdded` is also called if another ACL fails, and again after a retry. */
+/**
+ * Creates the ACLs. `onAdded` is called for each one that was created, even if another fails. After a retry, it can be called twice for one
+ * ACL.
+ */
 export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAdded?: (acl: Acl) => void): Promise<void> {
   const creations = acls.map(({ patternType, permission, ...acl }) =>
     newAclCreation({ ...acl, resourcePatternType: patternType, permissionType: permission }),
@@ -94,7 +97,10 @@ async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantR
   return answer?.kind === "tenants" ? answer.tenants : [];
 }
 
-/** Works like `findMissingType`. The grant of a shared topic names no group, because the reader has its own. */
+/**
+ * Returns the resource type that the role needs and `scope` lacks, like `findMissingType`. A grant that shares a topic with another tenant
+ * needs no consumer group, because the reading tenant uses its own.
+ */
 export async function findMissingScope(
   client: KafkaClient,
   role: RoleName,
@@ -107,7 +113,8 @@ export async function findMissingScope(
   if (sharings.includes(undefined)) return missing;
   const visible = new Set((await listVisibleTenants(client)).map(({ name }) => name));
   const areOwned = sharings.every((sharing) => visible.has(sharing!.owner));
-  // An administrator who accepts a share sees only the reader.
+  // The caller must see either all owning tenants or all reading tenants. An administrator who accepts a shared topic sees only the reading
+  // one.
   return areOwned || sharings.every((sharing) => visible.has(sharing!.reader)) ? undefined : missing;
 }
 

@@ -1,4 +1,7 @@
-/** Requests the stats of all brokers in parallel. A broker that does not respond in time is reported, and delays nothing. */
+/**
+ * Requests the stats of all brokers: first of one, and then of the others in parallel. Those that do not respond in time are listed as
+ * missing.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -20,7 +23,7 @@ export interface MissingBroker {
 }
 
 export interface BrokerAnswers {
-  /** The report of the broker that was asked first. Only it has a survey. */
+  /** The report of the broker that was asked first. Only this one can have `survey`, the counts for the whole cluster. */
   readonly home: StatsReport;
   /** The reports by node id, including `home`. */
   readonly reports: ReadonlyMap<number, StatsReport>;
@@ -32,7 +35,7 @@ export function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<
   return withDeadline(clock, ANSWER_WITHIN_MS, work).catch(ignoreTrouble);
 }
 
-/** `findHome` returns the node id of the host that responds first. */
+/** Requests the stats of all brokers. `findHome` must return the node id for the host name of the broker that is asked first. */
 export async function askBrokers(kafka: KafkaClient, question: StatsRequest, findHome: (host: string) => number): Promise<BrokerAnswers> {
   const { clock } = kafka.options;
   const ask = async (connection: ClientConnection, asked: StatsRequest) => {
@@ -63,7 +66,10 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   return { home, reports, missing };
 }
 
-/** A bootstrap address does not say which broker it is, so that one is asked again by its node id. */
+/**
+ * Works like `askBrokers` for a client outside the cluster. A bootstrap address does not say which broker it is, so that broker is asked
+ * again by its node id.
+ */
 export async function askBrokersById(kafka: KafkaClient, question: StatsRequest): Promise<BrokerAnswers> {
   const asked = await askBrokers(kafka, question, () => NO_NODE);
   return { ...asked, reports: new Map([...asked.reports].filter(([id]) => id !== NO_NODE)) };

@@ -27,7 +27,7 @@ export interface Attention {
 }
 
 export interface NamedApplication {
-  /** From `toApplicationId`. */
+  /** The application's id, as `toApplicationId` computes it. */
   readonly id: string;
   readonly principal: string | null;
   readonly clientId: string | null;
@@ -36,7 +36,10 @@ export interface NamedApplication {
 export interface Judgement {
   readonly health: {
     readonly status: "healthy" | "degraded" | "unhealthy" | "unknown";
-    /** A sentence without its full stop. It does not blame the brokers for an application or a table. */
+    /**
+     * A summary sentence without its full stop. If only an application or an Iceberg table has a problem, it says that the brokers are
+     * healthy.
+     */
     readonly headline: string;
     readonly reasons: string[];
   };
@@ -66,7 +69,7 @@ export interface ClusterFacts {
   /** The names of the topics whose restore is not finished. */
   readonly restoring?: readonly string[];
   readonly missing: readonly { readonly id: number; readonly reason: string }[];
-  /** About groups, transactions and tables. They need no permission on the cluster. */
+  /** The findings about groups, transactions and Iceberg tables. A user sees them without any permission on the cluster. */
   readonly findings?: readonly Attention[];
   /** Undefined if the user may not describe the cluster. */
   readonly cluster:
@@ -108,15 +111,15 @@ export function judgeCluster({ offlinePartitions, restoring = [], missing, findi
     const remedy = cluster === undefined ? "`weir cluster` shows the cause to a user with DESCRIBE on the cluster." : undefined;
     noteOf(null)("error", "partitions-offline", `${partitionsHave(offlinePartitions)} no leader.`, remedy);
   }
-  // The Overview shows only the first findings, and these say why partitions are offline.
+  // The WALs that partitions wait for come early, because they explain the offline partitions, and the Overview shows only the first items.
   attention.push(...(cluster?.brokers ?? []).flatMap(judgeWaiting));
   attention.push(...judgeRestoring(restoring));
-  // A lost broker is often the cause of the other warnings.
+  // Broker failures come next, because a lost broker is often the cause of the other warnings.
   attention.push(...judgeFailures(cluster?.failures ?? [], cluster?.brokers ?? []));
   if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
   for (const [id, { recovered }] of cluster?.vitals ?? []) attention.push(...judgeRecovered(id, recovered));
   const areBrokersWell = attention.every(({ severity }) => severity === "info");
-  // Brokers write the tables, so a table's trouble is the cluster's own.
+  // Findings about Iceberg tables count for the cluster's health, because the brokers write those tables.
   const own = [...attention, ...findings.filter(isAboutTable)].filter(({ severity }) => severity !== "info").sort(bySeverity);
   attention.push(...findings);
   attention.sort(bySeverity);
@@ -130,7 +133,7 @@ export function judgeCluster({ offlinePartitions, restoring = [], missing, findi
   return { attention, health: { status, headline, reasons } };
 }
 
-/** It is only a warning, because the brokers cannot tell a restore that runs from one that was interrupted. */
+/** Reports unfinished topic restores. They are only warnings, because brokers cannot tell a running restore from an interrupted one. */
 function judgeRestoring(topics: readonly string[]): Attention[] {
   const remedy = "If `weir restore --topic` still runs, wait for it. Otherwise repeat that command, or delete the topic.";
   return topics.slice(0, NAMED_RESTORES).map((topic, at) => {
@@ -156,7 +159,7 @@ function judgeBrokers(
   for (const broker of cluster.brokers) {
     const note = noteOf(broker.id);
     const vitals = cluster.vitals.get(broker.id);
-    // The broker's own warning says the same, with its reason.
+    // A degraded WAL is not reported twice. If the broker itself warns of it, that warning is used, because it has the reason.
     const isWarnedOf = vitals && readConditions(vitals).warnings.some(({ cause }) => FALLBACK_CAUSES.has(cause));
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);
@@ -169,7 +172,10 @@ function judgeBrokers(
   }
 }
 
-/** The failures of the last day, the newest first. Only a broker that is neither back nor replaced is a warning. */
+/**
+ * Reports the broker failures of the last day, the newest first. A failure is a warning if its broker is neither back nor replaced, and
+ * otherwise a note.
+ */
 export function judgeFailures(failures: readonly FailureReport[], brokers: readonly BrokerReportFields[]): Attention[] {
   const recent = failures.filter(({ isRecent }) => isRecent).sort((left, right) => right.atMs - left.atMs);
   const listed = recent.map(({ broker, status, message, atMs }): Attention => {
@@ -209,7 +215,7 @@ function judgeBroker({ id, state, takeover, degraded, degradation, survives, mar
 function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cluster"]>["vitals"]["get"]>, note: Note): void {
   if (vitals === undefined) return;
   for (const { text, cause } of readConditions(vitals).problems) {
-    // Scripts match the code, which stands for each reason of /readyz?strict.
+    // Every reason of /readyz?strict gets the code "broker-unready", even if the broker is ready, because scripts match that code.
     const state = vitals.isReady === true ? "serves clients, but has a problem" : "is not ready";
     note("error", "broker-unready", `Broker ${id} ${state}: ${text.replace(/\.$/, "")}.`, cause && STORE_REMEDIES[cause]);
   }

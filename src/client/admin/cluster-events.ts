@@ -30,8 +30,8 @@ export function addFailures(brokers: readonly BrokerReportFields[], failures: re
 }
 
 /**
- * A broker with a remote WAL replica is no longer reported after its takeover. This lists such brokers that are still missing. They stay
- * apart from the list of brokers, because scripts wait until a lost broker has left that list.
+ * Lists the failed brokers that are still missing, and that the cluster no longer reports. That happens after the takeover of a broker with
+ * a remote WAL replica. They are kept apart from the list of brokers, because scripts wait until a lost broker has left that list.
  */
 export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));
@@ -51,9 +51,9 @@ export function hasFailed({ failure }: Pick<ListedBroker, "failure">): boolean {
   return failure !== null && failure.status !== "back";
 }
 
-/** Removes a broker that owns nothing from the list, with the warning of its failure. */
+/** Removes a departed broker without partitions from the list of brokers. The warning about its failure is removed too. */
 export async function forgetBroker(client: KafkaClient, brokerId: number): Promise<void> {
-  // Only Weir reports its brokers. Kafka would unregister a running broker.
+  // This call fails against Apache Kafka, which is intended, because Kafka would unregister even a running broker.
   const reported = await describeBrokers(client);
   const failures = (await readClusterEvents(client, { limit: 0 }))?.failures ?? [];
   const broker = [...reported, ...listRemoved(reported, failures)].find(({ id }) => id === brokerId);

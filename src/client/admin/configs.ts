@@ -16,7 +16,7 @@ import type { KafkaClient } from "../kafka-client.ts";
 import { type Need, task } from "../plain-errors.ts";
 import { toKafkaValue } from "./setting-values.ts";
 
-/** DescribeConfigsResponse.ConfigSource. */
+/** The names for the values of ConfigSource in a DescribeConfigs response. */
 const SOURCES: Readonly<Record<number, string>> = {
   1: "topic",
   2: "dynamic broker",
@@ -29,8 +29,8 @@ const SOURCES: Readonly<Record<number, string>> = {
 export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;
 
 /**
- * Filters the lists that leave out defaults. They still show a mode of the REST Proxy that is only this cluster's default, and not the
- * release's.
+ * Returns whether a setting belongs in a list that leaves out defaults. `rest.proxy.mode` also does if this cluster's default differs from
+ * that of the release.
  */
 export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "name" | "value" | "source">): boolean {
   return source !== "default" || (name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default);
@@ -99,7 +99,7 @@ export async function readConfigs(client: KafkaClient, resource: ConfigResource)
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** All changes are made, or none. With `validateOnly`, none is. */
+/** Applies all of the changes, or none. With `validateOnly`, it only checks them. */
 export async function changeConfigs(
   client: KafkaClient,
   resource: ConfigResource,
@@ -116,7 +116,7 @@ export async function changeConfigs(
   await alterConfigs(client, resource, configs, validateOnly);
 }
 
-/** The broker edits the list, so the items that others add meanwhile stay. */
+/** Adds or removes items of a list setting. The broker edits the list, so concurrent changes by others are not lost. */
 export function changeListConfig(
   client: KafkaClient,
   resource: ConfigResource,

@@ -1,4 +1,4 @@
-/** Requests, bytes and dollars of the object store, for each GB that was produced and for a month at the present rate, and by topic. */
+/** Computes what the object store costs: in total, for each produced GB, for a month at the present rate, and by topic. */
 
 import { mistake } from "../../base/trouble.ts";
 import { COSTS_CALL, type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
@@ -26,7 +26,10 @@ export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnC
 /** Reads the cost report of each broker. It needs DESCRIBE on the cluster. */
 export const readCostReports = (client: KafkaClient) => readFromAllBrokers(client, COSTS_CALL, "costs");
 
-/** With `onlyTopic`, the rows and the storage are those of that topic, and zones are left out. */
+/**
+ * Sums the brokers' cost reports. With `onlyTopic`, `topics` and the storage cost cover only that topic, and the costs between zones are
+ * left out.
+ */
 export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: string) {
   const sum = (read: (report: CostReportFields) => number): number => reports.reduce((total, report) => total + read(report), 0);
   const spend = (kind: "writes" | "reads", countOf = ({ requests }: CostReportFields): number => requests[kind]): Spent => {
@@ -67,7 +70,7 @@ export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: strin
   const service = reports.find((report) => report.service !== undefined)?.service;
   return {
     ...(service === undefined ? {} : { service }),
-    /** The measuring time of the broker that started last. */
+    /** For how long costs were measured, at the broker that started last. */
     elapsedSeconds: reports.length === 0 ? 0 : Math.round(Math.min(...reports.map(({ elapsedMs }) => elapsedMs)) / 1_000),
     producedBytes,
     sentBytes: sum(({ sentBytes }) => sentBytes),

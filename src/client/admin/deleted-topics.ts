@@ -20,17 +20,21 @@ export async function listDeleted(client: KafkaClient): Promise<DeletedTopics> {
 export interface Undo {
   /** For how long the topic can be undeleted. 0: not at all. */
   readonly undeleteMs: number;
-  /** Why that time is 0, as a sentence. */
+  /** A sentence that says why `undeleteMs` is 0. */
   readonly obstacle: string | null;
-  /** Why the topic may be gone earlier, as a sentence. */
+  /** A sentence that says why the deleted topic may be purged before `undeleteMs` has passed. */
   readonly limit?: string;
 }
 
-/** Call it after the deletions. Undefined: no broker has answered in time. Never rejects. */
+/**
+ * Returns a function that says whether a topic's deletion can be undone. Call it after the deletions. It returns undefined if no broker
+ * responds in time, and never rejects.
+ */
 export async function findUndo(client: KafkaClient): Promise<((name: string) => Undo) | undefined> {
   const kept = await tryInTime(client.options.clock, listDeleted(client));
   if (kept === undefined) return undefined;
-  // The list leaves out the names that this user may not describe.
+  // A topic counts as internal only if its name begins with "__". Its absence from the list is not enough, because the list also omits
+  // the topics that this user may not describe.
   const isInternal = (name: string): boolean => name.startsWith("__") && !kept.topics.some((topic) => topic.name === name);
   return (name) => (kept.obstacle === null && isInternal(name) ? { undeleteMs: 0, obstacle: "Internal topics are not kept." } : kept);
 }
@@ -46,7 +50,7 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
   const { topics, obstacle, limit } = await listDeleted(client);
   const found = topics.filter((topic) => topic.name === name && (topicId ?? topic.topicId) === topic.topicId);
   if (found.length > 0) return found;
-  // The list leaves out the names that this user may not describe.
+  // The list omits the topics that this user may not describe. This request finds out whether that is the cause.
   await client.topics([name]).catch((error: unknown) => {
     if (!(error instanceof Trouble) || error.code === "topic-authorization-failed") throw error;
   });
@@ -57,7 +61,7 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
 
 export interface Undeleted {
   readonly topicId: string;
-  /** The topic exists, but may not be what was meant. */
+  /** A warning that the topic was undeleted, but may differ from what the user expects. */
   readonly warning: string | undefined;
 }
 
@@ -92,12 +96,15 @@ export async function undeleteTopic(
   };
 }
 
-/** A live topic of that name stays. */
+/** Removes a deleted topic permanently. A live topic of the same name is not affected. */
 export function purgeDeleted(client: KafkaClient, { name, topicId }: DeletedTopic): Promise<void> {
   return purgeById(client, topicId, `the deleted topic ${name} was not purged`);
 }
 
-/** The usual remedy is to delete the existing topic. But the next undelete would then restore that topic. */
+/**
+ * Replaces the remedy for an undelete whose name is taken. The usual remedy is to delete the existing topic, but the next undelete would
+ * then restore that one.
+ */
 function replaceRemedy(error: unknown): never {
   if (!(error instanceof Trouble) || error.code !== "topic-already-exists") throw error;
   throw nonRetryable(error.code, error.message, "choose another name, with --as on the command line");

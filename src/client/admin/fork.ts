@@ -8,7 +8,7 @@ import { task } from "../plain-errors.ts";
 import type { StartTarget } from "./groups/offset-plan.ts";
 import { requestTopic, type WantedTopic } from "./topic-changes.ts";
 
-/** By partition. */
+/** Maps each partition number to an offset. */
 export type Offsets = ReadonlyMap<number, bigint>;
 
 export interface WantedFork extends Pick<WantedTopic, "name" | "settings"> {
@@ -18,12 +18,12 @@ export interface WantedFork extends Pick<WantedTopic, "name" | "settings"> {
 }
 
 export interface Fork {
-  /** Undefined if this user may not describe the fork's settings. */
+  /** The offset at which each partition was forked. It is undefined if this user may not describe the fork's settings. */
   readonly forkedAt: Offsets | undefined;
   readonly completeFrom: Offsets | undefined;
   /** The fork has none of the source's settings, because this user may not describe them. */
   readonly lacksSettings: boolean;
-  /** The source has a table, and the fork has none. */
+  /** A warning if the source has an Iceberg table, because the fork does not inherit it. */
   readonly tableWarning: string | undefined;
 }
 
@@ -42,7 +42,8 @@ export async function createFork(client: KafkaClient, source: TopicInfo, { name,
     ["CREATE", "topic", wanted.name],
   );
   const leaders = [...byLeader(source).keys()];
-  // With several leaders, each first uploads its records. A single leader does so when it receives the fork request.
+  // Each leader must upload its records before the fork. With several leaders, a validate-only request makes each do that. A single leader
+  // does it when it receives the fork request.
   if (leaders.length > 1) await Promise.all(leaders.map(async (id) => requestTopic(await client.broker(id), wanted, failure, true)));
   const created = await requestTopic(await client.controller(), wanted, failure);
   return {
@@ -63,7 +64,10 @@ function findOffsets(created: CreatableTopicResult, setting: string): Offsets | 
   return offsets && new Map(offsets.map((offset, partition) => [partition, BigInt(offset)]));
 }
 
-/** Returns the fork's end offsets in the format of the setting: an offset for each partition, with "+" for its whole log. */
+/**
+ * Returns the value of the FORK_AT setting: an end offset for each partition, separated by commas. An offset followed by "+" means the
+ * partition's whole log.
+ */
 async function planEnds(client: KafkaClient, topic: TopicInfo, at: StartTarget): Promise<string> {
   const ends = await readOffsets(client, topic, LATEST);
   const places = at.kind === "place" && at.timestamp !== LATEST ? await readOffsets(client, topic, at.timestamp) : undefined;

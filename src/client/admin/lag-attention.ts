@@ -32,7 +32,7 @@ const CODES: Readonly<Record<FindingKind, string>> = {
   "offsets-expired": "group-offsets-expired",
 };
 
-/** `brokers` are node ids. `shown` is the most findings of each code. */
+/** Reads the findings of the brokers with the node ids `brokers`. `shown` is the maximum number of findings for each code. */
 export async function readLagAttention(
   kafka: KafkaClient,
   brokers: readonly number[],
@@ -53,9 +53,9 @@ export async function readLagAttention(
   return [...findings, { severity: "info", code: "findings-partial", message, remedy, broker: null }];
 }
 
-/** Brokers of earlier releases ignore the filter. */
+/** Turns the brokers' reports into findings. The filter is applied again here, because brokers of earlier releases ignore it. */
 export function judgeLag(reports: readonly LagFindings[], { group, topic }: FindingFilter = {}, shown?: number): UnnamedFinding[] {
-  // Each owner of a transaction's partitions reports it.
+  // A transaction is reported by the leader of each of its partitions. `groupTransactions` merges those reports below.
   const open = reports
     .flatMap(({ transactions }) => transactions)
     .filter((each) => group === undefined && (topic === undefined || each.topic === topic))
@@ -72,7 +72,7 @@ export function judgeLag(reports: readonly LagFindings[], { group, topic }: Find
   return shortenFindings([...groupTransactions(open).map(([first]) => describeTransaction(first!)), ...ofGroups], shown, omitted);
 }
 
-/** Other releases have other rules. */
+/** Returns whether this release can describe a finding. Brokers of other releases may report other kinds, or lack fields. */
 const isKnown = (finding: GroupFindingFields): boolean =>
   finding.kind in GROUP_CODES && (finding.kind !== "rebalancing" || "restarts" in finding);
 
@@ -86,7 +86,7 @@ function describeGroups(ofOffsets: readonly GroupFindingFields[], ofHistory: rea
   ];
 }
 
-/** One sentence for each fact. */
+/** Describes an open transaction: its age, the records that it holds back, and its timeout. */
 export function describeOpenTransaction(open: OpenTransactionFields): string {
   const { transactionalId, producer, topic, partition, ageMs, timesOutInMs } = open;
   const name = transactionalId === null ? "A transaction" : `Transaction ${quote(transactionalId)}`;

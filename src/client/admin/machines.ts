@@ -8,7 +8,7 @@ export interface Machine {
   readonly name: string;
   /** The machine's brokers that have not stopped, in order of node id. */
   readonly nodeIds: readonly number[];
-  /** Whether a broker of another machine serves, and is not kept empty. */
+  /** Whether a broker of another machine is serving, and is not cordoned by an operator. */
   readonly hasOthers: boolean;
 }
 

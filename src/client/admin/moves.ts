@@ -43,8 +43,8 @@ export const ZONE_SETTING = "weir.zone";
 const TIMEOUT_MS = 30_000;
 
 /**
- * The moves that empty a broker of the `topics` that this user may describe. The brokers `alsoDrained` are emptied with it, and receive
- * nothing. Undefined: the broker is not running.
+ * Plans the moves that drain a broker. They cover only the topics that this user may describe, which are returned too. The brokers in
+ * `alsoDrained` are drained with it, and receive nothing. Returns undefined if the broker is not running.
  */
 export async function prepareDrain(
   client: KafkaClient,
@@ -97,7 +97,7 @@ async function listOthers(
     .filter(({ nodeId, marks }) => !drainedIds.includes(nodeId) && !marks.some((mark) => REFUSING_MARKS.includes(mark)));
 }
 
-/** Returns the ids of the brokers without a mark, or of all brokers if each has one. */
+/** Returns the ids of the brokers that are not cordoned, or of all if each is cordoned. */
 function preferUnmarked(receivers: readonly Receiver[]): readonly number[] {
   const unmarked = receivers.filter(({ marks }) => marks.length === 0);
   return (unmarked.length > 0 ? unmarked : receivers).map(({ nodeId }) => nodeId);
@@ -120,8 +120,8 @@ async function findHomes(client: KafkaClient, topics: readonly LedTopic[], other
 }
 
 /**
- * Maps topic names to their zones. It lacks topics whose settings this user may not read. The balancer later moves their partitions to
- * their zones.
+ * Maps topic names to their `weir.zone`. Topics whose settings this user may not read are missing. If a drain moves their partitions to
+ * another zone, the balancer later moves them back.
  */
 async function readHomeZones(client: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   if (names.length === 0) return new Map();
@@ -134,7 +134,10 @@ async function readHomeZones(client: KafkaClient, names: readonly string[]): Pro
   );
 }
 
-/** Assigns each partition of the broker to the other broker that then has the fewest. A topic in `homes` has its own receivers. */
+/**
+ * Assigns each partition of the broker to the other broker that then has the fewest. A topic in `homes` goes only to the brokers listed
+ * there.
+ */
 export function planDrain(
   topics: readonly LedTopic[],
   brokerIds: readonly number[],

@@ -13,18 +13,21 @@ import { comparePartitions } from "./groups/group-view.ts";
 import { noteMissing, type OnMissing } from "./groups/partition-bounds.ts";
 
 export interface OpenTransaction extends OpenTransactionFields {
-  /** The node id of the partition's owner. */
+  /** The node id of the partition's leader. */
   readonly owner: number;
 }
 
-/** The shortest timeout that every cluster accepts. No transaction is begun with it. */
+/**
+ * The transaction timeout of the InitProducerId request that fences a producer. It is the shortest, so that every cluster accepts it. No
+ * transaction is begun with it.
+ */
 const FENCING_TIMEOUT_MS = 1;
 const END_CHECK_MS = 100;
 const END_CHECKS = 300;
 
 /**
- * Returns the open transactions, ordered by partition and first offset. Null selects all topics. `onUnserved` is called for a broker that
- * does not know the call.
+ * Returns the open transactions in `topics`, or in all topics if that is null. They are ordered by partition and first offset. `onUnserved`
+ * is called for each broker that does not support this Weir request.
  */
 export async function readOpenTransactions(
   client: KafkaClient,
@@ -54,8 +57,9 @@ export async function countOfflinePartitions(client: KafkaClient, topics: readon
 }
 
 /**
- * The command names no transactional id, so it has no text that a client has chosen, and cannot end a later transaction. Texts offer it only
- * for a hanging transaction, because the producer of an ongoing one may still commit.
+ * Returns the remedy for an open transaction, and the command that aborts it. The command names the first offset and not the transactional
+ * id. So it contains no text that a client has chosen, and cannot abort a later transaction. Callers suggest it only for a hanging
+ * transaction, because the producer of an ongoing one may still commit.
  */
 export function adviseOnTransaction(open: OpenTransactionFields): { readonly remedy: string; readonly command: string | null } {
   const command = `weir transaction abort --topic ${open.topic} --partition ${open.partition} --offset ${open.firstOffset}`;
@@ -74,8 +78,9 @@ export function adviseOnTransaction(open: OpenTransactionFields): { readonly rem
 }
 
 /**
- * Aborts the transaction, and waits until it has ended in its partition. Its producer may commit it first. `find` lists it again.
- * "unknown": its records are deleted, or its owner is of an earlier release. Rejects with a Trouble.
+ * Aborts the transaction, and waits until it has ended in its partition. `find` must return it for as long as it is open. The result is
+ * "committed" if its producer was faster. It is "unknown" if its records are deleted, or the leader runs an earlier release. Rejects with a
+ * Trouble.
  */
 export async function abortTransaction(
   client: KafkaClient,
@@ -90,7 +95,7 @@ export async function abortTransaction(
       if (owner < 0) return "not-owner";
       return (await askBroker(await client.broker(owner), TRANSACTION_OUTCOME_CALL, { topic, partition, firstOffset }))?.outcome;
     }
-    // A busy coordinator answers as if the abort had begun. So it is repeated while the same transaction is ongoing.
+    // The abort is repeated while the transaction is still ongoing, because a busy coordinator responds as if the abort had begun.
     const isEnding = found.state === "ending" ? state !== "ending" : found.state === "unknown" && isRequested;
     if (!isEnding) await requestAbort(client, found);
     isRequested = true;
@@ -107,8 +112,9 @@ export async function abortTransaction(
 }
 
 /**
- * An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced. A hanging one gets a marker in this
- * partition. If it has ended meanwhile, nothing changes. Only brokers of earlier releases would abort the producer's next transaction.
+ * Requests the abort. An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced. A hanging one
+ * gets an abort marker in this partition. If the transaction has ended meanwhile, nothing changes, except that a broker of an earlier
+ * release would abort the producer's next one.
  */
 async function requestAbort(client: KafkaClient, open: OpenTransaction): Promise<void> {
   const { state, transactionalId, coordinator, producer, topic, partition, firstOffset, startTimestampMs } = open;
@@ -121,7 +127,8 @@ async function requestAbort(client: KafkaClient, open: OpenTransaction): Promise
     const unknownTaggedFields = startTimestampMs === undefined ? [] : ONLY_TRANSACTION.write({ producerId: producer.id, startTimestampMs });
     const request = newInitProducerIdRequest({ transactionalId, transactionTimeoutMs: FENCING_TIMEOUT_MS, unknownTaggedFields });
     const { errorCode } = await (await client.broker(coordinator)).request(initProducerIdApi, request, { max: 5 });
-    // The abort has begun, or the transaction has ended.
+    // Two error codes are no failure. CONCURRENT_TRANSACTIONS means that the abort has begun, and INVALID_TXN_STATE that the transaction
+    // has ended.
     if (errorCode !== ErrorCodes.CONCURRENT_TRANSACTIONS && errorCode !== ErrorCodes.INVALID_TXN_STATE) expectNone(errorCode, failure);
     return;
   }

@@ -21,7 +21,8 @@ export interface ClusterState {
 
 /** `eventCount` is how many of the newest events are wanted. */
 export async function readAttention(kafka: KafkaClient, { home, reports, missing }: BrokerAnswers, eventCount = 0): Promise<ClusterState> {
-  // Without the permission, the requests would be denied, and each denial is logged.
+  // Brokers and events are requested only if the report has `vitals`, which shows that the user may describe the cluster. Otherwise the
+  // requests would be denied, and each denial is logged.
   const [listed, history, ofApplications, ofTables] = await Promise.all([
     home.vitals && describeBrokers(kafka),
     home.vitals && readClusterEvents(kafka, { limit: eventCount }),

@@ -1,6 +1,7 @@
 /**
- * Counts the records that a change of a topic's settings would delete. Records are counted by their offsets, so compacted records and the
- * markers of transactions count too. Retention deletes whole ranges, so some of the records stay for a while.
+ * Counts the records that a change of a topic's settings would delete. Records are counted by their offsets, so transaction markers and
+ * records that log compaction has removed count too. Retention deletes whole ranges of offsets, so some of the counted records stay for a
+ * while.
  */
 
 import { countBigRecords } from "../../base/collections/offset-gaps.ts";
@@ -45,7 +46,7 @@ export async function findLossOfDefaults(client: KafkaClient, changes: SettingCh
   const deciding = changes.filter(([setting]) => DECIDING.some((each) => setting === `log.${each}`));
   const ofTopics = deciding.map(([setting, value]) => [setting.slice("log.".length), value] as const);
   if (ofTopics.length === 0) return undefined;
-  // A topic's description does not show which value applies after the default is removed.
+  // The loss from removing a broker default is unknown, because DescribeConfigs for a topic does not show which value would apply then.
   if (ofTopics.some(([, value]) => value === null)) return "unknown";
   const topics = (await client.retrying(() => client.metadata(null))).topics.filter(({ isInternal }) => !isInternal);
   if (topics.length > MOST_TOPICS) return "unknown";
@@ -68,7 +69,10 @@ interface LossOptions {
 }
 type GetDefault = (setting: TopicSetting) => string;
 
-/** Reads the defaults from a broker. A topic's description is not enough: as in Kafka, its synonyms leave out `log.retention.hours`. */
+/**
+ * Reads the topic defaults from a broker's settings. DescribeConfigs for a topic is not enough. As in Kafka, its synonyms leave out
+ * `log.retention.hours`.
+ */
 async function readDefaults(client: KafkaClient): Promise<GetDefault> {
   const [nodeId] = await client.listBrokers();
   const configs = await readConfigs(client, {

@@ -14,14 +14,17 @@ export class InvalidSetting extends Trouble {
   }
 }
 
-/** Throws InvalidSetting. */
+/** Converts a setting's value to Kafka's form, such as "3 days" to milliseconds. Throws InvalidSetting if it cannot be parsed. */
 export function toKafkaValue(name: string, text: string): string {
   const parsed = parseSettingValue(name, text);
   if ("text" in parsed) return parsed.text;
   throw new InvalidSetting(refuseValue(name, text, parsed.problem));
 }
 
-/** A warning for a retention such as 30, whose writer has probably meant days or hours. `text` is as it was typed. */
+/**
+ * Returns a warning for a `retention.ms` below 1,000 without a unit, such as 30. The user has probably meant days or hours. `text` is the
+ * value as it was typed.
+ */
 export function findUnitDoubt(name: string, text: string): string | undefined {
   const number = text.trim();
   if (!/(?:^|\.)retention\.ms$/.test(name) || !/^[1-9]\d{0,2}$/.test(number)) return undefined;

@@ -9,14 +9,15 @@ import { askBroker } from "../own-calls.ts";
 type Changes = readonly (readonly [string, string | null | undefined])[];
 
 /**
- * Returns one sentence for each such setting that the changes give a value. Apache Kafka does act on these settings, so it gets no warning.
+ * Returns a warning for each changed setting that has no effect in Weir. There are none if the server is Apache Kafka, which does use these
+ * settings.
  */
 export async function findSettingsWithoutEffect(client: KafkaClient, kind: string, changes: Changes): Promise<readonly string[]> {
   const warnings = changes.flatMap(([name, value]) => {
     const note = typeof value === "string" ? findNote(kind, name) : undefined;
     return note === undefined ? [] : [`${name} has no effect in Weir. ${note}`.trim()];
   });
-  // The command has succeeded, so a failure here is ignored.
+  // A failure to identify the server is ignored, because the settings are already changed.
   return warnings.length > 0 && (await isWeir(client).catch(ignoreTrouble)) === true ? warnings : [];
 }
 

@@ -1,8 +1,11 @@
-/** Says which kinds of client state are near their limit at one broker, and which application has most. It does no IO. */
+/**
+ * Warns when state that a broker keeps for clients, such as producer entries or fetch sessions, is near its limit. It names the application
+ * that has added the most. It does no IO.
+ */
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { ClientStateFields } from "../../protocol/stats-report.ts";
 
-/** The alert WeirClientStateFull has the same threshold. */
+/** The share of a limit from which it is reported. The alert WeirClientStateFull has the same threshold. */
 const NEARLY_FULL_SHARE = 0.8;
 
 const NOUNS: Readonly<Record<string, string>> = {
@@ -13,7 +16,7 @@ const NOUNS: Readonly<Record<string, string>> = {
   total: "items of client state",
 };
 
-/** What happens at each limit that is a number. */
+/** What happens at the limit, and the remedy, for each kind of state that is limited by count and not by memory. */
 const OUTLOOKS: Readonly<Record<string, string>> = {
   connections: "At the limit, new connections wait. Close unused clients, or set max.connections.per.ip.",
   applications: "At the limit, `weir cluster clients` forgets the oldest ones. Give the clients of an application the same client id.",
@@ -41,7 +44,7 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
     const { kind, items, bytes = 0, limitItems, limitBytes, application } = usage;
     const remedy = limitBytes === undefined ? OUTLOOKS[kind] : MEMORY_OUTLOOK;
     if (remedy === undefined || (kind === "total" && isTotalExplained)) return [];
-    // A table of many different applications is normal.
+    // A nearly full list of applications is normal, and is reported only if one application has caused it.
     if (kind === "applications" && application === undefined) return [];
     const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
     const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";

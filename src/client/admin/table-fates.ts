@@ -9,13 +9,16 @@ import { askBroker } from "../own-calls.ts";
 import { tryInTime } from "./ask-brokers.ts";
 import { listTables } from "./tables.ts";
 
-/** Releases before 0.2.0 cannot run in a cluster of this format. They also do not know the call that reports it. */
+/**
+ * The lowest cluster format in which a deleted topic's table is certainly kept. Releases before 0.2.0 cannot run in such a cluster. They
+ * also do not know the request that reports the format.
+ */
 const KEEPING_FORMAT = 16;
 const EARLY_RELEASE = "a release before 0.2.0, which drops the tables of deleted topics";
 
 /** Why an undeletion may not bring a table back. */
 export interface TableRisk {
-  /** A sentence. */
+  /** The reason, as a sentence for the user. */
   readonly reason: string;
   /** False if all running brokers keep tables, and only the start of an older one would drop them. */
   readonly isPresent: boolean;
@@ -33,7 +36,10 @@ export async function findTableRisk(client: KafkaClient): Promise<TableRisk | un
   return { reason: `Below cluster format ${KEEPING_FORMAT}, a broker can still start with ${EARLY_RELEASE}.`, isPresent: false };
 }
 
-/** Returns sentences by topic. The result is empty if the brokers do not list their tables, because no deletion depends on it. */
+/**
+ * Maps each topic that has a table to a sentence about what its deletion does to that table. The result is empty if the brokers do not list
+ * their tables, because a deletion must not fail for that.
+ */
 export async function describeTableFates(client: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const answer = await tryInTime(client.options.clock, listTables(client, { topics, hasDetail: true }));
   if (answer === undefined || answer.tables.length === 0) return new Map();

@@ -22,7 +22,10 @@ const SPARK_STORE_MODULES: Readonly<Record<string, string>> = {
   abfss: "azure-bundle",
   oss: "aws-bundle",
 };
-/** The secret that DuckDB needs, by the same scheme. The line for `s3` depends on the bucket. */
+/**
+ * The statement that gives DuckDB its credentials, by the URL scheme of a table's location. That for `s3` is built from the bucket's
+ * settings.
+ */
 const DUCKDB_SECRETS: Readonly<Record<string, string>> = {
   gs: "CREATE SECRET (TYPE gcs, KEY_ID 'HMAC_KEY', SECRET 'HMAC_SECRET');",
   abfss: "CREATE SECRET (TYPE azure, PROVIDER credential_chain);",
@@ -38,19 +41,25 @@ const toOptions = (options: Properties): string[] => listSet(options).map(([name
 const isInOss = ({ scheme }: TableAddress): boolean => scheme === "oss";
 const findAwsRegion = (uri: string): string | undefined => /\.([a-z]{2}(?:-[a-z]+)+-\d+)\./.exec(uri)?.[1];
 
-/** `consoleUrl` is where readers reach a broker's HTTP listener. An outside catalog does not need it. */
+/**
+ * Writes the snippets for one table. `consoleUrl` is where query engines reach a broker's HTTP listener. It is not used with an external
+ * catalog.
+ */
 export function writeReaderLines(
   { namespace, name, detail }: Pick<TableFields, "namespace" | "name"> & { readonly detail?: Pick<TableDetail, "location"> | null },
   reading: TableReading,
   consoleUrl: string,
 ): ReaderLines {
-  // An outside catalog chooses the store for each table.
+  // An external catalog chooses the object store for each table, so the scheme then comes from the table's location.
   const scheme = reading.scheme ?? Object.keys(SPARK_STORE_MODULES).find((known) => detail?.location?.startsWith(`${known}://`)) ?? "s3";
   const table = { ...reading, namespace, name, scheme, ...(reading.outside ?? { uri: `${consoleUrl.replace(/\/$/, "")}/iceberg` }) };
   return { duckdb: writeDuckDb(table), pyiceberg: writePyIceberg(table), spark: writeSpark(table) };
 }
 
-/** Names have only letters, digits and `_`. After a dot, keywords are names too. */
+/**
+ * Writes the SELECT statement. Only a name that begins with a digit is quoted with `mark`. Names have only letters, digits and `_`, and
+ * after a dot even SQL keywords are read as names.
+ */
 function writeSelect({ namespace, name }: TableAddress, mark: string): string {
   const parts = [namespace, name].map((part) => (/^\d/.test(part) ? mark + part + mark : part));
   return `SELECT * FROM weir.${parts.join(".")} LIMIT 10`;

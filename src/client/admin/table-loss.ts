@@ -1,6 +1,6 @@
 /**
- * Finds the changes of topics that destroy rows of their tables for good. The command line and the HTTP API make those only if the user
- * accepts the loss. Each result is a sentence that names it. The functions reject with a Trouble.
+ * Finds the changes of topics that permanently destroy rows of their Iceberg tables. The command line and the HTTP API make such a change
+ * only if the user accepts the loss. Each result is a sentence that describes the loss. The functions reject with a Trouble.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { TABLE_RETENTION_SETTING } from "../../config/tables/topic-table.ts";
@@ -17,7 +17,10 @@ import { dropTable, listTables, losesRows } from "./tables.ts";
 /** With these error codes, the deletion fails or loses no table. */
 const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-partition", "topic-authorization-failed"]);
 
-/** A deletion that can be undone loses nothing, if all brokers keep tables. A purge also removes the deleted topics of these names. */
+/**
+ * Describes the table rows that deleting these topics would lose. Nothing is lost if the deletion can be undone, and all brokers keep the
+ * tables of deleted topics. A purge also removes earlier deleted topics of these names.
+ */
 export async function findDeletionLosses(client: KafkaClient, names: readonly string[], isPurged: boolean): Promise<string[]> {
   const deleted = await (isPurged ? client.retrying(() => listDeleted(client)) : tryInTime(client.options.clock, listDeleted(client)));
   if (deleted === undefined) return [];
@@ -41,7 +44,10 @@ export function findPurgeLoss({ name, holdsTableRows }: DeletedTopic): string | 
     : undefined;
 }
 
-/** Any shorter retention counts, because nobody knows the timestamps of all rows. */
+/**
+ * Describes the rows that a table loses if its retention is shortened. Every shortening counts as a loss, because the timestamps of the
+ * rows are not known here.
+ */
 export async function findRetentionLoss(client: KafkaClient, topic: string, changes: SettingChanges): Promise<string | undefined> {
   const value = changes.findLast(([setting]) => setting === TABLE_RETENTION_SETTING)?.[1];
   const wantedMs = parseTopicValue(TABLE_RETENTION_SETTING, toKafkaValue(TABLE_RETENTION_SETTING, value ?? "-1")) ?? -1;

@@ -19,7 +19,10 @@ const SCHEMA_LOSS =
   "A schema was deleted permanently after the table began. If records use it, they cannot be decoded again, and their columns are lost for good.";
 const UNSUPPORTED = "This server has no tables. It is not Weir, or it runs an earlier release.";
 
-/** A server that does not know tables has none, and `obstacle` says so. Without READ on a topic, its detail has no location, columns or error. */
+/**
+ * Lists the Iceberg tables. For a server that does not support them, the list is empty, and `obstacle` says why. Without READ on a topic,
+ * its table's detail has no location, columns or error.
+ */
 export async function listTables(client: KafkaClient, question: Partial<TablesRequest> = {}): Promise<TablesAnswer> {
   const answer = await askBroker(
     await client.any(),
@@ -30,7 +33,7 @@ export async function listTables(client: KafkaClient, question: Partial<TablesRe
   return answer ?? { tables: [], obstacle: UNSUPPORTED, door: null, reading: null };
 }
 
-/** Returns exactly one table. It has its detail unless its committer has not responded. */
+/** Returns exactly one table. Its `detail` is missing if the broker that commits to the table has not responded. */
 export async function describeTable(client: KafkaClient, topic: string): Promise<TablesAnswer> {
   const answer = await listTables(client, { topics: [topic], hasDetail: true });
   if (answer.tables.length > 0) return answer;
@@ -51,7 +54,7 @@ async function tryExplainTableName(client: KafkaClient, given: string, { code }:
   return nonRetryable(code, `${given} is the table of topic ${table.topic}`, remedy);
 }
 
-/** Resolves with what had stopped the table. A dry run changes nothing. */
+/** Resumes a stopped table, and resolves with the problem that had stopped it. A dry run changes nothing. */
 export async function resumeTable(client: KafkaClient, topic: string, isDryRun: boolean): Promise<TableProblem> {
   const failure = `the table of topic ${topic} was not resumed`;
   const wanted = task(failure, `resume the table of topic ${topic}`, ["ALTER_CONFIGS", "topic", topic]);

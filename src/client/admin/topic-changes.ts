@@ -99,7 +99,10 @@ export async function createTopic(client: KafkaClient, wanted: WantedTopic): Pro
   return { topicId, partitions: numPartitions > 0 ? numPartitions : (wanted.partitions ?? null) };
 }
 
-/** Each topic is deleted or not on its own. Resolves with the Trouble of each that was not. A purge also removes the deleted topics of these names. */
+/**
+ * Deletes each topic independently, and resolves with the Trouble of each that was not deleted. A purge also removes earlier deleted topics
+ * of these names.
+ */
 export async function deleteTopics(client: KafkaClient, names: readonly string[], isPurged = false): Promise<ReadonlyMap<string, Trouble>> {
   const controller = await client.controller();
   const answer = await controller.request(deleteTopicsApi, (version) =>
@@ -131,7 +134,7 @@ export async function deleteTopic(client: KafkaClient, name: string, isPurged = 
 export async function purgeById(client: KafkaClient, topicId: string, failure: string): Promise<void> {
   const request = newDeleteTopicsRequest({ topics: [newDeleteTopicState({ name: null, topicId })], timeoutMs: TIMEOUT_MS, ...PURGING });
   const answer = await (await client.controller()).request(deleteTopicsApi, request, { min: DELETE_TOPICS_NAMED_STATES });
-  // The id is unknown after an attempt whose response was lost.
+  // UNKNOWN_TOPIC_ID counts as success, because an earlier attempt whose response was lost may have purged the topic.
   if (answer.responses[0]?.errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) expectDone(answer.responses[0], failure, answer.throttleTimeMs);
 }
 
@@ -152,7 +155,10 @@ export async function deleteRecords(client: KafkaClient, name: string, partition
   return (await deleteRecordsBefore(client, name, new Map([[partition, offset]]))).get(partition)!;
 }
 
-/** `offsets` and the resulting start offsets are by partition. Each owner gets one request. After a failure, other partitions may be done. */
+/**
+ * Deletes the records below `offsets`, and resolves with the new start offsets, both by partition. Each leader gets one request. After a
+ * failure, other partitions may already have lost their records.
+ */
 export async function deleteRecordsBefore(
   client: KafkaClient,
   name: string,

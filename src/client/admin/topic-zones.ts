@@ -11,7 +11,7 @@ export async function findZoneWarning(
 ): Promise<string | undefined> {
   const zone = parseTopicValue(ZONE_SETTING, settings.findLast(([name]) => name === ZONE_SETTING)?.[1]);
   if (!zone) return undefined;
-  // The settings have been stored, so the command has succeeded.
+  // A failure of this request is ignored, because the settings are already stored.
   const metadata = await client.metadata([]).catch(ignoreTrouble);
   if (metadata === undefined) return undefined;
   const racks = new Set(metadata.brokers.flatMap(({ rack }) => rack ?? []));

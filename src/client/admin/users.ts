@@ -52,13 +52,13 @@ export function deleteUser(client: KafkaClient, { name, credentials }: ScramUser
   return alterUser(client, name, changes);
 }
 
-/** Kafka's protocol takes one change of a user in a request. */
+/** Sends one request for each change, because Kafka's protocol allows only one change of a user in a request. */
 async function alterUser(client: KafkaClient, name: string, changes: readonly Partial<AlterUserScramCredentialsRequest>[]): Promise<void> {
   const changing = accessTask(`user ${JSON.stringify(name)}`, "create, change or delete users", "ALTER");
   for (const change of changes) {
     await client.retrying(async () => {
       const { results } = await (await client.any()).request(alterUserScramCredentialsApi, newAlterUserScramCredentialsRequest(change));
-      // A deletion that is retried may have happened already.
+      // RESOURCE_NOT_FOUND is ignored, because an earlier attempt may already have deleted the credential.
       for (const result of results) if (result.errorCode !== ErrorCodes.RESOURCE_NOT_FOUND) expectSuccess(result, changing);
     });
   }

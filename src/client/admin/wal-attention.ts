@@ -34,7 +34,7 @@ export const DEGRADATION_OUTLOOKS: Readonly<Record<Degradation, string>> = {
   fallback: MOVES_BACK,
 };
 
-/** A broker of an earlier release names no cause. */
+/** The remedy if the broker does not say why partitions wait for a WAL, because it runs an earlier release. */
 const UNKNOWN_OUTLOOK =
   "A takeover ends this by itself if a running broker can read that WAL. Otherwise its broker must start with its volume. The brokers log the reason as partitions.offline.";
 
@@ -53,7 +53,7 @@ export function wordWaiting(nodeId: number, { walId, partitions, wait }: Waiting
   return text === undefined ? { message: fact, remedy: UNKNOWN_OUTLOOK } : { message: `${fact} ${text.reason}`, remedy: text.outlook };
 }
 
-/** Partitions that a running broker leads, and has not opened since it recovered its WAL. */
+/** Reports the partitions that a running broker leads, but has not opened since it recovered its WAL. */
 export function judgeRecovered(id: number, recovered: VitalFields["recovered"]): Finding[] {
   const findings: Finding[] = [];
   if (recovered?.held) {

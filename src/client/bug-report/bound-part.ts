@@ -1,11 +1,11 @@
-/** Bounds the size of one part of a bug report, whatever its shape is. */
+/** Limits the size of one part of a bug report. It works on any JSON value. */
 
 export const PART_CHARACTERS = 1024 * 1024;
 /** The maximum number of items of a list inside a row, such as the topics of a group. */
 export const INNER_ITEMS = 100;
 const TEXT_CHARACTERS = 1_000;
 
-/** Lists end early, and long texts are cut. `leftOut` receives a line for each kind of list that has lost items. */
+/** Returns a copy of `part` with long lists and texts truncated. `leftOut` receives a line for each kind of list that has lost items. */
 export function boundPart(name: string, part: unknown, leftOut: string[]): unknown {
   let left = PART_CHARACTERS;
   const lost = new Map<string, number>();

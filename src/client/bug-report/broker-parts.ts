@@ -19,7 +19,10 @@ export async function askPart<Part extends ReportPart>(connection: ClientConnect
   return answer as ReportParts[Part];
 }
 
-/** Returns null if the broker cannot be reached. The parts share one connection, so the slowest is the last. */
+/**
+ * Collects one broker's machine facts, log, settings and metrics. Returns null if it cannot be reached. The requests share one connection,
+ * so the slowest comes last.
+ */
 export async function collectBroker(run: ReportRun, { id, host, port }: BrokerPlace) {
   const name = `broker ${id}`;
   const connection = await run.collect(name, run.makeClient([{ host, port }]).any());
@@ -37,7 +40,10 @@ export async function collectBroker(run: ReportRun, { id, host, port }: BrokerPl
   };
 }
 
-/** Every release has DescribeConfigs. It does not say which file or variable has set a value. */
+/**
+ * Reads the settings that differ from their defaults through DescribeConfigs, which every release has. That does not say which file or
+ * variable has set a value.
+ */
 async function readSetSettings(connection: ClientConnection, id: number): Promise<SettingFields[]> {
   const [answer] = await describeConfigs(connection, ConfigResourceType.BROKER, [String(id)]);
   expectSuccess(answer, "the settings cannot be read");

@@ -1,6 +1,6 @@
 /**
- * Collects the content of `weir cluster report`, with the requests of the other commands. A part that fails or is late is null, and
- * `missing` has its cause. Only a cluster of which no broker responds has no report.
+ * Collects the content of `weir cluster report`, with the same requests as the other commands. A part that fails or times out is null, and
+ * `missing` has the cause. The report fails only if no broker responds at all.
  */
 import { Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { EVENTS_MAX, FORMAT_CALL } from "../../protocol/broker-report.ts";
@@ -83,7 +83,7 @@ async function readBrokerStates(client: KafkaClient) {
   return (await describeBrokers(client)).map(showBroker);
 }
 
-/** The newest first. */
+/** Reads the cluster's events, the newest first. */
 async function readEvents(client: KafkaClient) {
   const report = await readClusterEvents(client, { limit: EVENTS_MAX });
   if (report === undefined) throw unsupported("report its events");
@@ -104,7 +104,9 @@ async function readTables(client: KafkaClient) {
   return tables.sort((left, right) => Number(left.problem === null) - Number(right.problem === null));
 }
 
-/** Each broker's view stays apart, because an error at only one broker is a clue. Those with errors come first. */
+/**
+ * Lists the applications separately for each broker, because an error at only one broker is a clue. Applications with errors come first.
+ */
 async function collectApplications(run: ReportRun, places: readonly BrokerPlace[]) {
   const read = async ({ id, host, port }: BrokerPlace) => {
     const report = await askBroker(await run.makeClient([{ host, port }]).any(), CLIENTS_CALL, {}, "the clients cannot be listed");

@@ -1,6 +1,6 @@
 /**
- * Reduces what other commands show to what may leave the cluster. Their messages can quote a store, a catalog, the source of a link or a
- * record. So a message stays only if its code is listed here, and rows with such messages are built from named fields.
+ * Removes from a bug report what must not leave the cluster. Error messages can quote an object store, a catalog, the source of a link or a
+ * record. So a message is kept whole only if its code is listed here, and rows with such messages are copied field by field.
  */
 import { cutBeforeQuote, findFailureSigns } from "../../base/text/failure-signs.ts";
 import { showPlace } from "../../config/sources/harmless-values.ts";
@@ -15,7 +15,10 @@ const PLAIN_FINDING =
   /^(?:partitions-(?:offline|held|opening)|figures-partial|findings-partial|format-old|takeover|tables-unchecked|table-gap|wal-(?:volatile|filling)|broker-(?:failed|lost|silent|leaving|slow|notice|unwritable|unreadable|unproven|unreachable|kept-empty)|group-[a-z-]+|topic-(?:uneven|old-timestamps|restoring)|client-only-metadata|transaction-(?:old|hanging))(?:-more)?$/;
 /** The codes of findings whose messages are "Broker 1 warns: ", and then the broker's own sentence. */
 const BROKER_FINDING = /^(?:broker-unready|broker-warning|wal-degraded)$/;
-/** The errors whose reasons have only names and numbers. That of INVALID_RECORD, for example, can name a field of a record. */
+/**
+ * The errors whose reasons contain only names and numbers. Other reasons are dropped. That of INVALID_RECORD, for example, can name a field
+ * of a record.
+ */
 const PLAIN_ERROR =
   /^(?:MESSAGE_TOO_LARGE|OFFSET_OUT_OF_RANGE|THROTTLED|UNKNOWN_TOPIC_OR_PARTITION|PRODUCER_FENCED|[A-Z_]+_AUTHORIZATION_FAILED)$/;
 

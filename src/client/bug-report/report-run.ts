@@ -15,7 +15,7 @@ export interface MissingPart {
   readonly part: string;
   readonly code: string;
   readonly cause: string;
-  /** Only for the terminal, because it can quote another server. */
+  /** The full error message. It is shown only in the terminal and not written to the report, because it can quote another server. */
   readonly detail: string | undefined;
 }
 
@@ -61,7 +61,10 @@ export class ReportRun implements Disposable {
     return new KafkaClient({ ...this.#options, bootstrap });
   }
 
-  /** Returns null if the part is missing. `permission` is the one that it needs on the cluster. */
+  /**
+   * Waits for one part of the report until the deadline. If it fails or is late, that is noted and the result is null. `permission` is the
+   * ACL operation on the cluster that the part needs.
+   */
   async collect<Value>(part: string, work: Promise<Value>, permission = "DESCRIBE"): Promise<Value | null> {
     const { clock } = this.#options;
     const onLate = (): null => {
@@ -71,7 +74,7 @@ export class ReportRun implements Disposable {
     try {
       return await withDeadline(clock, Math.max(0, this.#endMs - clock.monotonicMs()), work, onLate);
     } catch (error) {
-      // A report is also wanted when a response is so wrong that its reader throws.
+      // Even errors that are no Trouble are caught, because the report is also wanted if a response cannot be parsed.
       this.noteFailure(part, error, permission);
       return null;
     }
@@ -92,7 +95,7 @@ export class ReportRun implements Disposable {
     this.missing.push({ part, code, cause, detail });
   }
 
-  /** The first `most` rows. */
+  /** Returns the first `most` rows, and notes in `leftOut` how many were dropped. */
   take<Row>(part: string, rows: readonly Row[], most: number): readonly Row[] {
     if (rows.length > most) this.leftOut.push(`${part}: ${rows.length - most} of ${rows.length}`);
     return rows.slice(0, most);

@@ -50,7 +50,7 @@ async function readTopicSettings(run: ReportRun, client: KafkaClient, names: rea
   return settings;
 }
 
-/** The metadata of offsets and of members is the applications' own data, and is not taken. */
+/** Collects the groups with their lag. The metadata of offsets and of members is left out, because it is the applications' own data. */
 export async function collectGroups(run: ReportRun, client: KafkaClient) {
   const listing = readListings(client, (trouble) => run.noteFailure("some groups", trouble));
   const all = await run.collect("groups", listing);

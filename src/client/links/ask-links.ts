@@ -16,10 +16,13 @@ type AnswerKinds = {
 };
 export type AnswerTo<Verb extends LinkQuestion["verb"]> = Extract<LinkAnswer, { readonly kind: AnswerKinds[Verb] }>;
 
-/** The wait for a change, in addition to `request.timeout.ms`. A change waits for the source, and for the leaders of all its topics. */
+/**
+ * The extra time, beyond `request.timeout.ms`, to wait for a request that changes a link. Such a request waits for the source cluster, and
+ * for the leaders of all its topics.
+ */
 const CHANGE_WAIT_MS = 120_000;
 
-/** It asks once. A refusal rejects with a Trouble that has the problem's code. */
+/** Sends the request once, without retries. If the broker refuses it, this rejects with a Trouble that has the problem's code. */
 export async function askLinks<Question extends LinkQuestion>(
   client: KafkaClient,
   question: Question,
@@ -32,7 +35,7 @@ export async function askLinks<Question extends LinkQuestion>(
   }
   if (answer.kind === "refused") {
     const { code, message, remedy } = answer.problem;
-    // A source can choose parts of these texts.
+    // Control characters are escaped, because parts of these texts come from the source cluster.
     throw new Trouble({ code, message: escapeControls(message), ...(remedy && { remedy: escapeControls(remedy) }), retryable: false });
   }
   return answer as AnswerTo<Question["verb"]>;

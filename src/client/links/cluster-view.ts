@@ -27,7 +27,7 @@ export interface LogBounds {
   /** The last stable offset. */
   readonly stable: number;
   readonly end: number;
-  /** Absent if the log has no gaps. */
+  /** The ranges of offsets that were skipped, for example at a failover. The field is absent if there are none. */
   readonly gaps?: readonly Gap[];
 }
 
@@ -59,7 +59,7 @@ export interface ClusterView {
   /** Returns the base offset of the appended batch. */
   append(topic: string, partition: number, batch: Uint8Array): Promise<number>;
   readSettings(topic: string): Promise<readonly DescribedConfig[]>;
-  /** Empty without an authorizer. */
+  /** Reads all ACLs. The result is empty if the cluster has no authorizer. */
   readAcls(): Promise<readonly Acl[]>;
   listGroups(): Promise<readonly string[]>;
   countMembers(group: string): Promise<number>;

@@ -13,8 +13,8 @@ import { moveAclsIntoTenant } from "./tenant-permissions.ts";
 const byDescription = (acls: readonly Acl[]): ReadonlyMap<string, Acl> => new Map(acls.map((acl) => [describe(acl), acl]));
 
 /**
- * Returns a filter for each cluster. For the source, it gives the ACLs as the link stores them. For this cluster, it gives those that can
- * concern the link's team.
+ * Returns, for each cluster, a function that prepares its ACLs for the comparison. The source's are converted to the form in which the link
+ * stores them. This cluster's are reduced to those that can come from the link, such as those of its tenant.
  */
 export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): Both<(acls: readonly Acl[]) => readonly Acl[]> {
   if (tenant !== undefined)
@@ -28,8 +28,8 @@ export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): B
 }
 
 /**
- * An ACL that only one side has is a difference, with two exceptions that are noted. After a switch the operator may lock the source. And
- * this cluster may have users of its own, to which the source's ACLs say nothing.
+ * Compares the ACLs. One that only one cluster has is a difference, with two exceptions that are only notes. After a promotion or failover,
+ * the operator may have changed ACLs to lock the source. Also, this cluster may have its own users, which the source's ACLs do not mention.
  */
 export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly Acl[]>): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];

@@ -1,7 +1,7 @@
 /**
- * Compares a cluster link's group offsets, topic by topic. The source's offsets are read until the link has had time to copy the first
- * reading. A copied offset must lie within what the source has shown meanwhile, so that of an idle group must be equal. Where a group has
- * moved, it must not be behind the source.
+ * Compares the committed offsets of groups in a cluster link's two clusters, topic by topic. The source's offsets are read repeatedly,
+ * until the link has had time to copy the first reading. A copied offset must lie between the lowest and highest that the source has shown
+ * meanwhile, so that of an idle group must be equal. If a group has moved to this cluster, its offset here must not be behind the source's.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
@@ -9,13 +9,13 @@ import type { GroupOffset, GroupOffsets } from "./cluster-view.ts";
 import { type Findings, settle, type Verdict } from "./findings.ts";
 import { findGroupState, isSwitched, type LinkClusters } from "./link-clusters.ts";
 
-/** An offset of the source's first reading. */
+/** A group's offset at the first reading of the source, with the lowest and highest values seen there since. */
 interface Span extends GroupOffset {
   lowest: number;
   highest: number;
 }
 
-/** The differences of a group that are not explained yet. */
+/** The offsets of a group that do not match yet between the two clusters. */
 interface Rest {
   readonly spans: readonly (Span & { readonly here: number | undefined })[];
   readonly onlyHere: readonly GroupOffset[];
@@ -27,7 +27,7 @@ const GROUPS_AT_ONCE = 16;
 const NO_OFFSETS: GroupOffsets = { isShare: false, offsets: [] };
 const keyOf = ({ topic, partition }: GroupOffset): string => `${topic}:${partition}`;
 
-/** Returns the number of the source's groups that have offsets of the topics. */
+/** Adds the differences in group offsets to `findings`. Returns how many of the source's groups have offsets in the `chosen` topics. */
 export async function compareGroups(
   clusters: LinkClusters,
   status: LinkStatus,
@@ -61,7 +61,8 @@ export async function compareGroups(
     if (rest !== undefined) rests.set(group, rest);
   });
   const judgeAll = (by: LinkStatus) => Array.from(rests, ([group, rest]) => judge(by, topics, group, rest));
-  // A group that has moved meanwhile has its own offsets.
+  // After a difference, the link's status is read again. A group may have moved to this cluster meanwhile, and then commits its own
+  // offsets.
   const mayHaveMoved = judgeAll(status).some(({ differences }) => differences.length > 0);
   for (const { differences, notes } of judgeAll((mayHaveMoved && (await findings.reading({}, clusters.readStatus))) || status)) {
     for (const each of differences) findings.differences.push(each);
@@ -70,7 +71,10 @@ export async function compareGroups(
   return [...firsts.values()].filter(({ offsets }) => offsets.some(({ topic }) => topics.has(topic))).length;
 }
 
-/** Each call of the result reads both clusters again. An offset that was equal once is not compared again. */
+/**
+ * Returns a function that reads the group's offsets in both clusters, and returns those that do not match. An offset that has matched once
+ * is not compared again.
+ */
 function watchGroup({ views }: LinkClusters, group: string, first: GroupOffsets, topics: ReadonlyMap<string, unknown>, isAsked: boolean) {
   const isChosen = ({ topic }: GroupOffset): boolean => topics.has(topic);
   const open = new Map(first.offsets.filter(isChosen).map((each) => [keyOf(each), { ...each, lowest: each.offset, highest: each.offset }]));
@@ -110,7 +114,8 @@ function judge(status: LinkStatus, topics: ReadonlyMap<string, LinkedTopicStatus
     if (!hasMoved && !isSwitched(linked)) {
       differences.push({ code: "group-offset-differs", message: values, group, topic, partition, offset });
     } else if ((here ?? -1) < Math.min(lowest, linked.endOffsets?.[partition] ?? lowest)) {
-      // A failover has accepted the loss. After a promotion, a group that got its last offsets is free to go back.
+      // Being behind the source is only a note in two cases. A failover has accepted the loss. And after a promotion, a group that has
+      // received its last offsets from the source may be reset to earlier ones.
       const isExpected = linked.state === "failed-over" || (linked.state === "promoted" && hasMoved);
       const finding = { code: "group-behind-source", message: `${values}, where it is no longer copied`, group, topic, partition, offset };
       (isExpected ? notes : differences).push(finding);
@@ -121,7 +126,8 @@ function judge(status: LinkStatus, topics: ReadonlyMap<string, LinkedTopicStatus
     if (state === "moved" || isSwitched(topics.get(topic)!)) continue;
     const { partition, offset } = offsets[0]!;
     const finding = { code: "group-offset-only-here", group, topic, partition, offset };
-    // The link keeps a group that the source has deleted, and leaves this cluster's own groups alone.
+    // An offset that only this cluster has is a difference only while the link copies the group and the source still has it. The link keeps
+    // a group that the source has deleted, and does not touch this cluster's own groups.
     const list = state === "copying" && rest.isAtSource ? differences : notes;
     list.push({ ...finding, message: `the group's offset is ${offset} here, and missing at the source` });
   }

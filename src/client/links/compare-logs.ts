@@ -15,14 +15,20 @@ export interface LogComparison {
   readonly topic: string;
   readonly partition: number;
   readonly bounds: Both<LogBounds>;
-  /** The range to compare. Its start rises with the source's log start. */
+  /** The first offset to compare. If the source's log start passes it during the comparison, the deleted offsets are skipped. */
   readonly start: number;
   readonly end: number;
-  /** After a switch the copy has its own retention. After a failover it has also aborted the transactions that were open. */
+  /**
+   * The topic's state in the link. After a promotion or failover, the copy has its own retention. After a failover, it has also aborted the
+   * transactions that were open.
+   */
   readonly state: "linked" | "promoted" | "failed-over";
   /** Set for a compacted topic. Tombstones with a timestamp below `expiredBeforeMs` may be gone. */
   readonly compaction: { readonly expiredBeforeMs: number; readonly maxKeys: number } | undefined;
-  /** Receives the offset that the first pass has reached, and the bytes of its last step. */
+  /**
+   * Receives the offset that the comparison has reached, and the bytes that were compared since the last call. Only the first pass over the
+   * log calls it.
+   */
   readonly onProgress: (offset: number, bytes: number) => void;
 }
 
@@ -35,7 +41,7 @@ export interface LogDifference {
 export interface ComparedLog {
   /** Offsets of the range that retention deleted before they were read. */
   readonly overtakenOffsets: number;
-  /** The hash of the batches that both clusters have. null: some were compared record by record, or there is a difference. */
+  /** The hash of the batches that both clusters have. It is null if some were compared record by record, or if there is a difference. */
   readonly sha256: string | null;
   readonly difference: LogDifference | undefined;
 }
@@ -55,7 +61,7 @@ const CLUSTERS = ["source", "copy"] as const;
  */
 const LEAST_GAP_OFFSETS = 2 ** 31;
 
-/** Rejects with a Trouble if a side cannot be read. */
+/** Compares one partition in both clusters. Rejects with a Trouble if one of them cannot be read. */
 export async function compareLogs(comparison: LogComparison): Promise<ComparedLog> {
   const first = new Pass(comparison, ALL_KEYS);
   const result = await first.run();
@@ -82,7 +88,10 @@ class Pass {
   readonly #task: LogComparison;
   readonly #missing: MissingKeys;
   readonly #hash = createHash("sha256");
-  /** By producer: a transaction that only the copy has aborted. The failover explains it, unless its marker was copied. */
+  /**
+   * Maps a producer id to its transaction that only the copy has aborted. A failover explains that, unless the transaction's marker was
+   * copied from the source.
+   */
   readonly #abortedHere = new Map<bigint, LogDifference>();
   #isHashed = true;
   /** All offsets below this one have been compared. */
@@ -107,7 +116,8 @@ class Pass {
         return { overtakenOffsets, sha256, difference };
       } catch (error) {
         if (keepTrouble(error).code !== OUT_OF_LOG) throw error;
-        // The copy's start follows the source's, so it is read first.
+        // Retention has deleted records during the comparison, so the bounds are read again. The copy is read first, because its log start
+        // follows the source's.
         const [copy, source] = [await this.#readBounds("copy"), await this.#readBounds("source")];
         if (copy.start <= bounds.copy.start && source.start <= bounds.source.start) throw error;
         bounds = { source: { ...bounds.source, start: source.start }, copy: { ...bounds.copy, start: copy.start } };
@@ -132,7 +142,7 @@ class Pass {
     }) as [Head, Head];
     for (;;) {
       [source.batch, copy.batch] = await Promise.all([source.batch ?? source.cursor.next(), copy.batch ?? copy.cursor.next()]);
-      // Compaction can hide where the gap of a failover begins.
+      // A compacted, failed-over copy may end before the source. Log compaction can hide the offset at which the failover's gap begins.
       const isAtGap = state === "failed-over" && compaction !== undefined;
       if (copy.batch === undefined && (source.batch === undefined || isAtGap)) break;
       const isWhole = source.records === undefined && copy.records === undefined;
@@ -162,7 +172,7 @@ class Pass {
     return undefined;
   }
 
-  /** Goes on until one of the two batches has ended. */
+  /** Compares the current batches record by record, until one of the two has ended. */
   #passRecords(source: Head, copy: Head, start: number): LogDifference | undefined {
     this.#isHashed = false;
     const heads = [source, copy].filter(({ batch }) => batch !== undefined);
@@ -183,7 +193,8 @@ class Pass {
       this.#task.onProgress(this.#position, head.side === "copy" ? head.batch!.bytes.length : 0);
       [head.batch, head.records] = [undefined, undefined];
     }
-    // The records that a cluster has deleted are taken out of the batch at its log start.
+    // Equal records in different bytes are allowed in a compacted topic, and in the batch at the log start, from which a cluster may have
+    // removed deleted records.
     if (this.#task.compaction !== undefined || baseOffset < start) return undefined;
     return { code: "batch-differs", offset: baseOffset, message: "the batches have equal records, but different bytes" };
   }
@@ -226,7 +237,8 @@ class Pass {
     if (compaction === undefined)
       return { code: "record-missing", offset: missing.offset, message: `the ${missing.lacking} lacks the record` };
     this.#supersede(batch!, [record]);
-    // Compaction also removes markers, and records without a key. An open transaction may have been aborted since.
+    // Only a committed record with a key must be explained, because log compaction also removes markers and records without a key. A
+    // transaction that was open may have been aborted since.
     if (batch!.kind !== "committed" || record.key === null) return undefined;
     if (record.value !== null || record.timestamp >= compaction.expiredBeforeMs) this.#missing.add(record.key, missing);
     return undefined;
@@ -236,7 +248,10 @@ class Pass {
     if (kind === "committed" || kind === "open") for (const { key } of records) this.#missing.supersede(key);
   }
 
-  /** A record may have been superseded by one after the range, also while the range was read. */
+  /**
+   * Reads both logs beyond the compared range, because a later record with the same key explains a missing one. It may even have arrived
+   * during the comparison. Returns the first record that stays unexplained.
+   */
   async #explainMissing(): Promise<LogDifference | undefined> {
     const { views, topic, partition, end, codecs } = this.#task;
     for (const side of CLUSTERS) {

@@ -1,4 +1,4 @@
-/** Compares the settings of a topic that either cluster has set for it, and the decisive ones. */
+/** Compares a topic's settings in a link's two clusters: those that either cluster has set for the topic, and those in DECISIVE. */
 
 import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
@@ -19,7 +19,10 @@ const normal = (value: string | null): string => (value ?? "").replaceAll(" ", "
 const isSame = (left: string | null, right: string | null): boolean =>
   normal(left) === normal(right) || (/^\d*\.\d+$/.test(left ?? "") && Number(left) === Number(right));
 
-/** A setting that Weir does not have is only noted. `isLowered`: the source allows larger batches than this cluster can store. */
+/**
+ * Compares the settings. One that Weir does not have is only a note. So is a different `max.message.bytes` with `isLowered`, which means
+ * that the source allows larger batches than this cluster can store.
+ */
 export function compareSettings(topic: string, { source, copy }: Both<readonly DescribedConfig[]>, isLowered: boolean): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];
   const own = [...source, ...copy].filter((each) => each.source === "topic").map(({ name }) => name);

@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 
 export interface Finding {
-  /** Stable, kebab-case. */
+  /** A stable identifier in kebab-case, such as "record-missing". */
   readonly code: string;
   readonly message: string;
   readonly topic?: string;
@@ -19,10 +19,10 @@ export class Findings {
   readonly differences: Finding[] = [];
   /** The parts that could not be read. If there are any, the verification does not pass. */
   readonly unread: Finding[] = [];
-  /** The parts that were left out for a reason. */
+  /** Findings that do not fail the verification, such as expected differences and parts that were skipped on purpose. */
   readonly notes: Finding[] = [];
 
-  /** Returns undefined if `work` has ended with a Trouble, which is noted. */
+  /** Runs `work`. If it rejects with a Trouble, that is added to `unread`, and the result is undefined. */
   async reading<Value>(subject: Subject, work: () => Promise<Value>): Promise<Value | undefined> {
     try {
       return await work();
@@ -39,7 +39,8 @@ const SETTLE_MS = 15_000;
 const POLL_MS = 500;
 
 /**
- * Repeats `read` until its result is settled, or the link has had its time since `sinceMs` of the monotonic clock. Returns the last result.
+ * Repeats `read` until `isSettled` accepts its result, or until SETTLE_MS have passed since `sinceMs` on the monotonic clock. That gives
+ * the link time to catch up. Returns the last result.
  */
 export async function settle<Value>(
   clock: Clock,

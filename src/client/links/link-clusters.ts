@@ -13,7 +13,7 @@ export interface LinkClusters {
   readonly codecs: Codecs;
   readonly clock: Clock;
   readStatus(): Promise<LinkStatus>;
-  /** The topics that all links of this cluster have, in any state but "waiting" and "conflict". */
+  /** Lists the topics of all links of this cluster, except those in the states "waiting" and "conflict". */
   listLinkedTopics(): Promise<readonly string[]>;
   /** Makes the link resume copying a group whose offsets were written to the source. Rejects with a Trouble. */
   followGroup(group: string): Promise<void>;
@@ -49,7 +49,7 @@ export function choosesTopic({ topicPatterns, excludePatterns, tenant }: LinkSta
   return isChosen({ topics: topicPatterns, excludes: excludePatterns, tenant }, topic);
 }
 
-/** The ordinary topics of this cluster that the link chooses and its source lacks. */
+/** Returns a finding for each ordinary topic of this cluster that matches the link's patterns, but does not exist at the source. */
 export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
   const isOfOthers = (topic: string): boolean => status.otherTenants?.some((tenant) => topic.startsWith(`${tenant}.`)) === true;
   // The copy is listed before the source. So a topic that is created at the source and copied meanwhile is not reported.

@@ -50,7 +50,7 @@ export interface LogRange {
   readonly end: number;
 }
 
-/** The code of the Trouble of a cursor whose position the log no longer has. */
+/** The Trouble code that a cursor throws if the log no longer has the offset that it must read next. */
 export const OUT_OF_LOG = "offset-out-of-range";
 
 const MAX_EMPTY_ANSWERS = 10;

@@ -1,6 +1,7 @@
 /**
- * Finds how far the records of a promoted partition have been returned, from the two logs alone. Returned batches carry a producer id that
- * is derived from the promotion, so a write of anybody else shows. Their records are matched with this cluster's by content.
+ * Finds which records of a promoted partition `weir link return` has already written back to the source, using only the two logs. Returned
+ * batches carry a producer id that is derived from the promotion, so writes by anybody else are detected. Returned records are matched with
+ * this cluster's by their content.
  */
 import { createHash } from "node:crypto";
 import type { DecodedRecord } from "../../protocol/records.ts";
@@ -21,14 +22,17 @@ export interface PromotedPartition {
 }
 
 export interface ReturnedSoFar {
-  /** The offset here of the first record that the source lacks, or the end. */
+  /** This cluster's offset of the first record that the source lacks, or the end offset if it has all. */
   readonly nextOffset: number;
   /** The producer epoch and the sequence of the next batch. */
   readonly producerEpoch: number;
   readonly sequence: number;
   /** Some returned record has another offset at the source. */
   readonly isShifted: boolean;
-  /** For the asked offsets up to `nextOffset`: the source's offset at which the same records are still to be read. */
+  /**
+   * Maps each requested offset of this cluster, up to `nextOffset`, to the source's offset from which a consumer would read the same
+   * records.
+   */
   readonly translated: ReadonlyMap<number, number>;
 }
 
@@ -38,7 +42,7 @@ interface Fingerprint {
 }
 
 const SEQUENCES = 2 ** 31;
-/** The maximum number of records that are searched for the record that follows a compaction hole at the source. */
+/** The maximum number of this cluster's records that are searched for a match, after log compaction has left a hole at the source. */
 const MAX_LOOK_AHEAD = 500_000;
 
 /** Derives a producer id above the ids that clusters assign, and below 2^53. */
@@ -51,7 +55,7 @@ export function deriveProducerId(clusterId: string, topic: string, partition: nu
 
 export const addToSequence = (sequence: number, count: number): number => (sequence + count) % SEQUENCES;
 
-/** The batches of one side from `start` on. */
+/** Yields the batches of one of the two clusters, from the offset `start` on. */
 export async function* readBatches(
   { views }: LinkClusters,
   promoted: PromotedPartition,
@@ -68,7 +72,10 @@ export function writtenByOthers({ topic, partition }: PromotedPartition, offset:
   return refusal("source-written", message, "stop that producer; the two logs have to be merged by hand");
 }
 
-/** `asked` are offsets of this cluster above the switch. Rejects with a Trouble if the source's records cannot be accounted for. */
+/**
+ * Matches the source's records after the promotion with this cluster's. `asked` are offsets of this cluster after the promotion that are to
+ * be translated. Rejects with a Trouble if a record at the source cannot be matched.
+ */
 export async function matchReturned(
   clusters: LinkClusters,
   promoted: PromotedPartition,
@@ -90,7 +97,7 @@ export async function matchReturned(
     for (const record of decodeBatch(batch, switchedAt, clusters.codecs)) {
       const { offset, digest } = takeFingerprint(record, promoted);
       [holes, expected] = [holes + offset - expected, offset + 1];
-      // Without compaction, each offset that the source has deleted was one record here.
+      // Without log compaction, each offset that the source has deleted stands for one record of this cluster, which is skipped.
       if (!mayBeGone) for (; holes > 0; holes--) await own.take();
       const index = await own.find(digest, Math.min(holes, MAX_LOOK_AHEAD));
       if (index === undefined && (!mayBeGone || holes > MAX_LOOK_AHEAD)) throw unmatched(offset);
@@ -123,7 +130,7 @@ class OwnRecords {
   readonly #batches: AsyncGenerator<LogBatch>;
   /** The records that were read but not yet consumed, by their running number. */
   readonly #ahead = new Map<number, Fingerprint>();
-  /** By digest: the number of the last such record in `#ahead`. */
+  /** Maps a digest to the running number of the last record in `#ahead` that has it. */
   readonly #numbers = new Map<string, number>();
   #takenCount = 0;
 
@@ -133,7 +140,7 @@ class OwnRecords {
     this.#batches = readBatches(clusters, promoted, "copy", promoted.switchedAt);
   }
 
-  /** How many records come before the one with this digest, if at most `most` do. */
+  /** Returns how many unconsumed records come before the one with this digest, or undefined if that is more than `most`. */
   async find(digest: string, most: number): Promise<number | undefined> {
     await this.#readAhead(most + 1);
     if (this.#ahead.get(this.#takenCount + most)?.digest === digest) return most;

@@ -1,6 +1,6 @@
 /**
- * The records of a compacted partition that one cluster lacks, until a later record with the same key explains them. A pass keeps a bounded
- * number of keys. If there are more, it drops half of the keys' hashes, and leaves those to a later pass.
+ * Tracks the records of a compacted partition that one cluster lacks, until a later record with the same key explains them. One pass over
+ * the log tracks a limited number of keys. If there are more, it drops half of them by their hashes, and leaves those to a later pass.
  */
 import type { WhichCluster } from "./cluster-view.ts";
 
@@ -20,10 +20,10 @@ export const ALL_KEYS: KeySlice = { divisor: 1, remainder: 0 };
 const hashOf = (key: Uint8Array): number => Number(Bun.hash.wyhash(key) >> 11n);
 
 export class MissingKeys {
-  /** The slices that this pass has left to later passes. */
+  /** The sets of key hashes that this pass has dropped. Later passes must check them. */
   readonly laterSlices: KeySlice[] = [];
   readonly #maxKeys: number;
-  /** In the order of offsets. */
+  /** The missing records by the hash of their keys, in the order of their offsets. */
   readonly #records = new Map<number, MissingRecord>();
   #slice: KeySlice;
 

@@ -27,7 +27,7 @@ export interface ReturnedPartition {
   readonly records: number;
   readonly end: number;
   readonly sourceEnd: number;
-  /** Every returned record has the same offset in both clusters, and both logs end alike. */
+  /** True if every returned record has the same offset in both clusters, and both logs have the same end offset. */
   readonly hasEqualOffsets: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface ReturnedOffset extends GroupOffset {
   readonly sourceOffset: number;
 }
 
-/** `--output json` prints it, so it only gains fields. */
+/** The result of `weir link return`. `--output json` prints it, so fields may be added, but never removed or renamed. */
 export interface Return {
   readonly link: string;
   readonly partitions: readonly ReturnedPartition[];
@@ -53,7 +53,7 @@ type Groups = ReadonlyMap<string, GroupOffsets>;
 
 const AT_ONCE = 6;
 
-/** Rejects with a Trouble. Either all offsets can be written, or none is. */
+/** Writes a group's offsets back to the source. If one of them cannot be translated, none is written. Rejects with a Trouble. */
 export async function returnGroup(clusters: LinkClusters, group: string): Promise<Return> {
   const status = await readCheckedStatus(clusters);
   const { name: link } = status;
@@ -131,7 +131,10 @@ function dropCopied({ groups }: LinkStatus, group: string, offsets: readonly Gro
   return offsets.filter(({ topic }) => findGroupState(status, topic) !== "copying");
 }
 
-/** A group without members cannot show the link that it runs at the source again. Returns the notes. */
+/**
+ * Makes the link copy these groups' offsets from the source again. The link would notice that itself only when they have members there.
+ * Returns a note for each group for which this fails.
+ */
 async function followGroups(clusters: LinkClusters, status: LinkStatus, returned: readonly ReturnedOffset[]): Promise<Finding[]> {
   const copies = new Set(status.topics.filter((each) => !isSwitched(each)).map(({ topic }) => topic));
   const notes: Finding[] = [];
@@ -186,7 +189,7 @@ async function expectNoMembers({ views }: LinkClusters, group: string): Promise<
   }
 }
 
-/** The offsets that this cluster's own groups have of these topics. */
+/** Reads the offsets in these topics of the groups that commit in this cluster. Throws if such a group has members in either cluster. */
 async function readStoppedGroups(clusters: LinkClusters, status: LinkStatus, topics: ReadonlySet<string>): Promise<Groups> {
   const groups = new Map<string, GroupOffsets>();
   await forEachAtOnce(await clusters.views.copy.listGroups(), AT_ONCE, async (group) => {

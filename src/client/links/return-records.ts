@@ -1,6 +1,7 @@
 /**
- * Produces the committed records of a promoted partition to its source, one batch at a time. Every run continues the sequence of the last
- * batch there. So a request of an interrupted run that arrives late is a duplicate or out of order, and is not appended.
+ * Produces the committed records of a promoted partition to its source, one batch at a time. Every run continues the sequence numbers of
+ * the last batch at the source. So if a request of an interrupted run arrives late, the source takes it as a duplicate or as out of order,
+ * and does not append it.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import { compress } from "../../protocol/compression.ts";
@@ -13,7 +14,7 @@ import { addToSequence, type PromotedPartition, type ReturnedSoFar, readBatches,
 
 export interface SentRecords {
   readonly count: number;
-  /** Some record has received another offset than it has here. */
+  /** True if some record has received another offset at the source than it has in this cluster. */
   readonly isShifted: boolean;
 }
 
@@ -46,7 +47,7 @@ export async function returnRecords(
     );
   };
   let [end, isShifted] = [bounds.source.end, false];
-  // Compression can make bytes a little larger.
+  // Batches fill only 90 % of the limit, because compression can make data a little larger.
   const maxBytes = Math.min(MAX_BATCH_BYTES, 0.9 * maxMessageBytes - BATCH_HEADER_BYTES);
   for await (const bundle of readBundles(clusters, promoted, soFar.nextOffset, maxBytes)) {
     const offset = await append(bundle).catch((error: unknown) => {
@@ -64,7 +65,7 @@ export async function returnRecords(
   return { count: end - bounds.source.end, isShifted };
 }
 
-/** Records keep their compression, without which a large one may not fit. */
+/** Groups the committed records into batches to send. They keep their compression codec, without which a large record may not fit. */
 async function* readBundles(clusters: LinkClusters, promoted: PromotedPartition, start: number, maxBytes: number): AsyncGenerator<Bundle> {
   let [bundle, bytes]: [Bundle, number] = [{ codec: 0, records: [] }, 0];
   for await (const batch of readBatches(clusters, promoted, "copy", start)) {

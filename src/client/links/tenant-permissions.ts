@@ -1,10 +1,13 @@
-/** Turns the ACLs of a team's own cluster into ACLs inside its tenant. A link stores the result, and `weir link verify` expects it. */
+/**
+ * Converts the ACLs of a link's source cluster into ACLs inside a tenant. The link stores the result, and `weir link verify` compares with
+ * it.
+ */
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
 import { narrowToTenant, tryReadAclTenant } from "../../security/tenants/tenant-acls.ts";
 
 export interface MovedAcls {
-  /** Each is inside the tenant. */
+  /** The converted ACLs. All of them are inside the tenant. */
   readonly acls: readonly Acl[];
   /** The source's ACLs that a member cannot have, or only in part. */
   readonly leftOut: readonly Acl[];
@@ -13,7 +16,7 @@ export interface MovedAcls {
 const isOnCluster = ({ resourceType }: Acl): boolean => resourceType === AclResource.CLUSTER;
 const coversCreation = ({ operation }: Acl): boolean => operation === Operation.CREATE || operation === Operation.ALL;
 
-/** WRITE on a topic includes it, so it changes nothing here. */
+/** Matches IDEMPOTENT_WRITE on the cluster. Dropping such an ACL changes nothing, because WRITE on a topic includes that permission. */
 export const isIdempotentWrite = (acl: Acl): boolean => isOnCluster(acl) && acl.operation === Operation.IDEMPOTENT_WRITE;
 
 /**

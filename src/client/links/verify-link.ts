@@ -1,6 +1,7 @@
 /**
- * `weir link verify`. It reads both clusters as a client, and shares no logic with the copy. It first notes where each partition of the source
- * ends. The copy must reach those ends, and later records are not compared, so load changes nothing.
+ * `weir link verify`. It reads both clusters as a client, and shares no logic with the code that copies. It first notes the end offset of
+ * each partition at the source. The copy must reach those offsets. Later records are not compared, so ongoing writes do not affect the
+ * result.
  */
 
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -50,13 +51,13 @@ export interface VerifiedPartition {
   readonly partition: number;
   readonly start: number;
   readonly end: number;
-  /** The offsets without gaps. Absent: there is no gap between `start` and `end`. */
+  /** The number of offsets between `start` and `end`, without gaps. It is absent if there is no gap. */
   readonly records?: number;
   readonly bytes: number;
   readonly sha256: string | null;
 }
 
-/** `--output json` prints it, so it only gains fields. */
+/** The result of `weir link verify`. `--output json` prints it, so fields may be added, but never removed or renamed. */
 export interface Verification {
   readonly link: string;
   readonly passed: boolean;
@@ -85,7 +86,7 @@ class Verifier {
   readonly #clusters: LinkClusters;
   readonly #request: VerifyRequest;
   readonly #findings = new Findings();
-  /** The topics whose `max.message.bytes` is as high as it can be here. */
+  /** The topics whose `max.message.bytes` is lower than at the source, because this cluster allows no higher one. */
   #lowered: ReadonlySet<string | undefined> = new Set();
 
   constructor(clusters: LinkClusters, request: VerifyRequest) {
@@ -108,7 +109,7 @@ class Verifier {
     return { link: status.name, passed, partitions, groupCount, aclCount, differences, unread, notes };
   }
 
-  /** The source is asked which topics it has, because a link that has fallen behind does not know. */
+  /** Selects the topics to compare. It lists them at the source, because a link that has fallen behind may not know all. */
   async #chooseTopics(): Promise<{ readonly status: LinkStatus; readonly topics: readonly LinkedTopicStatus[] }> {
     const { views, clock, readStatus } = this.#clusters;
     const checked = await readCheckedStatus(this.#clusters);
@@ -124,7 +125,8 @@ class Verifier {
     const own = await findOwnTopics(this.#clusters, status, this.#request.topics);
     if (topics.length === 0 && wanted.length === 0 && own.length === 0) throw noTopicMatches(name, this.#request.topics);
     const { differences, notes } = this.#findings;
-    // Until its last switch, a link that forwards promises that the source has every record. The registry's schemas are not forwarded.
+    // A link that forwards writes promises that the source has every record, until all its topics are promoted or failed over. A topic that
+    // exists only here is then a difference, except the registry's, whose writes are not forwarded.
     const isPromised = status.forwards && !(status.topics.some(isSwitched) && status.topics.filter(isLinked).every(isSwitched));
     const isAskedFor = topics.length === 0 && wanted.length === 0;
     for (const finding of own) (isAskedFor || (isPromised && finding.topic !== SCHEMAS_TOPIC) ? differences : notes).push(finding);
@@ -182,7 +184,10 @@ class Verifier {
     return ranges;
   }
 
-  /** What the source has beyond a promotion must be records of this cluster, which `weir link return` has written. */
+  /**
+   * Checks the records that the source has beyond the offset of a promotion. They must be this cluster's, written back by `weir link
+   * return`.
+   */
   async #compareReturned(status: LinkedTopicStatus, { source, copy }: Both<readonly LogBounds[]>): Promise<void> {
     const { topic, endOffsets = [] } = status;
     const grown = [...source.keys()].filter(
@@ -203,7 +208,7 @@ class Verifier {
     });
   }
 
-  /** Also reports what one side lacks at the end. */
+  /** Returns the offset up to which a partition is compared. It also reports the offsets that either cluster lacks at the end. */
   async #findEnd(status: LinkedTopicStatus, partition: number, bounds: Both<LogBounds>, target: LogBounds): Promise<number> {
     const { topic, state, endOffsets } = status;
     const { source, copy } = bounds;
@@ -231,7 +236,10 @@ class Verifier {
     }
   }
 
-  /** After a switch the settings may differ, which is noted. Returns what the comparison of records needs of them. */
+  /**
+   * Compares a topic's settings. After a promotion or failover, differences are only notes. Returns the log compaction settings that the
+   * comparison of records needs.
+   */
   async #compareSettings(topic: string, mustBeEqual: boolean, sinceMs: number): Promise<Range["compaction"]> {
     const { views, clock } = this.#clusters;
     const read = async () => ({ source: await views.source.readSettings(topic), copy: await views.copy.readSettings(topic) });
@@ -243,7 +251,7 @@ class Verifier {
     if (!isCompacted(settings)) return undefined;
     const keptMs = Math.min(...[settings.source, settings.copy].map((each) => findDescribedValue(each, "delete.retention.ms") ?? 0));
     return {
-      // Tombstones go on expiring during the run.
+      // This is a getter, because more tombstones expire while the verification runs.
       get expiredBeforeMs() {
         return clock.wallMs() - keptMs;
       },
@@ -296,7 +304,10 @@ class Verifier {
     return verified;
   }
 
-  /** A topic that was switched meanwhile has been compared by the wrong rules. */
+  /**
+   * Moves the differences of topics that were promoted or failed over during the verification to `unread`. Such topics were compared by the
+   * wrong rules.
+   */
   async #excuseChanges(before: LinkStatus): Promise<void> {
     const { differences, unread } = this.#findings;
     const after = differences.length === 0 ? undefined : await this.#findings.reading({}, this.#clusters.readStatus);

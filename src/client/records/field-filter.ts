@@ -1,6 +1,7 @@
 /**
- * Searches a record for a JSON field with a given value. It builds no objects, so no number is rounded, and it can pause anywhere.
- * It does not validate. A path passes through arrays, unless it names an index. A name may have dots of its own, as in "service.name".
+ * Searches a record for a JSON field with a given value. It scans the bytes without parsing or validating them, so no number is rounded,
+ * and it can pause anywhere. A path applies to every item of an array, unless it names an index. A field name may contain dots, as in
+ * "service.name".
  */
 import { tryParseJson } from "../../base/text/json.ts";
 import * as json from "../../schema/columns/json/json-text.ts";
@@ -11,9 +12,9 @@ const { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJ
 const PIECE_BYTES = 64 * 1024;
 /** The maximum nesting depth. The path does not limit it, because arrays within arrays consume no part of the path. */
 const MAX_DEPTH = 1000;
-/** A longer number, or a longer name with escapes, is not compared. */
+/** The maximum length of a number, or of a string with escapes, that is compared. */
 const MAX_TOKEN_BYTES = 8000;
-/** A place that the path does not lead to. */
+/** The value of `reached` at a position that the searched path does not lead to. */
 const OFF_PATH = -1;
 const NO_STRING = -1;
 
@@ -50,7 +51,7 @@ function isPlainInteger(bytes: Uint8Array, start: number, end: number): boolean 
   return true;
 }
 
-/** The same text for 1.50, 1.5 and 15e-1. */
+/** Returns a canonical text for a number, so that 1.50, 1.5 and 15e-1 are equal. */
 function tryNormalizeNumber(text: string): string | undefined {
   const parts = trySplitDecimal(text);
   if (parts === undefined) return undefined;
@@ -63,14 +64,14 @@ function hasAt(whole: Uint8Array, at: number, bytes: Uint8Array, start: number, 
   return true;
 }
 
-/** `start` and `end` are within the quotes. */
+/** Returns the bytes of a JSON string with its escapes resolved. `start` and `end` exclude the quotes. */
 function resolveString(bytes: Uint8Array, start: number, end: number): Uint8Array | undefined {
   const text = end - start > MAX_TOKEN_BYTES ? undefined : tryParseJson(toText(bytes.subarray(start - 1, end + 1)));
   return typeof text === "string" ? Buffer.from(text) : undefined;
 }
 
 class FieldFinder {
-  /** Each name is followed by a dot. */
+  /** The searched path, with a dot after each name, as in "customer.city.". */
   readonly #path: Uint8Array;
   readonly #isAnyValue: boolean;
   readonly #text: Uint8Array;
@@ -185,18 +186,21 @@ class FieldFinder {
     return text !== undefined && this.#isString(text, 0, text.length, false);
   }
 
-  /** A number, true, false or null. */
+  /** Returns whether a number, true, false or null equals the searched value. */
   #isLiteral(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#isQuoted) return false;
     if (this.#isString(bytes, start, end, false)) return true;
     if (this.#number === undefined) return false;
-    // JSON writes an integer in one way, unless it has a fraction or an exponent.
+    // Two plain integers with different text are different, because JSON has only one way to write each without a fraction or an exponent.
     if (this.#isInteger && isPlainInteger(bytes, start, end)) return false;
     return tryNormalizeNumber(toText(bytes.subarray(start, end))) === this.#number;
   }
 }
 
-/** An empty `value` finds any. `42` finds the number and the string, because Protobuf's JSON has 64-bit numbers as strings. `"42"` finds only the string. */
+/**
+ * Returns a function that searches JSON for the field at `path`. An empty `value` matches any. `42` matches both the number and the string,
+ * because Protobuf's JSON has 64-bit numbers as strings. `"42"` matches only the string.
+ */
 export function makeFieldFinder(path: string, value: string): (bytes: Uint8Array) => Generator<void, "match" | "none"> {
   const finder = new FieldFinder(path, value);
   return (bytes) => finder.find(bytes);

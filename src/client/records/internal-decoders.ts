@@ -21,7 +21,10 @@ const DEFINITIONS: ReadonlyMap<string, readonly AnyCoordinatorRecordDefinition[]
 
 export const hasInternalFormat = (topic: string): boolean => DEFINITIONS.has(topic);
 
-/** JSON on one line. The key names the `type` of both parts. Undefined: the part is null, as the value of a tombstone is. */
+/**
+ * Decodes the key or value of a record as one line of JSON. The record type in the key determines the format of both. Returns undefined if
+ * the part is null, as the value of a tombstone is.
+ */
 export function decodeInternal(
   topic: string,
   part: RecordPart,
@@ -42,7 +45,7 @@ export function decodeInternal(
   }
 }
 
-/** Replaces what a person cannot read: the number of a state, and the bytes that consumers exchange. */
+/** Makes two things readable: a transaction's numeric state, and the binary subscriptions and assignments of a classic group. */
 function explain(definition: AnyCoordinatorRecordDefinition, value: unknown): unknown {
   if (definition === transactionLogRecord) {
     const { transactionStatus } = value as TransactionLogValue;

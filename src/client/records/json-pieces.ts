@@ -2,7 +2,8 @@
 import { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "../../schema/columns/json/json-text.ts";
 
 /**
- * The number of bytes that a plain loop searches first. That takes about as long as one call of `indexOf`, which is far faster beyond them.
+ * The number of bytes that a plain loop searches for the end of a string before `indexOf` is used. That takes about as long as one call of
+ * `indexOf`, which is far faster for longer strings.
  */
 const NEAR_BYTES = 64;
 /** The most bytes that are searched in one step. That takes a few milliseconds at most. */

@@ -1,9 +1,15 @@
-/** Matches record keys against a key that a user has typed, in each encoding that fits it, or as the JSON of a key with a schema. */
+/**
+ * Matches record keys against a key that a user has typed. It tries each encoding that fits the text, and the decoded JSON of keys with a
+ * schema.
+ */
 import { parseExactJson, printExactJson, sortKeys } from "../../schema/exact-json.ts";
 import { SchemaError } from "../../schema/schema.ts";
 import { type DecoderChoice, encodePlain, type PlainDecoder } from "./plain-decoders.ts";
 
-/** The factor by which JSON may be longer than the typed key and still be parsed. Only spaces and escapes could make longer JSON equal. */
+/**
+ * A decoded key is parsed for the comparison only if it is at most this many times longer than the typed key. Only spaces and escapes could
+ * make longer JSON equal.
+ */
 const MAX_GROWTH = 8;
 
 export interface KeyForm {
@@ -11,7 +17,10 @@ export interface KeyForm {
   readonly bytes: Uint8Array;
 }
 
-/** Digits alone are a number and not hex, unless they begin with 0x or 0. Most words would pass as base64, so it must be chosen. */
+/**
+ * Lists the byte encodings that a typed key may have. With "auto", plain digits are taken as a number and not as hex, unless they begin
+ * with 0x or 0. Base64 is never guessed, because most words are valid base64.
+ */
 export function listKeyForms(text: string, choice: DecoderChoice): KeyForm[] | { readonly problem: string } {
   const encode = (decoder: PlainDecoder) => encodePlain(decoder === "hex" ? text.replace(/^0x/i, "") : text, decoder);
   if (choice !== "auto") {
@@ -30,7 +39,7 @@ export function isOneOf(forms: readonly KeyForm[], bytes: Uint8Array, start = 0,
   for (let index = 0; index < forms.length; index++) {
     const wanted = forms[index]!.bytes;
     if (wanted.length !== end - start) continue;
-    // Keys tend to differ at their ends.
+    // The comparison starts at the last byte, because keys tend to differ at their ends.
     let at = wanted.length - 1;
     while (at >= 0 && wanted[at] === bytes[start + at]) at--;
     if (at < 0) return true;
@@ -47,7 +56,10 @@ function tryNormalize(json: string): string | undefined {
   }
 }
 
-/** A string needs no quotes, and the fields of an object may have any order. */
+/**
+ * Returns a test of whether a key's decoded JSON equals the typed text. A string may be typed without quotes, and the fields of an object
+ * may have any order.
+ */
 export function makeDecodedKeyTest(text: string): (json: string) => boolean {
   const quoted = JSON.stringify(text);
   const normalized = tryNormalize(text);

@@ -1,4 +1,7 @@
-/** Finds the partitions in which a key has a value, from the records that a search has found. The pages import this file, so it imports only code that they may share. */
+/**
+ * Finds the partitions in which a key has a value, from the records that a search has found. The console's browser code imports this file,
+ * so it may import only code that runs there too.
+ */
 import { includesCompact } from "../../config/topics/cleanup-policy.ts";
 import type { SCHEMA_ID_HEADERS } from "../../schema/wire-format.ts";
 
@@ -6,7 +9,7 @@ const KEY_ID_HEADER: (typeof SCHEMA_ID_HEADERS)["key"] = "__key_schema_id";
 
 export interface HeldKey {
   readonly partition: number;
-  /** A key with a schema has other bytes for each schema id. */
+  /** The key's bytes. A key with a schema has different bytes for each schema id, so one partition can have several. */
   readonly keyBase64: string;
   /** The header with the id of the key's schema. Without it, consumers and tables cannot decode the key of the tombstone. */
   readonly headers?: readonly { readonly key: string; readonly valueBase64: string }[];
@@ -26,12 +29,15 @@ export class KeyHolders {
   /** Whether any record has the key, also a tombstone. */
   isSeen = false;
 
-  /** Takes the records of a partition in order. `isStable`: it is committed, and before all open transactions. */
+  /**
+   * Adds a found record. Those of a partition must come in order. `isStable` means that the record is committed, and precedes all open
+   * transactions.
+   */
   add(key: HeldKey, isTombstone: boolean, isStable: boolean): void {
     const id = `${key.partition} ${key.keyBase64}`;
     this.isSeen = true;
     if (!isTombstone) this.#held.set(id, key);
-    // Any other tombstone may be aborted.
+    // Only a stable tombstone deletes the key, because any other may still be aborted.
     else if (isStable) this.#held.delete(id);
   }
 
@@ -41,7 +47,10 @@ export class KeyHolders {
   }
 }
 
-/** Returns undefined if the policy compacts. Null stands for a policy that the user may not describe. */
+/**
+ * Returns a warning that a tombstone may remove nothing, or undefined if the topic is compacted. `cleanupPolicy` is null if the user may
+ * not describe it.
+ */
 export function explainUncompacted(topic: string, cleanupPolicy: string | null): string | undefined {
   if (cleanupPolicy === null)
     return `the cleanup.policy of topic ${topic} is not known, and a tombstone removes records only if it includes compact`;

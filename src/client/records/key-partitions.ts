@@ -9,14 +9,17 @@ import type { KeyForm } from "./key-filter.ts";
 import { guessDecoder, tryGuessCommonDecoder } from "./plain-decoders.ts";
 import type { WriteWarning } from "./write-warnings.ts";
 
-/** The minimum odds against another partitioner having placed the sample in the same way. */
+/**
+ * A partitioner is trusted only if the odds that the sample fits it by chance are at most 1 in this number. With 10 partitions, that takes
+ * 4 distinct keys.
+ */
 const MIN_ODDS = 10_000;
 /** The share of sampled keys that a partitioner must explain before a write prefers it to Java's. */
 const MIN_SHARE = 0.9;
 /** The maximum size of a sampled key. Longer keys would take too long to hash. */
 const MAX_KEY_BYTES = 1024;
 const NAMED_KEYS = 300;
-/** The source of an import can have more partitions than its records name. */
+/** How many partitions the source topic of an import is assumed to have at most, beyond the highest one that its records name. */
 const MAX_UNSEEN_PARTITIONS = 256;
 
 function fnv1a(bytes: Uint8Array): number {
@@ -46,7 +49,7 @@ export type KeyPlace =
 
 const CLIENTS: Readonly<Record<PartitionerName, string>> = { murmur2: "Java", crc32: "librdkafka", fnv1a: "Sarama" };
 
-/** librdkafka sends an empty key to any partition. */
+/** Returns whether a sampled key can show the partitioner. An empty key cannot, because librdkafka sends it to any partition. */
 const isTelling = ({ key }: SampledKey): boolean => key.length > 0 && key.length <= MAX_KEY_BYTES;
 
 const listFitting = (sample: readonly SampledKey[], count: number): PartitionerName[] =>
@@ -63,7 +66,9 @@ export function placeKey(forms: readonly KeyForm[], sampled: readonly SampledKey
   return { partitioner, partitions: [...new Set(partitions)].sort((left, right) => left - right) };
 }
 
-/** 42 can be text or a number of several sizes. The other keys tell which. */
+/**
+ * Keeps the encodings of a typed key that resemble the topic's sampled keys. For example, 42 can be text, or an integer of several sizes.
+ */
 function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): readonly KeyForm[] {
   if (forms.length === 1) return forms;
   const kindOf = (decoder: string, { length }: Uint8Array) => (decoder === "text" ? "text" : `${decoder === "double"} ${length}`);
@@ -72,7 +77,7 @@ function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): rea
   return likely.length === 0 ? forms : likely;
 }
 
-/** What a write must know of the keys that a topic has. It holds no part of the sample. */
+/** What a write needs to know about a topic's existing keys. It holds no part of the sample that it was derived from. */
 export interface TopicKeys {
   readonly partitioner: PartitionerName;
   /** Why a key may still go to another partition than its earlier records. */
@@ -116,7 +121,10 @@ export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, key
   ];
 }
 
-/** For records that name their partitions. Returns undefined if they fit this topic, or no default partitioner has placed them. */
+/**
+ * Warns if the records' partitions fit a topic with fewer partitions, so that later records of the same keys would go elsewhere. Returns
+ * undefined if they fit this topic, or if no default partitioner has placed them.
+ */
 export function findSplitKeys(topic: string, named: readonly SampledKey[], partitionCount: number): WriteWarning | undefined {
   const sample = named.slice(0, NAMED_KEYS).filter(isTelling);
   if (listFitting(sample, partitionCount).length > 0) return undefined;

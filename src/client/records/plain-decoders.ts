@@ -1,6 +1,6 @@
 /**
- * Keys, values and headers that have no schema, to and from text. Numbers and UUIDs are big-endian, as Kafka's serializers write them.
- * The pages import this file, so it imports nothing and uses no Buffer.
+ * Converts keys, values and headers without a schema to and from text. Numbers and UUIDs are big-endian, as Kafka's serializers write them.
+ * The console's browser code imports this file, so it imports nothing and uses no Buffer.
  */
 
 export const PLAIN_DECODERS = ["text", "hex", "base64", "int16", "int32", "int64", "double", "uuid"] as const;
@@ -17,7 +17,7 @@ export interface PlainText {
 interface Codec {
   /** The size of every encoded value, if it is fixed. */
   readonly bytes?: number;
-  /** Completes "must be ...". */
+  /** Describes valid text for error messages. It follows the words "must be". */
   readonly expects: string;
   tryDecode(bytes: Uint8Array): string | undefined;
   tryEncode(text: string): Uint8Array | undefined;
@@ -120,12 +120,15 @@ export function decodePlain(bytes: Uint8Array, choice: DecoderChoice = "auto"): 
   return text === undefined ? { decoder: "hex", text: toHex(bytes) } : { decoder, text };
 }
 
-/** `problem` completes a sentence about the text, such as "the key ...". */
+/** Encodes text as bytes. If it is invalid, `problem` is the end of an error message, such as "must be base64". */
 export function encodePlain(text: string, decoder: PlainDecoder): Uint8Array | { readonly problem: string } {
   return CODECS[decoder].tryEncode(text) ?? { problem: `must be ${CODECS[decoder].expects}` };
 }
 
-/** A number is often valid UTF-8 too. But below 150 million, and for all times and offsets, it has a control character. */
+/**
+ * Returns whether the bytes are text without control characters. A binary number is often valid UTF-8 too. But it has a control character
+ * if it is below 150 million, or is a time or an offset.
+ */
 function isReadable(bytes: Uint8Array): boolean {
   const text = tryDecodePlain(bytes, "text");
   return text !== undefined && !CONTROL.test(text);
@@ -138,8 +141,8 @@ function isEverydayDouble(bytes: Uint8Array): boolean {
 }
 
 /**
- * One decoder for all samples, such as the keys of a page, if they have the one size of a number or a UUID and most are not readable.
- * So the integer 1633837924 is not shown as "abcd" among other integers.
+ * Guesses one decoder for all samples, such as the keys on a page. They must all have the same size, that of a number or a UUID, and at
+ * most half may be readable text. So among other integers, 1633837924 is not shown as "abcd".
  */
 export function tryGuessCommonDecoder(samples: readonly Uint8Array[]): PlainDecoder | undefined {
   const size = samples[0]?.length;

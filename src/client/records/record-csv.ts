@@ -1,6 +1,6 @@
 /**
- * Records as CSV (RFC 4180), for spreadsheets. Whoever produces a record chooses its text, so no cell may become a formula.
- * It is for reading and cannot be imported. `record-lines.ts` keeps every byte.
+ * Writes records as CSV (RFC 4180), for spreadsheets. Producers choose the text of records, so no cell may be read as a formula. The CSV
+ * cannot be imported again. `record-lines.ts` has the format that keeps every byte.
  */
 import { isUtf8 } from "node:buffer";
 import { decodePlain, tryGuessCommonDecoder } from "./plain-decoders.ts";
@@ -14,10 +14,14 @@ const MAX_CELL_CHARACTERS = 32_000;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
 const CONTROL = /[^\P{Cc}\t\r\n]/u;
 /**
- * Matches text that needs a leading apostrophe. Text that begins with an apostrophe gets one too, so that a program can always remove one.
+ * Matches text that gets a leading apostrophe, so that a spreadsheet does not run it as a formula. Text that already begins with an
+ * apostrophe gets one too, so that a program can always remove the first.
  */
 const FORMULA = /^(?:['\t\r\n]|\s*[=+\-@＝＋－＠])/;
-/** A spreadsheet that splits at semicolons does not see the quotes of a cell, and begins new cells within it. */
+/**
+ * Matches where a formula could begin inside a cell. A spreadsheet that splits at semicolons ignores the cell's quotes, and starts new
+ * cells within it.
+ */
 const INNER_FORMULA = /(?<=[;\t\r\n])(?=[ "]*(?:=|[+\-@][^;\t\r\n]*[(|]))/g;
 /** Matches text that a spreadsheet would round, strip of its zeros, or take for a date. */
 const LIKE_NUMBER = /^\s*[($€£]?[\d.,][\d\s.,:/-]*(?:e[+-]?\d+|[%)]|[ap]m)?\s*$/i;

@@ -1,4 +1,7 @@
-/** Which records a search wants, for the console and `weir consume`. A filter looks at a record in pieces, so a broker can yield between them. */
+/**
+ * Compiles a record search into a filter, for the console and `weir consume`. A filter examines a long record in pieces, so that a broker
+ * can yield to the event loop between them.
+ */
 import { compilePattern } from "../../base/linear-pattern.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
@@ -20,7 +23,10 @@ type Place = (typeof FILTER_PLACES)[number];
 
 export interface RecordSearch {
   readonly type: (typeof FILTER_TYPES)[number];
-  /** The text, the pattern, the key, or the value. A field or a header without one only has to exist. */
+  /**
+   * The text, pattern or key to search for, or the value of a field or header. If that value is empty, the field or header only has to
+   * exist.
+   */
   readonly text: string;
   /** The path of a field, or the name of a header. */
   readonly name?: string | undefined;
@@ -100,7 +106,7 @@ function filterEachPart(place: Place, find: (bytes: Uint8Array) => Generator<voi
   };
 }
 
-/** A binary number or UUID is shown as text, so that text finds it. */
+/** Builds the filter for a text search. It also matches a binary number or UUID that is displayed as this text. */
 function filterByText(text: string, place: Place): RecordFilter {
   const find = makeTextFinder(text);
   const forms = (listKeyForms(text, "auto") as KeyForm[]).filter(

@@ -25,12 +25,12 @@ import type { Decoded } from "../registry/record-codec.ts";
 import { findMember, trimJson } from "./json-pieces.ts";
 import { fromKcatLine, isKcatLine, tryParseBinaryLine } from "./kcat-lines.ts";
 
-/** A key or a value after a decoder. */
+/** A key or a value as a decoder has turned it into text. */
 export interface ShownPart {
   readonly text: string;
   /** `text` is valid JSON on one line. */
   readonly isJson: boolean;
-  /** The schema, or the name of another decoder. */
+  /** What has decoded it: a schema, or the name of a decoder without one. */
   readonly by: { readonly id: number | string; readonly type: string } | string;
 }
 
@@ -62,7 +62,10 @@ const FIELDS = new Set([
   ...[...PART_FIELDS, "keySchema", "valueSchema", "keyDecoder", "valueDecoder"],
 ]);
 const MARK = Buffer.from("\uFEFF");
-/** JSON allows these characters in a string. Terminals obey some, and editors drop others or take them for the end of a line. */
+/**
+ * Characters that JSON allows in a string, but that are escaped here. Terminals act on some, and editors drop others or take them for the
+ * end of a line.
+ */
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;
 /** Java adds the name of the zone in brackets. */
@@ -133,8 +136,8 @@ export function trimLine(line: Uint8Array): Buffer {
 }
 
 /**
- * `json` is a result of `trimLine`. `encoded`: the parts that a schema will encode. There a string stays JSON, with its quotes.
- * Throws Trouble "invalid-record", whose message follows the number of the line.
+ * Parses one line, as `trimLine` returns it. `encoded` lists the parts that a schema will encode. In those, a string stays JSON with its
+ * quotes. Throws Trouble "invalid-record", whose message is meant to follow the line number.
  */
 export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = []): GivenRecord {
   const isBinary = !isUtf8(json);
@@ -153,7 +156,7 @@ export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = [
     return isJson && fields === parsed && fields[NAMES[name].base64] === undefined ? findMember(json, name) : readBytes(fields, name, "");
   };
   const [key, value] = [readPart("key"), readPart("value")];
-  // A forgotten value must not delete a key of a compacted topic.
+  // A missing value is an error and not a tombstone, so that an oversight cannot delete a key of a compacted topic.
   if (value === undefined) throw invalid('it has no value; a tombstone has "value": null');
   return {
     key,
@@ -206,7 +209,7 @@ function readBytes(fields: JsonObject, name: RecordPart, path: string): Uint8Arr
   if (typeof base64 !== "string" || base64.length % 4 !== 0 || /[^A-Za-z0-9+/=]|=[^=]|===/.test(base64))
     throw invalid(`${path}${name}Base64 is not base64`);
   const bytes = Buffer.from(base64, "base64");
-  // Otherwise an edit of the text would be silently lost.
+  // If a line has both text and base64, they must agree. Otherwise an edit of the text would be silently lost.
   if (text !== undefined && text !== bytes.toString()) throw invalid(`${path}${name} and ${name}Base64 differ; remove one of them`);
   return bytes;
 }
@@ -233,7 +236,7 @@ function readPartition(partition: unknown): number | undefined {
   throw invalid("partition must be a whole number from 0");
 }
 
-/** -1 is Kafka's "no timestamp". */
+/** Parses a timestamp in milliseconds, or an ISO time. -1 is allowed, because it is Kafka's "no timestamp". */
 function readTimestamp(timestamp: unknown): bigint | undefined {
   if (timestamp === undefined) return undefined;
   const isInteger = Number.isSafeInteger(timestamp) || (typeof timestamp === "string" && /^-?\d{1,19}$/.test(timestamp));

@@ -1,13 +1,16 @@
 /** Case-insensitive text search in records. It ignores JSON escapes, and the spaces around JSON punctuation. */
 const PIECE_BYTES = 32 * 1024;
-/** A character takes 6 bytes as an escape. The rest is for the indentation of JSON. */
+/**
+ * The pieces of a long record overlap, so that no match is cut. They overlap by this many bytes for each searched character, the length of
+ * a JSON escape, plus OVERLAP_BYTES for indentation.
+ */
 const OVERLAP_BYTES_PER_CHARACTER = 6;
 const OVERLAP_BYTES = 1024;
 
 const ESCAPE = /\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])/g;
 const ESCAPED: Readonly<Record<string, string>> = { b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
 const PUNCTUATION = /[:,{}[\]]/;
-/** In other texts, such as "Doe, Jane", a space counts. */
+/** Matches search texts in which spaces around JSON punctuation are ignored. In other texts, such as "Doe, Jane", a space counts. */
 const LOOKS_LIKE_JSON = /"\s*[:,}\]]|[:,{[]\s*"|[{[]/;
 
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -31,7 +34,7 @@ export function makeTextFinder(text: string): (bytes: Uint8Array) => Generator<v
   const literal = text.toLowerCase();
   const resolved = resolveEscapes(text).toLowerCase();
   const compacted = LOOKS_LIKE_JSON.test(text) ? compact(resolved) : undefined;
-  // Only a piece that has all of these is worth compacting.
+  // Removing the spaces from a piece of a record is only worth it if the piece contains all of these words.
   const words = compacted?.split(PUNCTUATION) ?? [];
   const overlapBytes = OVERLAP_BYTES + OVERLAP_BYTES_PER_CHARACTER * text.length;
 

@@ -7,7 +7,7 @@ import { type RegistryAnswer, RegistryErrorCodes } from "../../protocol/registry
 export interface Reference {
   readonly name: string;
   readonly subject: string;
-  /** -1: the latest. */
+  /** The referenced version, or -1 for the latest. */
   readonly version: number;
 }
 
@@ -76,7 +76,7 @@ const REMEDIES: Readonly<Record<number, string>> = {
 /** A response with a status other than 2xx. Its code is the name of Confluent's error code, such as "subject-not-found". */
 export class RegistryRefusal extends Trouble {
   readonly status: number;
-  /** The status, if the response has no `error_code`. */
+  /** The `error_code` of the response, or the HTTP status if it has none. */
   readonly errorCode: number;
   /** Why a schema is incompatible. */
   readonly problems: readonly Problem[];
@@ -85,7 +85,7 @@ export class RegistryRefusal extends Trouble {
   constructor(registry: string, { status, body }: RegistryAnswer) {
     const said = RefusalShape.safeParse(tryParse(body)).data;
     const errorCode = said?.error_code ?? status;
-    // Older registries refuse an incompatible schema with the bare status.
+    // Older registries report an incompatible schema with the error code 409, which is only the HTTP status.
     const current = errorCode === 409 ? RegistryErrorCodes.INCOMPATIBLE_SCHEMA : errorCode;
     const name = Object.entries(RegistryErrorCodes).find(([, code]) => code === current)?.[0] ?? `REGISTRY_${errorCode}`;
     const text = escapeControls(said?.message.slice(0, MAX_MESSAGE_LENGTH).replace(/\.?\s*$/, "") ?? "");
@@ -118,7 +118,7 @@ export function readAnswer<Shape extends z.ZodType>(registry: string, answer: Re
   throw nonRetryable("registry-bad-answer", message, ADDRESS_REMEDY);
 }
 
-/** Undefined for an response with one of the statuses. */
+/** Returns the result of `asked`, or undefined if the registry has responded with one of these HTTP statuses. */
 export async function unlessRefused<Result>(asked: Promise<Result>, ...statuses: readonly number[]): Promise<Result | undefined> {
   try {
     return await asked;

@@ -50,7 +50,7 @@ export function askOverHttp({ urls, readHeaders, tls }: HttpRegistry, world: Htt
       const result: RegistryAnswer | Trouble = await send(request).catch((error: unknown) => toTrouble(url, error));
       const isLimited = !(result instanceof Trouble) && result.status === TOO_MANY_REQUESTS;
       const isPassing = result instanceof Trouble ? result.retryable : result.status >= 500;
-      // A second deletion of the latest version would delete another one.
+      // A DELETE is not retried after a failure, because deleting the latest version twice would delete two versions.
       const mayRetry = isLimited ? tries <= retries + MORE_TRIES_WHEN_LIMITED : isPassing && method !== "DELETE" && tries <= retries;
       if (isPassing) current = (used + 1) % urls.length;
       if (mayRetry) await clock.sleep(drawPauseMs(backoff, tries, random));

@@ -19,7 +19,7 @@ export function askOverKafka(client: KafkaClient): AskRegistry {
   };
   return async (request) => {
     if (request.method !== "DELETE") return client.retrying(() => askOnce(request));
-    // A second deletion of the latest version would delete another one.
+    // Only the connection is retried for a DELETE, because deleting the latest version twice would delete two versions.
     await client.retrying(() => client.any());
     return askOnce(request);
   };

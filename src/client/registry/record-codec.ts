@@ -37,13 +37,16 @@ export type Decoded =
     }
   /** The key or value is null, or names no schema. */
   | { readonly kind: "plain" }
-  /** `outage`: the registry or the decoder has failed, and the record may be sound. */
+  /** Decoding has failed. `outage` is set if the registry or the decoder is at fault, so that the record itself may be valid. */
   | {
       readonly kind: "problem";
       readonly problem: string;
       readonly id: SchemaId | undefined;
       readonly outage?: Trouble;
-      /** The registry lacks the schema or one of its references, or was not asked after too many such ids. */
+      /**
+       * The registry lacks the schema or one of its references. It is also set if the id was not looked up, because too many others were
+       * unknown.
+       */
       readonly isSchemaUnknown?: true;
       readonly chosen?: ChosenSchema;
     };
@@ -55,20 +58,20 @@ export interface SubjectChoice {
   readonly message: string | undefined;
 }
 
-/** A result has it if this schema was used, and not an id of the record. */
+/** The schema of a subject that the user has chosen. A decoding result has it if it was used instead of a schema id in the record. */
 export interface ChosenSchema extends SubjectChoice {
   readonly version: number;
   readonly id: number;
   readonly source: SchemaSource;
 }
 
-/** `subject` beside an id chooses its context. */
+/** Selects a schema by version or by id. With an id, `subject` only selects the registry context. */
 export type SchemaChoice = { readonly subject: string; readonly version: VersionName } | { readonly subject: string; readonly id: number };
 
 export interface RecordEncoder {
   readonly id: number;
   readonly type: SchemaType;
-  /** Each value begins with the schema's id. Rejects with a Trouble of the decoder. */
+  /** Encodes each JSON text. Each result begins with the schema id. Rejects with a Trouble if the decoder fails. */
   encode(texts: readonly string[]): Promise<Converted<Uint8Array>[]>;
 }
 
@@ -84,7 +87,7 @@ const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
 const MAX_MISSES_OF_A_CALL = 32;
 /** How long a schema that could not be read is not requested again. */
 const FAILURE_KEPT_MS = 10_000;
-/** These size limits keep a call far below the decoder's limits for time and output. */
+/** The limits on records and bytes for one call of the decoder. They keep it far below the decoder's own limits for time and output. */
 const MAX_RECORDS_OF_A_SLICE = 2_000;
 const MAX_BYTES_OF_A_SLICE = 2 * 1024 ** 2;
 
@@ -107,7 +110,10 @@ function toProblem(id: SchemaId, trouble: Trouble): Decoded {
   return { kind: "problem", id, problem, ...(isOutage(trouble) && { outage: trouble }), ...(isMiss(trouble) && { isSchemaUnknown: true }) };
 }
 
-/** Whether a search has probably missed the JSON of this part. Numbers and other binary data can begin as the id of a schema does. */
+/**
+ * Returns whether this key or value probably has a schema but was not decoded, so that a search has missed its JSON. A failure alone does
+ * not prove that, because numbers and other binary data can begin like a schema id.
+ */
 export function isUndecoded(result: Decoded, bytes: Uint8Array | null): boolean {
   if (result.kind !== "problem" || bytes === null) return false;
   const named = readSchemaId(bytes);
@@ -143,7 +149,9 @@ async function convertInSlices<Input extends { readonly length: number }, Output
   return outputs;
 }
 
-/** It keeps schemas that were read with the permissions of its client, so it serves one user. */
+/**
+ * Decodes and encodes records for one user. It must not be shared, because it caches schemas that were read with that user's permissions.
+ */
 export class RecordCodec {
   readonly #registry: RegistryClient;
   readonly #schemas: SchemaCache;
@@ -179,7 +187,10 @@ export class RecordCodec {
     return { ...chosen, message: picked.name };
   }
 
-  /** `schema/chosen-schema.ts` has the rules. */
+  /**
+   * Decodes records with the subject that the user has chosen. `schema/chosen-schema.ts` has the rules for records that also seem to have a
+   * schema id.
+   */
   async #decodeByChoice(topic: string, part: RecordPart, records: readonly CodedRecord[], chosen: ChosenSchema): Promise<Decoded[]> {
     const hasHeader = ({ headers }: CodedRecord) => headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value != null;
     const tried = records.flatMap((record, index) => (record[part] === null || hasHeader(record) ? [] : [{ index, data: record[part] }]));
@@ -202,7 +213,8 @@ export class RecordCodec {
       if (plain === undefined || byId.kind === "plain") return plain ?? byId;
       if (byId.kind === "decoded") return plain.kind === "decoded" ? toChosenProblem(chosen, describeAmbiguity(byId.id!)) : byId;
       if (byId.outage !== undefined) return byId;
-      // The user may lack the permission for that schema, or it is deleted.
+      // If the chosen schema does not fit and the record has a plausible schema id, both errors are reported. The user may lack the
+      // permission for that id's schema, or it is deleted.
       if (plain.kind !== "problem" || !isLikelyId(byId.id)) return plain;
       return { ...byId, ...plain, problem: `${plain.problem} By its id, ${byId.problem}` };
     });
@@ -250,7 +262,7 @@ export class RecordCodec {
     return { id, type: source.type, encode };
   }
 
-  /** JSON text for the encoder, for a person to fill in. Rejects with a Trouble. */
+  /** Returns an example record as JSON text, for a person to fill in. Rejects with a Trouble. */
   async makeExample(choice: SchemaChoice, messageName?: string): Promise<string> {
     return this.#getDecoder().makeExample((await this.#readChosen(choice)).source, messageName);
   }

@@ -56,7 +56,10 @@ export function getContextScope(subject: string): string {
   return /^:\.[^:]+:/.exec(subject)?.[0] ?? "";
 }
 
-/** The subject that a reference means, if a schema of the subject `from` has it. */
+/**
+ * Returns the full name of the subject that a reference points to. A name without a context gets the context of `from`, the referring
+ * subject.
+ */
 export function qualifyReference(from: string, subject: string): string {
   return subject.startsWith(":.") ? subject.replace(/^:\.:/, "") : getContextScope(from) + subject;
 }
@@ -95,7 +98,7 @@ export class RegistryClient {
     return this.#list("/subjects", { subjectPrefix: prefix, deleted }, Names, NAMES_OF_A_PAGE, String);
   }
 
-  /** The default one is ".". */
+  /** Lists the registry's contexts. The default context is ".". */
   listContexts(): Promise<string[]> {
     return this.#list("/contexts", {}, Names, NAMES_OF_A_PAGE, String);
   }
@@ -119,7 +122,7 @@ export class RegistryClient {
     return this.#request("GET", `${toSubjectPath(subject)}/versions/${version}`, { deleted }, VersionShape);
   }
 
-  /** `subject` chooses the context of an id. */
+  /** Reads a schema by id or GUID. `subject` selects the context in which an id is looked up. */
   async readSchema(id: SchemaId, subject?: string): Promise<Schema> {
     if (typeof id === "string") return this.#request("GET", `/schemas/guids/${toSegment(id)}`, {}, SchemaShape);
     return this.#request("GET", `/schemas/ids/${id}`, { subject }, SchemaShape);
@@ -156,7 +159,7 @@ export class RegistryClient {
     await this.#request("POST", `${toSubjectPath(subject)}/versions`, {}, Registered, { ...toBody(imported), id, version, guid });
   }
 
-  /** Without `version` it is the check of a registration. */
+  /** Checks a schema's compatibility with `version`. Without `version`, it runs the same check as a registration would. */
   async check(subject: string, schema: Schema, version?: VersionName, normalize = false): Promise<Verdict> {
     const path = `/compatibility${toSubjectPath(subject)}/versions${version === undefined ? "" : `/${version}`}`;
     const answer = await this.#request("POST", path, { verbose: true, normalize }, VerdictShape, toBody(schema));
@@ -179,12 +182,12 @@ export class RegistryClient {
     return config && Object.fromEntries(Object.entries(config).filter(([, value]) => value !== null));
   }
 
-  /** Takes the fields that `readConfig` gives. The others keep their values. */
+  /** Changes a scope's configuration. It takes the fields that `readConfig` returns. Fields that are left out keep their values. */
   async setConfig(scope: string, { compatibilityLevel, ...rest }: JsonObject): Promise<void> {
     await this.#request("PUT", toScopePath("config", scope), {}, z.unknown(), { compatibility: compatibilityLevel, ...rest });
   }
 
-  /** Returns undefined if the scope has none of its own, or the registry knows no modes. */
+  /** Reads a scope's mode. Returns undefined if the scope has none of its own, or the registry does not support modes. */
   async readMode(scope: string, inherited = false): Promise<string | undefined> {
     return (await unlessRefused(this.#request("GET", toScopePath("mode", scope), { defaultToGlobal: inherited }, ModeShape), 404))?.mode;
   }
@@ -194,7 +197,7 @@ export class RegistryClient {
     await this.#request("PUT", toScopePath("mode", scope), { force }, z.unknown(), { mode });
   }
 
-  /** The scope then inherits the setting. It need not have had one. */
+  /** Removes a scope's own configuration or mode, so that it inherits one. It is no error if it had none. */
   async reset(kind: "config" | "mode", scope: string): Promise<void> {
     await unlessRefused(this.#request("DELETE", toScopePath(kind, scope), {}, z.unknown()), 404);
   }

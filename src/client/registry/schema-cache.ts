@@ -21,7 +21,10 @@ export const makeCache = <Value>(): LruCache<Value> => new LruCache(MAX_CHARACTE
 
 const invalid = (message: string): Trouble => nonRetryable("schema-invalid", message);
 
-/** Its methods reject with a Trouble. What it keeps was read with the permissions of its client, so it serves one user. */
+/**
+ * A cache of schemas for one user. It must not be shared, because they were read with that user's permissions. Its methods reject with a
+ * Trouble.
+ */
 export class SchemaCache {
   readonly #registry: RegistryClient;
   readonly #byId = makeCache<LoadedSchema>();
@@ -35,7 +38,7 @@ export class SchemaCache {
     return this.#byId.get(`${id} ${subject}`);
   }
 
-  /** `subject` is the one that records with this id are likely to have. It chooses among contexts. */
+  /** Reads a schema with its references. `subject` is the likely subject of records with this id, and selects the registry context. */
   async read(id: SchemaId, subject: string): Promise<LoadedSchema> {
     const loaded = this.tryGet(id, subject) ?? (await (typeof id === "number" ? this.#readById(id, subject) : this.#readByGuid(id)));
     const { text, references } = loaded.source;
@@ -43,7 +46,7 @@ export class SchemaCache {
     return loaded;
   }
 
-  /** `subject` gives the context of the references. */
+  /** Loads all schemas that this one refers to, directly or not. `subject` gives the context for references without one. */
   async resolve(subject: string, { schemaType, schema, references }: Schema): Promise<SchemaSource> {
     const type = SCHEMA_TYPES.find((known) => known === schemaType);
     if (type === undefined) throw invalid(`the schema has the unknown type ${escapeControls(schemaType.slice(0, 100))}`);

@@ -13,7 +13,10 @@ export interface DiffLine {
 
 type SchemaText = Pick<Schema, "schemaType" | "schema">;
 
-/** Indentation can make a deep schema hundreds of times larger. */
+/**
+ * The maximum length of an indented schema, beyond which it is shown unformatted. Indentation can make a deep schema hundreds of times
+ * larger.
+ */
 const MAX_PRETTY_CHARACTERS = 4 * 1024 ** 2;
 /** Beyond these limits, all lines between the first and the last change are shown as replaced. */
 const MAX_EDITS = 1_500;

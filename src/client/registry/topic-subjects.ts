@@ -1,6 +1,6 @@
 /**
- * Says what a fork, an undeletion, a deletion or a new tenant means for schemas. Subjects belong to a topic's name, and no such command
- * changes them. Each function returns warnings, and none if the registry is off, slow or closed to this user.
+ * Warns of what a fork, an undeletion, a deletion or a new tenant means for schemas. Subjects belong to a topic's name, and none of these
+ * commands changes them. Each function returns no warnings if the registry is off, is slow, or denies this user access.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
@@ -24,12 +24,14 @@ async function tryWarn(client: KafkaClient, find: (registry: RegistryClient) => 
   return (await tryInTime(client.options.clock, find(new RegistryClient(askOverKafka(client))))) ?? [];
 }
 
-/** It needs only DESCRIBE, which whoever reads or deletes the topic has. So no denial is logged. */
+/**
+ * Returns whether a subject exists. This needs only DESCRIBE, which a user who may read or delete the topic has, so no denial is logged.
+ */
 async function exists(registry: RegistryClient, subject: string): Promise<boolean> {
   return (await unlessRefused(registry.listVersions(subject), 403, 404)) !== undefined;
 }
 
-/** After the topic `name` was made from the records of `source`. */
+/** Returns the warnings about schemas after the topic `name` was forked or undeleted from `source`. */
 export async function findCopyWarnings(client: KafkaClient, copy: Copy): Promise<string[]> {
   if (copy.source === copy.name) return findLostSubjects(client, copy.name);
   return tryWarn(client, async (registry) => {
@@ -41,14 +43,15 @@ export async function findCopyWarnings(client: KafkaClient, copy: Copy): Promise
   });
 }
 
-/** A schema id has a meaning only inside one tenant, or outside all. */
+/** Warns if the two topics belong to different tenants, or only one belongs to a tenant. A schema id has no meaning across that border. */
 async function describeCrossing(client: KafkaClient, registry: RegistryClient, { source, name }: Copy, hasSubjects: boolean) {
   const prefixes = [source, name].map(tryReadTenantName);
   if (prefixes[0] === prefixes[1]) return undefined;
   const tenants = (await askTenants(client, { verb: "list" }).catch(ignoreTrouble)) ?? [];
   const [from, to] = prefixes.map((prefix) => tenants.find((tenant) => tenant.name === prefix)?.name);
   if (from === to) return undefined;
-  // The subjects of the other strategies do not show which topics use them.
+  // Without TOPIC-key and TOPIC-value, any subject is a reason to warn, because other subject name strategies do not show which topics use
+  // a subject.
   if (!hasSubjects && (await registry.listSubjects({ prefix: from === undefined ? "" : `:.${from}:` })).length === 0) return undefined;
   const place = (tenant: string | undefined): string => (tenant === undefined ? "outside the tenants" : `in the tenant ${tenant}`);
   const remedy = from !== undefined && to !== undefined ? `share ${source} instead, or write` : "write";
@@ -72,7 +75,7 @@ async function describeSubject(client: KafkaClient, registry: RegistryClient, { 
   );
 }
 
-/** The subjects may have been deleted after their topic. */
+/** Warns if an undeleted topic needs a subject that was deleted after it. */
 function findLostSubjects(client: KafkaClient, topic: string): Promise<string[]> {
   return tryWarn(client, async (registry) => {
     const warnings: string[] = [];
@@ -94,7 +97,7 @@ async function listDemands(client: KafkaClient, topic: string): Promise<RecordPa
   });
 }
 
-/** After the deletion of `topics`. If time runs out, it returns what it has found. */
+/** Warns of the subjects that remain after `topics` were deleted. If time runs out, it returns those that it has found. */
 export async function findKeptSubjects(client: KafkaClient, topics: readonly string[]): Promise<string[]> {
   const kept: string[] = [];
   let isOver = false;
@@ -110,7 +113,7 @@ export async function findKeptSubjects(client: KafkaClient, topics: readonly str
   );
 }
 
-/** After the creation of a tenant. An earlier tenant of that name, or a context, may have left settings. */
+/** Warns if a new tenant inherits registry settings. An earlier tenant or context of that name may have left them. */
 export function findInheritedSettings(client: KafkaClient, tenant: string): Promise<string[]> {
   return tryWarn(client, async (registry) => {
     const scope = `:.${tenant}:`;

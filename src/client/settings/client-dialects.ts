@@ -78,7 +78,7 @@ function readClientSection(module: string, { environment, files }: ProviderWorld
   const file = new JaasFile(location, properties, files);
   const entries = file.findSection(CLIENT_SECTION)?.entries ?? [];
   const entry = entries.find(({ loginModule }) => module.endsWith(`.${loginModule}`)) ?? entries[0];
-  // A token or a ticket needs no entry.
+  // OAuth and Kerberos need no JAAS entry, so a missing one is an error only for the other mechanisms.
   if (entry === undefined && module !== OAUTH_MODULE && module !== KERBEROS_MODULE) throw file.lacks(CLIENT_SECTION);
   return entry === undefined ? undefined : renderJaasEntry(entry.className, entry.options);
 }

@@ -43,7 +43,8 @@ function readLogin(take: (key: string) => string | undefined, context: LoginCont
   const text = take("sasl.jaas.config");
   const entry = text === undefined ? undefined : parseJaas(text);
   const ofModule = LOGIN_MODULES[entry?.loginModule ?? ""] ?? [];
-  // GSSAPI is the default of Kafka's clients. Without any sign of Kerberos, the setting was more likely forgotten.
+  // GSSAPI is the default mechanism of Kafka's clients. It is assumed only if some setting points to Kerberos. Otherwise `sasl.mechanism`
+  // was more likely forgotten.
   const hasKerberos = (): boolean => ofModule.includes("GSSAPI") || (entry === undefined && KERBEROS_SIGNS.some((key) => peek(key)));
   const mechanism = take("sasl.mechanism")?.toUpperCase() ?? (hasKerberos() ? "GSSAPI" : undefined);
   const iam = tryReadIamLogin(take, mechanism, entry?.options ?? new Map(), context);

@@ -35,13 +35,13 @@ export interface ClientSettings extends ClientSecurity {
   readonly requestTimeoutMs: number;
   readonly retries: number;
   readonly retryBackoffMs: number;
-  /** 0 if `retries` is set. */
+  /** How long an unavailable leader or coordinator is retried. It is 0 if the user has set `retries`. */
   readonly takeoverWaitMs: number;
-  /** 0 if `retries` is set. */
+  /** How long a coordinator that is still loading is retried. It is 0 if the user has set `retries`. */
   readonly loadWaitMs: number;
-  /** Absent if the subcommand needs no registry, or asks the brokers. */
+  /** The schema registry to reach over HTTP. It is absent if the subcommand needs none, or reaches it through the brokers. */
   readonly registry?: HttpRegistry;
-  /** Only with `ownKeys`. */
+  /** The settings that the subcommand reads itself. They are present only if the input has `ownKeys`. */
   readonly properties?: OwnProperties;
   /** One line for all keys without effect, and for placeholders that were not resolved. */
   readonly warning: string | undefined;
@@ -53,13 +53,16 @@ export interface ClientSettingsInput {
   /** Each is "KEY=VALUE", and overrides the file. */
   readonly properties: readonly string[];
   readonly file: PropertiesFile | undefined;
-  /** For the certificates that the settings name. */
+  /** Reads the certificate files that the settings name. */
   readonly readFile?: ReadFile;
-  /** For providers and for the JAAS file of KAFKA_OPTS. Default: no variables and no files. */
+  /** The environment variables and files for config providers, and for the JAAS file that KAFKA_OPTS names. By default there are none. */
   readonly world?: ProviderWorld;
-  /** For tokens and tickets. Default: the system's web and clock, and no Kerberos. */
+  /**
+   * The HTTP client, clock and Kerberos library for OAuth tokens and Kerberos tickets. The default has the system's HTTP client and clock,
+   * and no Kerberos.
+   */
   readonly tokenWorld?: Partial<TokenWorld>;
-  /** With these, the settings must name the brokers. */
+  /** Other defaults for the client id and the timeouts. If they are given, `bootstrap.servers` must be set. */
   readonly defaults?: Pick<ClientSettings, "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
   /** For a subcommand that uses a schema registry. */
   readonly registry?: RegistryRequest | undefined;
@@ -78,12 +81,14 @@ export function parseBootstrap(text: string, name = "--bootstrap-server"): reado
   });
 }
 
-/** `bootstrap` is this very list if the user has named no broker. */
+/**
+ * The default bootstrap addresses. If the user has named no broker, `ClientSettings.bootstrap` is this same array, so `===` detects that.
+ */
 export const DEFAULT_PLACES = parseBootstrap(DEFAULT_BOOTSTRAP);
 
 /** How long to retry an unavailable leader or coordinator. The takeover of a lost machine takes up to 5 s. */
 const TAKEOVER_WAIT_MS = 6_000;
-/** Kafka's tools wait as long for a coordinator that loads millions of offsets (`default.api.timeout.ms`). */
+/** How long to retry a coordinator that is loading millions of offsets. Kafka's tools wait as long (`default.api.timeout.ms`). */
 const LOAD_WAIT_MS = 60_000;
 
 const NUMBERS = {
@@ -93,7 +98,10 @@ const NUMBERS = {
   "retry.backoff.ms": 100,
 } as const;
 
-/** The password of a store or a key may really end with a blank. It is tried with and without it. */
+/**
+ * Trims a value, except the password of a key store or a key, which may really end with a space. Such a password is later tried with and
+ * without it.
+ */
 function trimValue(key: string, value: string): string {
   return /^ssl\..*\.password$/.test(key) && value.trim() !== "" ? value : value.trim();
 }
@@ -119,7 +127,7 @@ export function readClientSettings(input: ClientSettingsInput): ClientSettings {
     settings = providers.hidingValues(() => takeSettings(withDialects(take, world), input));
     for (const key of input.ownKeys ?? []) take(key);
   } finally {
-    // A mistyped key is also the better explanation of an error about the missing one.
+    // This runs even after an error, because a mistyped key explains the problem better than an error about the missing setting.
     refuseMistypedSecurity(unused.values(), missing);
   }
   const unusedKeys = [...unused.values()].map(({ shownKey }) => shownKey).sort();
@@ -140,7 +148,10 @@ export function readClientSettings(input: ClientSettingsInput): ClientSettings {
   };
 }
 
-/** Only librdkafka's tools have `sasl.password`, and they know no escapes. */
+/**
+ * Parses a properties file. Backslashes in `sasl.username` and `sasl.password` are literal, because only librdkafka has these settings, and
+ * it knows no escapes.
+ */
 function readClientFile(file: PropertiesFile | undefined): readonly GivenValue[] {
   const text = file?.text.replace(/^[ \t]*sasl\.(username|password)[ \t]*=.*$/gm, (line) => line.replaceAll("\\", "\\\\")) ?? "";
   return readFileSettings(file && { path: file.path, text });
@@ -179,7 +190,10 @@ function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettin
   };
 }
 
-/** `missing` are the keys that were looked for and are not set. Without `security.protocol`, for example, a command would use no TLS. */
+/**
+ * Rejects an unused key that looks like a typo of a security setting in `missing`, the keys that were looked for and are not set. With a
+ * mistyped `security.protocol`, for example, a command would silently use no TLS.
+ */
 function refuseMistypedSecurity(unused: Iterable<GivenValue>, missing: ReadonlySet<string>): void {
   const candidates = [...missing].filter((key) => /^(security|ssl|sasl)\./.test(key));
   for (const { key, source } of unused) {

@@ -18,10 +18,13 @@ import { loadIdentity, loadTrusted, type ReadFile } from "../../security/certifi
 
 type Take = (key: string) => string | undefined;
 
-/** A Java client needs these settings. Weir detects the store type from the file's content. */
+/** Settings that only a Java client needs, and that are accepted and ignored. Weir detects the store type from the file's content. */
 const NEEDLESS = ["ssl.truststore.type", "ssl.keystore.type"];
 
-/** Kafka's settings that make each pair of librdkafka's (`.location` and `.pem`) needless. A store with a password holds its key. */
+/**
+ * For each librdkafka setting, with `.location` or `.pem`, the Java client settings that override it. A key store with a password contains
+ * its key.
+ */
 const REPLACED_BY: Readonly<Record<string, readonly string[]>> = {
   "ssl.ca": ["ssl.truststore.location", "ssl.truststore.certificates"],
   "ssl.certificate": ["ssl.keystore.location", "ssl.keystore.certificate.chain"],
@@ -45,8 +48,8 @@ export function readClientTls(take: Take, readFile?: ReadFile): ClientTls {
 }
 
 /**
- * One file may serve both kinds of clients and name everything twice. What Kafka's names give is not taken from librdkafka's, and the
- * caller's warning lists those.
+ * Reads the key store and trust store. One properties file may serve both Java and librdkafka, and name each store twice. The Java settings
+ * then win, and the caller's warning lists the unused librdkafka ones.
  */
 function readStores(take: Take): StoresConfig {
   const taken = new Map<string, string | undefined>();
@@ -82,7 +85,7 @@ function readHandshake(take: Take): Pick<ClientTls, "version" | "ciphers"> {
 function readVerification(take: Take): ClientTls["verify"] {
   const [algorithmKey, switchKey] = ["ssl.endpoint.identification.algorithm", "enable.ssl.certificate.verification"] as const;
   const algorithm = take(algorithmKey) ?? "https";
-  // Java's value for no check of the name is empty, and librdkafka's is "none".
+  // To turn off the host name check, Java uses an empty value, and librdkafka uses "none".
   if (!["", "none", "https"].includes(algorithm.toLowerCase()))
     throw usage(`invalid client setting ${algorithmKey}=${algorithm}`, "use https, or leave it empty to accept any host name");
   const isVerified = take(switchKey) || "true";

@@ -17,11 +17,11 @@ import type { ClientLogin } from "../client-mechanisms.ts";
 type Take = (key: string) => string | undefined;
 type Send = (message: Uint8Array) => Promise<Uint8Array>;
 
-/** librdkafka's default. Java has none. */
+/** The default Kerberos service name, as in librdkafka. Java has no default. */
 const DEFAULT_SERVICE = "kafka";
 /**
- * These settings say when and how to get new tickets, and Weir does not need them. The library gets them from the keytab when a login needs
- * them.
+ * Settings that say when and how to get new Kerberos tickets. They are accepted and ignored, because the GSSAPI library gets tickets from
+ * the keytab when a login needs them.
  */
 const NEEDLESS = ["kinit.cmd", "min.time.before.relogin", "ticket.renew.jitter", "ticket.renew.window.factor"];
 
@@ -47,12 +47,12 @@ export function readKerberosLogin(take: Take, entry: JaasEntry | undefined, gssa
 
 function readLibrdkafkaSource(take: Take): TicketSource {
   const keytab = readKeytabPath(take("sasl.kerberos.keytab"));
-  // librdkafka gives the principal only to kinit. A cache is used whoever owns it.
+  // Without a keytab, the ticket cache is used whatever its principal is, because librdkafka passes the configured principal only to kinit.
   if (keytab === undefined) return { kind: "cache", principal: undefined, cache: undefined };
   return { kind: "keytab", principal: take("sasl.kerberos.principal") || undefined, keytab };
 }
 
-/** In the order in which Java tries them. */
+/** Lists the ticket sources of a JAAS entry, in the order in which Java tries them. */
 function readJavaSources(entry: JaasEntry): readonly TicketSource[] {
   const { options } = entry;
   const principal = options.get("principal") || undefined;
@@ -66,7 +66,10 @@ function readJavaSources(entry: JaasEntry): readonly TicketSource[] {
   );
 }
 
-/** Returns the Trouble if the source has no ticket, and nothing was sent. Rejects after later failures. */
+/**
+ * Tries to log in with one ticket source. If it has no ticket and nothing was sent, the Trouble is returned, so that the next source can be
+ * tried. Later failures reject.
+ */
 async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, send: Send, mayRetry = true): Promise<Trouble | undefined> {
   let hasSent = false;
   try {
@@ -88,7 +91,7 @@ async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, se
     const isRefused = trouble.code === "sasl-authentication-failed";
     // After a failed renewal the library keeps its old ticket for a while, and reports only that it has expired.
     const isStale = !hasSent && source.kind === "keytab" && trouble.message.includes("expired");
-    // A refused ticket may be for a key that the broker no longer has.
+    // Cached tickets are dropped, because a rejected one may be for a key that the broker no longer has.
     if (isRefused || isStale) await gssapi.forgetTickets(source).catch(ignoreTrouble);
     if (isStale && mayRetry) return await tryLogIn(gssapi, source, target, send, false);
     if (isRefused) throw fail(`${trouble.message} (service ${target})`, "the broker's log names the cause");

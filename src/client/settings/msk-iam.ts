@@ -24,7 +24,7 @@ const NEEDLESS_OPTIONS = ["awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs
 const SERVICE = "kafka-cluster";
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const TOKEN_SECONDS = 900;
-/** What the SDK calls a role's session if nobody has named it. */
+/** Matches the names that the AWS SDK generates for a role session if none is configured. */
 const GENERATED_SESSION = /^aws-sdk-js-(?:session-)?\d+$/;
 
 /** Returns undefined if the settings ask for another login. `jaas` has the options of `sasl.jaas.config`. Throws Trouble "usage". */
@@ -47,7 +47,7 @@ export function tryReadIamLogin(
   const region = readRegion(take, context);
   const findCredentials = makeCredentialChain(jaas.get("awsProfileName"), region);
   const { mechanism: name, exchange } = tokenLogin(async () => signIamToken(await findCredentials(), region, context.clock.wallMs()));
-  // Without `getToken`, no schema registry inherits the token.
+  // `getToken` is left out, so that this token is never passed to a schema registry.
   return { mechanism: name, exchange };
 }
 
@@ -87,8 +87,8 @@ function makeCredentialChain(profile: string | undefined, region: string): () =>
 }
 
 /**
- * The name of a role's session is part of the principal, and MSK refuses a renewed login under another one. The SDK's generated names
- * contain the time.
+ * Makes role sessions use the fixed name "weir" instead of a generated one, which contains the time. The session name is part of the
+ * principal, and MSK refuses a re-authentication under another principal.
  */
 function makeRoleAssumers(region: string): Pick<DefaultProviderInit, "roleAssumer" | "roleAssumerWithWebIdentity"> {
   const loadSts = (): typeof import("@aws-sdk/client-sts") => require("@aws-sdk/client-sts");
@@ -104,7 +104,7 @@ function signIamToken({ accessKeyId, secretAccessKey, sessionToken }: AwsCredent
   const host = `kafka.${region}.amazonaws.com`;
   const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const scope = [time.slice(0, 8), region, SERVICE, "aws4_request"];
-  // In the order of their names.
+  // The parameters are sorted by name, as Signature Version 4 requires.
   const parameters = {
     Action: `${SERVICE}:Connect`,
     "X-Amz-Algorithm": ALGORITHM,

@@ -8,10 +8,10 @@ import type { Take } from "./client-dialects.ts";
 import { readClientTls } from "./client-tls.ts";
 
 export interface RegistryRequest {
-  /** The option that gives `url`. */
+  /** The command-line option that gives `url`, for error messages. */
   readonly option: string;
   readonly url: string | undefined;
-  /** Without `url`, the properties' `schema.registry.url` counts. */
+  /** Whether `schema.registry.url` of the properties is used if `url` is undefined. */
   readonly acceptsFileUrl: boolean;
   /** The properties are for the registry only, so `ssl.*` is not about brokers. */
   readonly ownsFile?: boolean;
@@ -33,15 +33,15 @@ function readUserInfo({ username, password }: URL): string | undefined {
   return username === "" && password === "" ? undefined : `${decode(username)}:${decode(password)}`;
 }
 
-/** The runtime's error about a wrong header would repeat its value. */
+/** Rejects a header value that HTTP does not allow. The runtime's own error would repeat the value, which may be a secret. */
 function checkHeader(key: string, value: string): string {
   if (/^[ -~]*$/.test(value)) return value;
   throw usage(`${key} has a character that HTTP does not allow`, "write it on one line, in ASCII");
 }
 
 /**
- * Returns undefined if no URL is named, so the brokers are asked. `login` is the one for them. Throws Trouble "usage" or
- * "tls-bad-certificate".
+ * Returns the settings for reaching a registry over HTTP. Without a URL it returns undefined, and the registry is then reached through the
+ * brokers. `login` is the brokers' login, which the registry may inherit. Throws Trouble "usage" or "tls-bad-certificate".
  */
 export function readRegistrySettings(
   take: Take,

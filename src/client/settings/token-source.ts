@@ -1,6 +1,6 @@
 /**
- * Where a subcommand gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC
- * 6749, 4.4).
+ * Gets a subcommand's token for OAUTHBEARER, as the settings of Kafka's clients say: from a file, or from an issuer with the client's
+ * credentials (RFC 6749, 4.4).
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -34,7 +34,10 @@ const UNTRUSTED_REMEDY =
 /** These settings name Java classes whose work this file does. */
 const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"];
 
-/** `jaas` are options of `sasl.jaas.config`, which older clients have. Throws Trouble "usage". */
+/**
+ * Returns the function that gets a token. `jaas` has the options of `sasl.jaas.config`, where older clients put their credentials. Throws
+ * Trouble "usage".
+ */
 export function readTokenSource(
   take: (key: string) => string | undefined,
   jaas: ReadonlyMap<string, string>,

@@ -21,17 +21,23 @@ export interface Application extends ApplicationFields {
   readonly errors: readonly ApplicationError[];
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
-  /** Absent if a broker runs an earlier release, which does not count them. The same holds for `steps`. */
+  /**
+   * The number of producers that the application has started. It is absent, like `steps`, if a broker runs an earlier release that does not
+   * count them.
+   */
   readonly newProducers?: number | undefined;
   readonly createdTopics: readonly string[];
   /**
-   * The addresses that the application was given. Present only if it has asked for metadata, and has done nothing else at any broker that
-   * reports it. Never empty.
+   * The broker addresses that Metadata responses gave to the application. The field is present only if the application has done nothing but
+   * ask for metadata, at every broker that reports it. It is never empty.
    */
   readonly givenAddresses?: readonly string[] | undefined;
 }
 
-/** The APIs whose errors count for a tool. Its other errors are typing mistakes, which its user has already seen. */
+/**
+ * The APIs whose errors make Weir's command line or console count as an application. Their other errors are typing mistakes, which the user
+ * has already seen.
+ */
 const APIS_OF_APPLICATIONS: readonly (string | null)[] = ["Produce", "SaslHandshake", "SaslAuthenticate", null];
 
 export const listProblems = ({ errors }: Application): ApplicationError[] => errors.filter((error) => error.isProblem);
@@ -45,7 +51,10 @@ export function isTool(application: Application): boolean {
   );
 }
 
-/** Applications with problems come first, and then those with hints. Their names order the others, so that a list keeps its order. */
+/**
+ * Merges the brokers' reports into one entry for each application. Those with problems come first, and then those with hints. Ties are
+ * sorted by name, so that the order is stable.
+ */
 export function addApplications(reported: readonly ApplicationFields[], nowMs: number): Application[] {
   const rankOf = (application: Application): number => (listProblems(application).length > 0 ? 0 : application.hints.length > 0 ? 1 : 2);
   const nameOf = ({ clientId, principal, id }: Application): string => [clientId, principal, id].join("\0");
@@ -55,7 +64,10 @@ export function addApplications(reported: readonly ApplicationFields[], nowMs: n
     .map(({ application }) => application);
 }
 
-/** Explains each error that its broker could not explain, with the cause that the transaction's coordinator has seen. */
+/**
+ * Adds the reason and remedy to transaction errors that a broker could not explain. They come from the `aborts` that the transaction
+ * coordinator has seen.
+ */
 export function explainByAborts(application: ApplicationFields, aborts: readonly AbortFields[]): ApplicationFields {
   const errors = application.errors.map(({ unexplainedEpoch, ...error }) => {
     const abort = aborts.find((each) => each.producerEpoch === unexplainedEpoch && each.transactionalId === error.transactionalId);
@@ -94,7 +106,7 @@ function addParts(id: string, parts: readonly ApplicationFields[], nowMs: number
       fetchedBytes: sum(parts, ({ rates }) => rates.fetchedBytes),
       requests: sum(parts, ({ rates }) => rates.requests),
     },
-    // A quota holds for each broker, and one broker that throttles is enough to slow the application.
+    // The maximum is used, because quotas apply at each broker separately, and one broker that throttles is enough to slow the application.
     throttledShare: Math.max(...parts.map(({ throttledShare }) => throttledShare)),
     topics: Array.from(Map.groupBy(topics, ({ name }) => name).values(), addTopics).sort((left, right) =>
       left.name < right.name ? -1 : 1,

@@ -1,4 +1,4 @@
-/** Turns the steps that brokers report into series with times, for the HTTP API and the command line. It does no IO. */
+/** Turns the brokers' counts for each 30 s step into time series, for the HTTP API and the command line. It does no IO. */
 import { combineSteps, TREND_STEP_MS, TREND_STEPS } from "../../../base/rates/trend.ts";
 import { type ClientTrendFields, TREND_NAMES } from "../../../protocol/clients/clients-report.ts";
 import { type Application, type ApplicationError, listProblems } from "./add-applications.ts";
@@ -8,13 +8,16 @@ export type Trends<Name extends string> = { readonly timesMs: number[] } & Reado
 
 export type ApplicationTrend = Trends<keyof ClientTrendFields | "errors">;
 
-/** The times of the steps from `sinceMs` until now, for at most an hour. A line needs two of them. */
+/**
+ * Returns the time of each 30 s step from `sinceMs` until now, for at most an hour. There are at least two, so that a chart can draw a
+ * line.
+ */
 export function listStepTimes(sinceMs: number, nowMs: number): number[] {
   const length = Math.max(2, Math.min(TREND_STEPS, Math.ceil((nowMs - sinceMs) / TREND_STEP_MS) + 1));
   return Array.from({ length }, (_, at) => Math.round(nowMs) - (length - 1 - at) * TREND_STEP_MS);
 }
 
-/** Adds up lists of steps. If one of them is not known, neither is the sum. */
+/** Adds up lists of counts, step by step, into a series for `timesMs`. If one list is undefined, all values are null. */
 export function toSeries(lists: readonly (readonly number[] | undefined)[], timesMs: readonly number[]): (number | null)[] {
   if (!lists.every((list) => list !== undefined)) return timesMs.map(() => null);
   return combineSteps(lists, timesMs.length).slice(-timesMs.length);
@@ -40,7 +43,7 @@ export function toApplicationTrend(application: Application, nowMs: number): App
 
 export const dropSteps = ({ steps: _, ...error }: ApplicationError): Omit<ApplicationError, "steps"> => error;
 
-/** Replaces the steps of an application and of its errors by its trend. */
+/** Returns the application with its time series in `trend`, and without the raw counts in `steps`. */
 export function withTrend<Full extends Application>(application: Full, nowMs: number) {
   const { steps: _, errors, newProducers = null, ...rest } = application;
   return { ...rest, errors: errors.map(dropSteps), newProducers, trend: toApplicationTrend(application, nowMs) };

@@ -21,16 +21,22 @@ export interface ClusterApplications {
   readonly missing: MissingBroker[];
   /** False if every broker has responded, and none knows the request. Apache Kafka is an example. */
   readonly isSupported: boolean;
-  /** These are sums over the brokers, so an application can count more than once. */
+  /**
+   * The numbers of applications that brokers have forgotten, or left out of their responses. They are summed over the brokers, so an
+   * application can count twice.
+   */
   readonly forgottenCount: number;
   readonly omittedCount: number;
   /** The node ids of the brokers that are missing, or have left applications out. */
   readonly incompleteBrokers: readonly number[];
-  /** The user may see only some applications. */
+  /** True if the user is allowed to see only some of the applications. */
   readonly isRestricted: boolean;
 }
 
-/** A filter by topic, group, transactional id or problems leaves out the application's connections and rates at the brokers where it does not apply. */
+/**
+ * Reads and merges the applications of all brokers. Each broker applies the filter for topic, group, transactional id or problems itself.
+ * So an application's connections and rates cover only the brokers at which it matches.
+ */
 export async function readApplications(kafka: KafkaClient, request: ClientsRequest, withinMs = 1_500): Promise<ClusterApplications> {
   const { clock } = kafka.options;
   const ask = async (id: number): Promise<ClientsAnswer | MissingBroker> =>
@@ -43,7 +49,7 @@ export async function readApplications(kafka: KafkaClient, request: ClientsReque
   const aborts = answers.flatMap((answer) => answer.aborts ?? []);
   const reported = answers.flatMap(({ applications }) => applications.map((each) => explainByAborts(each, aborts)));
   return {
-    // Brokers of earlier releases ignore the groups, the transactional ids and the ids.
+    // The filters by group, transactional id and application id are applied again here, because brokers of earlier releases ignore them.
     applications: addApplications(reported, clock.wallMs())
       .filter(toNameFilter(request) ?? (() => true))
       .filter(toIdFilter(request)),

@@ -9,7 +9,9 @@ import { changeConfigs, changeListConfig, readConfigs } from "../configs.ts";
 
 const ALL_BROKERS = { title: "the cluster", resourceType: ConfigResourceType.BROKER, resourceName: "" };
 
-/** The settings of one broker also have the entries of its configuration file. */
+/**
+ * Reads `findings.silenced` from one broker and not from the cluster defaults, so that the entries of its configuration file are included.
+ */
 async function readEntries(kafka: KafkaClient): Promise<readonly string[]> {
   const configs = await kafka.retrying(async () => {
     const [nodeId] = await kafka.listBrokers();
@@ -17,7 +19,7 @@ async function readEntries(kafka: KafkaClient): Promise<readonly string[]> {
   });
   const value = configs.find(({ name }) => name === SILENCED)?.value;
   if (typeof value === "string") return splitList(value);
-  // A tenant's member sees only a few settings. This empty dry run tells it that it lacks the permission.
+  // The setting may be missing because a tenant's member sees only a few settings. This empty dry run then throws the permission error.
   await kafka.retrying(() => changeConfigs(kafka, ALL_BROKERS, [], true));
   throw unsupported("silence findings");
 }
@@ -41,7 +43,10 @@ export async function removeSilence(kafka: KafkaClient, silence: Silence): Promi
   return entries.length > 0;
 }
 
-/** A person may have encoded fewer characters of a name than `writeSilence` does. */
+/**
+ * Returns the entries of the setting that mean this silence. They are compared after parsing, because a handwritten entry may escape fewer
+ * characters than `writeSilence` does.
+ */
 async function findEntries(kafka: KafkaClient, wanted: Silence): Promise<string[]> {
   return (await readEntries(kafka)).filter((entry) => {
     const silence = tryReadSilence(entry);

@@ -16,7 +16,10 @@ import { tryInTime } from "../ask-brokers.ts";
 import { describeMetadataOnly, describeOldTimestamps, describeUneven, isKeyless, type UnevenTopic } from "./describe-client-findings.ts";
 import type { Finding, FindingFilter } from "./finding.ts";
 
-/** Without keys, Java's producer stays with a partition for up to twice its `batch.size`. Weir's docs recommend a size of 1 MB. */
+/**
+ * Up to this many bytes in one partition do not count as an uneven load if the records have no keys. Java's producer then stays with a
+ * partition for up to twice its `batch.size`, and Weir's docs recommend a size of 1 MB.
+ */
 const STICKY_BYTES = 2 * 1024 * 1024;
 
 /** The response of each broker. It is undefined if the broker does not respond, or runs an earlier release. */
@@ -31,7 +34,10 @@ export async function readClientFindings(kafka: KafkaClient, filter: FindingFilt
   return gatherFindings((request) => Promise.all(brokers.map((id) => tryInTime(kafka.options.clock, ask(id, request)))), filter.topic);
 }
 
-/** While any broker gives no response, only old timestamps are reported. The other findings need the reports of all brokers. */
+/**
+ * Collects the findings about producers and connections. If any broker does not respond, only records with old timestamps are reported,
+ * because the other findings need all brokers' reports.
+ */
 export async function gatherFindings(ask: AskBrokers, topic?: string): Promise<Finding[]> {
   const first = await ask({ candidates: { topic } });
   const allOld = first.flatMap((answer) => answer?.oldTimestamps ?? []);
@@ -59,14 +65,17 @@ function listInTurn(lists: readonly (readonly string[])[]): string[] {
   return [...new Set(ranked.map(({ topic }) => topic))].slice(0, CLIENT_FINDINGS_MAX);
 }
 
-/** Undefined unless the same partition has got nearly all records in each period, counted over all brokers. */
+/**
+ * Returns the topic's uneven load if the same partition has received nearly all records in every measuring period, summed over all brokers.
+ * Otherwise it returns undefined.
+ */
 function judgeWrites(topic: string, answers: readonly ClientFindingsAnswer[]): UnevenTopic | undefined {
   const parts = answers.flatMap(({ writes }) => writes.find((each) => each.topic === topic) ?? []);
   if (parts.length < answers.length) return undefined;
   const busiest = parts.reduce((most, part) => (part.periods[1]!.partitionRecords > most.periods[1]!.partitionRecords ? part : most));
   const { partition } = busiest.periods[1]!;
   let [records, partitionRecords] = [0, 0];
-  // The current periods have different lengths, so they count only together with the period before.
+  // The unfinished period, at index 0, has a different length at each broker. So it is checked only together with the period before it.
   for (const indexes of [[0, 1], ...Array.from({ length: WRITE_PERIODS }, (_, at) => [at + 1])]) {
     const periods = parts.flatMap((part) => indexes.map((index) => part.periods[index]!));
     const all = periods.reduce((sum, period) => sum + period.records, 0);

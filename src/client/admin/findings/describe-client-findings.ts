@@ -6,7 +6,7 @@ import type { Finding, NamedApplication } from "./finding.ts";
 import { countOf, quote, showCount } from "./finding-words.ts";
 
 const NAMED_MAX = 5;
-/** The share of a sample that must be of one kind for the whole sample to count as that kind. */
+/** The share of sampled records that must have the same key for that key to be named as the cause of an uneven load. */
 const MOST = 0.8;
 /** Up to this number of distinct keys, all of them can end up in one partition by chance. */
 const FEW_KEYS = 10;
@@ -29,7 +29,7 @@ function nameAll(names: readonly ApplicationName[]): NamedApplication[] {
 
 const unite = (values: readonly string[]): string[] => [...new Set(values)].slice(0, NAMED_MAX);
 
-/** `parts` has one entry for each broker that the application asks. */
+/** Describes an application that only asks for metadata. `parts` has one entry for each broker that it has asked. */
 export function describeMetadataOnly(parts: readonly MetadataOnlyFields[]): Finding {
   const { application } = parts[0]!;
   const who = application.clientId === null ? "A client without an id" : `Client ${quote(application.clientId)}`;
@@ -53,7 +53,7 @@ export function describeMetadataOnly(parts: readonly MetadataOnlyFields[]): Find
 export function describeOldTimestamps(parts: readonly OldTimestampFields[]): Finding {
   const latest = parts.reduce((best, part) => (part.agoMs < best.agoMs ? part : best));
   const { topic, timestamp, isLikeSeconds, retentionMs, agoMs } = latest;
-  // Each remedy must fit the applications that are named with it.
+  // Only the reports of the same kind as the latest are used, because timestamps in seconds have another remedy than other old ones.
   const alike = parts.filter((part) => part.isLikeSeconds === isLikeSeconds);
   const records = alike.reduce((sum, part) => sum + part.records, 0);
   const toDate = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");

@@ -46,10 +46,10 @@ function toWords(finding: GroupFindingFields, group: string): Words {
   }
 }
 
-/** The sentences about the other partitions, and about the group's habits. */
+/** Returns the sentences about the group's other stuck partitions, and about how soon it used to commit offsets. */
 function describeStall({ partitions, usualMs }: OfKind<"stuck" | "rebalancing">): string {
   const others = partitions === 1 ? "" : ` Its offsets stand still in ${showCount(partitions)} partitions of that topic.`;
-  // Lag is sampled, so a shorter time is not known exactly.
+  // At least a minute is stated, because the lag is only sampled, and a shorter time is not known exactly.
   return usualMs === undefined ? others : `${others} It used to commit a record within ${showElapsed(Math.max(usualMs, 60_000))}.`;
 }
 

@@ -1,4 +1,7 @@
-/** Finds the applications behind a group, its members, and open transactions. A broker that gives no report only leaves names out. */
+/**
+ * Finds the applications behind a group, its members, and open transactions. If a broker does not respond, its applications are simply
+ * missing.
+ */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { toNameFilter } from "../../../protocol/clients/clients-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
@@ -10,14 +13,18 @@ import type { NamedApplication } from "./finding.ts";
 export const toNamed = ({ id, principal, clientId }: NamedApplication): NamedApplication => ({ id, principal, clientId });
 
 /**
- * Returns undefined if the server does not report applications. A reset with Weir's own tools does not make them applications of the group.
+ * Returns the applications that use a group, or undefined if the server does not report applications. Weir's command line and console are
+ * left out, even if they have reset the group's offsets.
  */
 export async function readGroupApplications(kafka: KafkaClient, group: string): Promise<Application[] | undefined> {
   const found = await readApplications(kafka, { groups: [group] }).catch(ignoreTrouble);
   return found?.isSupported === false ? undefined : (found?.applications.filter((application) => !isTool(application)) ?? []);
 }
 
-/** A group does not tell the user of a member. If several users have its client id, its host decides. Null: none fits, or several do. */
+/**
+ * Finds the application of a group member by its client id, because a group's description does not name the member's user. If several users
+ * have that client id, the member's host decides. Returns null unless exactly one matches.
+ */
 export function findMemberApplication(
   applications: readonly Application[],
   { client, host }: Pick<MemberView, "client" | "host">,
@@ -33,7 +40,7 @@ interface Transaction {
 
 export type GetApplications = (transaction: Transaction) => NamedApplication[];
 
-/** The result gives the applications that have used the transactional id of one of `transactions`. */
+/** Returns a function that gives, for each of `transactions`, the applications that have used its transactional id. */
 export async function readTransactionApplications(kafka: KafkaClient, transactions: readonly Transaction[]): Promise<GetApplications> {
   const transactionalIds = [...new Set(transactions.flatMap(({ transactionalId }) => transactionalId ?? []))];
   const found = transactionalIds.length === 0 ? undefined : await readApplications(kafka, { transactionalIds }).catch(ignoreTrouble);

@@ -24,7 +24,10 @@ export interface ListFilter {
   readonly topic: string | undefined;
 }
 
-/** The findings that belong to a list. A finding without a known application belongs to it too, unless the filter excludes it. */
+/**
+ * Returns the findings to show with a list of applications: those of the listed applications, and all others that the filter does not
+ * exclude.
+ */
 export function pickFindings(findings: readonly Finding[], listed: readonly ExplainedApplication[], filter: ListFilter): Finding[] {
   const ofListed = new Set(listed.flatMap((application) => application.findings));
   const isIncluded = ({ topic }: Finding): boolean => !filter.namesApplications && (filter.topic === undefined || filter.topic === topic);

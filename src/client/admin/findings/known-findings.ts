@@ -1,4 +1,4 @@
-/** Reads findings for a command or a page that must work without them. */
+/** Reads findings for a command or a console page that must still work if they cannot be read. */
 import { keepTrouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import type { Finding, FindingFilter } from "./finding.ts";
@@ -13,7 +13,7 @@ export interface KnownFindings {
 
 const isPartial = ({ code }: Finding): boolean => code === "findings-partial";
 
-/** It rejects only for a bug. */
+/** Reads the findings, and reports failures in `unchecked`. It rejects only for a bug. */
 export async function readKnownFindings(kafka: KafkaClient, filter: FindingFilter = {}): Promise<KnownFindings> {
   try {
     const all = await readFindings(kafka, filter);

@@ -11,7 +11,8 @@ const NAMED_MAX = 5;
 
 export interface UnnamedFinding extends Attention {
   /**
-   * The client ids of the members that the finding concerns. If absent or empty, it concerns all users of its group or transactional id.
+   * The client ids of the group members that the finding concerns. If there are none, it concerns all applications of its group or
+   * transactional id.
    */
   readonly clientIds?: readonly string[] | undefined;
 }
@@ -25,7 +26,7 @@ export async function nameApplications(kafka: KafkaClient, findings: readonly Un
   return matchApplications(findings, found?.applications ?? []);
 }
 
-/** The most recently active applications come first. */
+/** Adds to each finding the applications that it concerns. The most recently active come first. */
 export function matchApplications(findings: readonly UnnamedFinding[], applications: readonly Application[]): Finding[] {
   const candidates = applications.filter((application) => !isTool(application)).sort((left, right) => right.lastMs - left.lastMs);
   return findings.map(({ clientIds = [], ...finding }) => {

@@ -7,8 +7,8 @@ import { nameApplications } from "./name-applications.ts";
 import { shortenFindings } from "./shorten-findings.ts";
 
 /**
- * `brokers` are node ids, and by default those of the cluster's metadata. A broker that gives no report is named in a finding.
- * `shown` is the most findings of each code. Warnings come first.
+ * Reads the findings of the brokers with the node ids `brokers`, by default of all. A broker that gives no report is named in a finding of
+ * its own. `shown` is the maximum number of findings for each code. Warnings come first.
  */
 export async function readFindings(
   kafka: KafkaClient,

@@ -1,8 +1,8 @@
-/** Keeps a few findings of each code, and counts the others in one more finding. */
+/** Shortens a list of findings. It keeps a few for each code, and adds one finding that says how many more there are. */
 import type { Attention } from "../attention.ts";
 import { showCount } from "./finding-words.ts";
 
-/** The number of findings that the Overview shows. */
+/** The number of findings of each code that the console's Overview shows. */
 export const OVERVIEW_FINDINGS = 3;
 
 const LOOK_AT_LAG = "Look at the groups with the greatest lag in time.";
@@ -41,7 +41,8 @@ export function shortenFindings<Found extends Attention>(
     const more = all.length - kept.length + (omitted.get(code) ?? 0);
     if (more === 0) return kept;
     const message = `And ${showCount(more)} more of these ${what}.`;
-    // The severity of a finding that a broker has left out is not known. Brokers send their warnings first.
+    // The summary gets the severity of the first finding that is not shown. If a broker has left that out, its severity is unknown, and
+    // that of the last shown one is used. Brokers send their warnings first.
     const { severity = "info" } = sorted[shown] ?? kept.at(-1) ?? {};
     return [...kept, { severity, code: `${code}-more`, message, remedy, broker: null }];
   });

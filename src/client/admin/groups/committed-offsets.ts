@@ -56,8 +56,9 @@ export interface GroupRow {
 }
 
 /**
- * Reads groups of one coordinator, in one request from Kafka 3.0. Their error codes are left to the caller. With `wantsStable`, an offset
- * that an open transaction is about to change has the code UNSTABLE_OFFSET_COMMIT. Brokers before Kafka 2.5 do not tell that.
+ * Fetches the committed offsets of groups that have the same coordinator. From Kafka 3.0 on, that takes one request. The groups' error
+ * codes are left to the caller. With `wantsStable`, an offset that an open transaction is about to change has the code
+ * UNSTABLE_OFFSET_COMMIT, except at brokers before Kafka 2.5.
  */
 export async function fetchOffsets(
   coordinator: ClientConnection,
@@ -103,7 +104,10 @@ function countLag(committed: Committed, { starts, ends }: Bounds): bigint | null
   return next < end ? end - next : 0n;
 }
 
-/** Returns the lags in the order of `positions`. The coordinator is asked for the gaps only if a lag is large enough to contain one. */
+/**
+ * Returns the lags in the order of `positions`. Gaps in a partition's offsets do not count. The coordinator is asked for them only if a lag
+ * is large enough to contain one.
+ */
 export async function readRecordLags(client: KafkaClient, groupId: string, positions: readonly Committed[], bounds: Bounds) {
   const lags = positions.map((each) => countLag(each, bounds));
   if (!lags.some((lag) => lag !== null && lag >= SHORTEST_GAP)) return lags;
@@ -116,7 +120,7 @@ export async function readRecordLags(client: KafkaClient, groupId: string, posit
   });
 }
 
-/** A row for each partition that is committed or assigned. */
+/** Returns a row for each partition for which the group has a committed offset or an assignment. */
 export async function readRows(
   client: KafkaClient,
   { group, members }: Pick<GroupView, "group" | "members">,

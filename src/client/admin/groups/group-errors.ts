@@ -1,7 +1,7 @@
 /**
- * Finds the errors of groups among those of the applications. An error belongs to a group if it names the group. An error of reading names
- * only a topic, and belongs to each group of its application that reads this topic. If the application has one group, that group has all
- * such errors, because librdkafka leaves a topic that does not exist out of its subscription.
+ * Attributes the errors of applications to groups. An error that names a group belongs to that group. A read error names only a topic, and
+ * belongs to each group of its application that reads this topic. If the application has only one group, all its read errors belong to it,
+ * because librdkafka leaves a topic that does not exist out of its subscription.
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
@@ -26,10 +26,13 @@ export interface GroupError {
 
 const isOfReading = ({ api, group, topic }: ApplicationError): boolean => group === null && topic !== null && READING_APIS.includes(api);
 
-/** `count` also has the older errors of a kind that goes on. Earlier releases report no steps. */
+/**
+ * Counts an error's occurrences in the last hour from `steps`, because `count` also includes older ones. Brokers of earlier releases report
+ * no `steps`.
+ */
 const countRecent = ({ count, steps }: ApplicationError): number => (steps === undefined ? count : Math.max(1, sumSteps(steps)));
 
-/** The errors of Weir's command line and console are those of their user, who has seen them. They say nothing about a group. */
+/** Errors of Weir's command line and console are ignored. Their user has already seen them, and they say nothing about a group. */
 const isTool = ({ clientId }: Application): boolean => TOOL_CLIENT_IDS.includes(clientId);
 
 export class GroupErrors {
@@ -71,9 +74,10 @@ export class GroupErrors {
 
 /**
  * Reads the applications that have errors, and those with the given ids. Only the coordinator knows an application's groups, and only a
- * leader its errors of reading. So an application with such errors is read again from all brokers.
+ * partition's leader knows its read errors. So an application with read errors is read again from all brokers.
  *
- * A user who sees only some applications cannot know that a group has no errors. `mayBeRestricted` says that it sees those that matter.
+ * If the user may see only some applications, the result is marked incomplete. `mayBeRestricted` prevents that, for a caller that knows
+ * that the user sees all of the group's.
  */
 export async function readGroupErrors(
   kafka: KafkaClient,

@@ -16,7 +16,7 @@ import type { GroupView } from "./group-view.ts";
 import { listMemberTopics, readSubscriptions, type Subscription } from "./subscriptions.ts";
 
 const LISTED_ERRORS = 10;
-/** A group with more applications gets no trend of their connections. Their trends would not fit into a broker's response. */
+/** The maximum number of a group's applications for which connection trends are requested. More would not fit into a broker's response. */
 const TRENDS_MAX = 100;
 
 export interface Recent<Event> {
@@ -90,7 +90,10 @@ function toRecent<Event, Shown>(recent: RecentFields<Event> | undefined, show: (
   return recent === undefined ? null : { count: sumSteps(recent.steps), latest: recent.latest.map(show) };
 }
 
-/** The number of members changes only with a rebalance. It is not known before the first one that the history has. */
+/**
+ * Returns the group's number of members at each of `timesMs`, taken from its rebalances. It is null before the first rebalance in the
+ * history.
+ */
 function listMemberCounts(history: GroupHistoryFields | null, present: number, timesMs: readonly number[]): (number | null)[] {
   const rebalances = history?.events.filter((event) => event.kind === "rebalance") ?? [];
   const findCount = (atMs: number): number | null => {

@@ -30,7 +30,7 @@ const CAUSES: Readonly<Record<RebalanceCause, string>> = {
   coordinator: "the coordinator began it",
 };
 
-/** One or more sentences. The client's words in them are quoted as JSON, and still need escaping for HTML. */
+/** Describes a group event in one or more sentences. Text from clients is quoted as JSON, and still needs escaping for HTML. */
 export function describeGroupEvent(event: GroupEventFields): string {
   if (event.kind === "began-at-end")
     return `Had no offsets for ${event.topic}, asked for its end, and began after ${count(event.records, "record")} that it has not read.`;
@@ -42,7 +42,7 @@ export function describeGroupEvent(event: GroupEventFields): string {
   return `${first.charAt(0).toUpperCase()}${first.slice(1)}${later.join("")}`;
 }
 
-/** One sentence. The client id in it is quoted as JSON. */
+/** Describes in one sentence an offset commit that went backwards. The client id in it is quoted as JSON. */
 export function describeRewind({ topic, partition, from, to, partitions, by, member }: RewindFields): string {
   const other = by === "transaction" ? "A transaction" : "A client that is no member, such as a tool,";
   const who = member === null ? other : `Client ${JSON.stringify(member.clientId)} at ${member.host}`;

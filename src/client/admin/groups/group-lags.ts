@@ -1,6 +1,6 @@
 /**
- * Reads the lag of many groups. The number of requests depends on the brokers and partitions. Only a group that is behind an offset gap
- * needs a request of its own.
+ * Reads the lag of many groups. The number of requests grows with the brokers and partitions, and not with the groups. Only a group whose
+ * lag may contain a gap in the offsets needs a request of its own.
  */
 
 import { collectInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
@@ -34,7 +34,7 @@ interface Entry extends GroupLag {
 
 const GROUPS_AT_ONCE = 16;
 
-/** Null if no part is known. */
+/** Sums the lags that are known. Returns null if none is. */
 export function sumLag(parts: readonly { readonly lag: bigint | null }[]): bigint | null {
   return parts.reduce<bigint | null>((sum, { lag }) => (lag === null ? sum : (sum ?? 0n) + lag), null);
 }
@@ -50,7 +50,8 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
   const work = [...(await groupInSlices(slices, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
     const coordinator = await client.broker(nodeId);
     const byKind = await groupInSlices(slices, own, isShare);
-    // The coordinator responds in order anyway. This way, no event-loop iteration builds more than one large request.
+    // The requests are sent one after another, so that no event-loop iteration builds more than one large request. The coordinator responds
+    // in order anyway.
     await fillCommitted(coordinator, byKind.get(false) ?? [], onMissing);
     await fillTimes(coordinator, own);
     await fillShared(coordinator, byKind.get(true) ?? [], onMissing);
@@ -75,7 +76,7 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
 const isShare = ({ listing }: Entry): boolean => listing.groupType.toLowerCase() === "share";
 const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
 
-/** A client with DESCRIBE on the cluster may list groups that it may not describe. */
+/** Ignores a denial for one group, because a client with DESCRIBE on the cluster can list groups that it may not describe. */
 function noteUnlessRefused(error: unknown, onMissing: OnMissing): void {
   if (codeOf(error) !== "group-authorization-failed") noteMissing(error, onMissing);
 }

@@ -19,7 +19,10 @@ export interface Listing extends ListedGroup {
 
 const TAGS_FROM_VERSION = 3;
 
-/** A broker that is down is not asked. `onOffline` is called if its groups have no other coordinator yet. */
+/**
+ * Lists the groups of all running brokers. `onOffline` is called if groups may be missing, because their coordinator is down and has no
+ * successor yet.
+ */
 export async function readListings(client: KafkaClient, onMissing: OnMissing, onOffline = onMissing): Promise<readonly Listing[]> {
   const request = (version: number) =>
     newListGroupsRequest({ unknownTaggedFields: version >= TAGS_FROM_VERSION ? OFFLINE_GROUPS.request.write(null) : [] });

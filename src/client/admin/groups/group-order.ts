@@ -5,7 +5,10 @@ import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import { readKnownFindings } from "../findings/known-findings.ts";
 
-/** The commits of this time count as equally recent, so that the rows of groups that commit without members keep their places. */
+/**
+ * Offset commits up to this age count as equally recent. Otherwise groups that commit without members would keep changing places in the
+ * list.
+ */
 const RECENT_MS = 60_000;
 
 export interface GroupStatus {
@@ -16,8 +19,9 @@ export interface GroupStatus {
 }
 
 /**
- * Lower numbers come first: troubled groups that run, other troubled groups, groups with members, and then the others from the latest
- * commit to the oldest. Flink and Spark commit without joining their group. Thousands of groups may have just ended, so a recent commit counts less than a member.
+ * Returns a group's sort key. The order is: troubled groups that are active, other troubled groups, groups with members, and then the rest
+ * from the latest offset commit to the oldest. A recent commit counts as activity, because Flink and Spark commit without joining their
+ * group. It counts less than a member, because thousands of groups may have just ended.
  */
 export function rankGroup({ state, isTroubled, committedAtMs }: GroupStatus, nowMs: number): number {
   if (state !== "Empty" && state !== "Dead") return isTroubled ? 0 : 2;
@@ -26,7 +30,10 @@ export function rankGroup({ state, isTroubled, committedAtMs }: GroupStatus, now
   return isTroubled ? 1 : idleMs;
 }
 
-/** Returns the times of the last commits by group. It has only groups without members, and of each coordinator only the latest. */
+/**
+ * Maps groups without members to the time of their last offset commit. Each coordinator reports only its groups with the most recent
+ * commits.
+ */
 export async function readLastCommits(kafka: KafkaClient, coordinators: Iterable<number>): Promise<Map<string, number>> {
   const ask = async (nodeId: number) => askBroker(await kafka.broker(nodeId), LAST_COMMITS_CALL, null);
   const answers = await Promise.all(Array.from(coordinators, (nodeId) => ask(nodeId).catch(ignoreTrouble)));

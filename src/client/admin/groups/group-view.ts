@@ -1,4 +1,7 @@
-/** A group of any type as `weir group` and the console see it. Each type has an API that describes it, and that finds no group of another type. */
+/**
+ * A common view of groups of all types, for `weir group` and the console. Each type has its own Kafka API to describe it, which does not
+ * find groups of other types.
+ */
 
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { readAssignment, readSubscribedTopics } from "../../../protocol/consumer-protocol.ts";
@@ -36,7 +39,10 @@ export interface MemberView {
   /** Null in a classic group. */
   readonly epoch: number | null;
   readonly protocol: GroupType;
-  /** The topics that it has subscribed to by name. Null in a streams group, and in a classic group that rebalances or is no consumer group. */
+  /**
+   * The topics that the member has subscribed to by name. It is null in a streams group, and in a classic group that is rebalancing or does
+   * not use the consumer protocol.
+   */
   readonly subscribed: readonly string[] | null;
   /** The regular expression that it has subscribed to. A classic member resolves its own, so the coordinator sees only names. */
   readonly pattern: string | null;
@@ -106,7 +112,10 @@ export async function readGroup(client: KafkaClient, groupId: string): Promise<G
   throw kafkaTrouble(ErrorCodes.GROUP_ID_NOT_FOUND, `group ${groupId}`);
 }
 
-/** A type that the cluster has turned off has no groups. Throws for other errors. */
+/**
+ * Returns whether a describe response has found the group. UNSUPPORTED_VERSION means that this group type is turned off, and counts as not
+ * found. Other errors are thrown.
+ */
 function isFound<Group extends Pick<DescribedGroup, "groupId" | "errorCode" | "errorMessage">>(group: Group | undefined): group is Group {
   if (group === undefined || group.errorCode === ErrorCodes.GROUP_ID_NOT_FOUND || group.errorCode === ErrorCodes.UNSUPPORTED_VERSION)
     return false;
@@ -206,7 +215,7 @@ function flatten({ topicPartitions }: Assignment): readonly AssignedPartition[] 
   return topicPartitions.flatMap(({ topicName, partitions }) => partitions.map((partition) => ({ topic: topicName, partition })));
 }
 
-/** A member has no partitions while the group rebalances. Throws DecodeError. */
+/** Parses a classic member's assignment, which is empty during a rebalance. Throws DecodeError if it is malformed. */
 function parseAssignment(memberId: string, bytes: Uint8Array): readonly AssignedPartition[] {
   const assignment = readAssignment(bytes);
   if (assignment === undefined) throw new DecodeError(`the assignment of member ${memberId} is malformed`);

@@ -2,7 +2,8 @@
 import { type GroupView, keyOf } from "./group-view.ts";
 
 /**
- * Returns one sentence, or null if every member has partitions, or the cause is not certain. The members of a share group share partitions.
+ * Returns one sentence, or null if every member has partitions or the cause is not certain. It is always null for a share group, whose
+ * members can read the same partition.
  */
 export function explainIdleMembers({ type, state, assignor, members }: GroupView): string | null {
   const assigned = [...new Map(members.flatMap((member) => member.assigned).map((each) => [keyOf(each), each])).values()];

@@ -1,4 +1,7 @@
-/** Reads the lag of groups in time, and its cause for each partition. Both are unknown if the coordinator lacks this Weir request. */
+/**
+ * Reads the lag of groups in time, and its cause for each partition. Both are unknown if the coordinator does not support Weir's
+ * GROUP_LAG_CALL.
+ */
 import { GROUP_LAG_CALL, type GroupLagFields, type PartitionLagFields } from "../../../protocol/lag/lag-report.ts";
 import { describeClusterApi } from "../../../protocol/messages/describe-cluster.ts";
 import type { ClientConnection } from "../../client-connection.ts";
@@ -47,11 +50,15 @@ export interface LagRow extends AssignedPartition {
   readonly lag: bigint | null;
 }
 
-/** The coordinator has measured after `row` was read. Meanwhile the group may have committed, or records may have arrived. */
+/**
+ * Adjusts the coordinator's measurement to `row`, which was read earlier. In between, the group may have committed offsets, or records may
+ * have arrived.
+ */
 export function fitToRow(measured: PartitionLagFields, row: LagRow): PartitionLagFields {
   if (row.lag === 0n) return { ...measured, lagMs: 0, next: null, stuckMs: 0 };
   if (row.offset === null || measured.offset <= Number(row.offset)) return measured;
-  // The row's record has waited at least as long as a later one.
+  // The group has committed since `row` was read. The record at the row's offset has waited at least as long as the later one that was
+  // measured.
   return { ...measured, lagMs: measured.lagMs === null ? null : Math.max(1, measured.lagMs), next: Number(row.offset), stuckMs: 0 };
 }
 
@@ -78,7 +85,8 @@ export async function explainLag(client: KafkaClient, groupId: string, rows: rea
       deleted = 0,
     } = (found && fitToRow(found, row)) ?? {};
     const [first] = openIn.get(keyOf(row)) ?? [];
-    // A group that has committed beyond the first offset reads uncommitted records.
+    // Returns whether the group is waiting at the transaction's first offset. A group that has committed beyond it uses read_uncommitted,
+    // and is not blocked.
     const isReached = (firstOffset: number): boolean =>
       offset === null ? row.lag === null : offset <= firstOffset && next !== null && next >= firstOffset;
     const transaction = first !== undefined && first.ageMs >= HOLDS_FROM_MS && isReached(first.firstOffset) ? first : null;

@@ -1,6 +1,6 @@
 /**
- * Plans and applies a change of a group's offsets: a reset, a shift, a new group, a copy or a deletion. Of a share group, these are the start
- * offsets. Planning changes nothing. A plan has absolute offsets, so applying it twice does no harm.
+ * Plans and applies a change of a group's offsets: a reset, a shift, a new group, a copy or a deletion. For a share group, it changes the
+ * start offsets. Planning changes nothing. A plan has absolute offsets, so applying it twice does no harm.
  */
 import { keepTrouble, type Trouble, unlessTrouble } from "../../../base/trouble.ts";
 import { KafkaTrouble } from "../../client-troubles.ts";
@@ -43,7 +43,7 @@ export interface OffsetPlan {
   readonly change: OffsetChange;
   readonly group: ChangedGroup;
   readonly partitions: readonly OffsetMove[];
-  /** The number of partitions that lack the requested offset, and get their start or end. */
+  /** The number of partitions in which the requested offset is out of range, so that their start or end offset is used. */
   readonly outOfRange: number;
   readonly warnings: readonly string[];
   /** The end offsets of the chosen partitions. */
@@ -71,7 +71,7 @@ export const describeFailure = ({ action }: OffsetChange, groupId: string): stri
 const reject = (code: string, message: string, remedy: string, commandRemedy = remedy): Trouble =>
   new KafkaTrouble({ code, message, retryable: false }, remedy, commandRemedy);
 
-/** Without `chosen`, the topics of the group or of the source are planned. */
+/** Plans the change for the `chosen` topics. If that list is empty, it takes all topics of the group, or of the source group of a copy. */
 export async function planOffsets(
   client: KafkaClient,
   groupId: string,
@@ -108,7 +108,8 @@ export async function planOffsets(
   if (moves.partitions.length === 0) throw noOffsets(failure, origin, wanted);
   const partitions = moves.partitions.map((each) => {
     const { offset, metadata } = offsets.get(keyOf(each)) ?? {};
-    // Commit metadata belongs to one offset, and a share group has no such metadata.
+    // A copy keeps the commit metadata only if it keeps the offset, because the metadata describes that offset. A share group cannot store
+    // any.
     const isKept = source !== undefined && metadata && offset === each.to && group.type !== "share";
     return { topic: each.topic, partition: each.partition, from: getOffset(before, each), to: each.to, ...(isKept ? { metadata } : {}) };
   });
@@ -118,7 +119,7 @@ export async function planOffsets(
   return { change, group, partitions, outOfRange: moves.outOfRange, warnings, ends: moves.ends };
 }
 
-/** The caller retries this, and not the planning, because a shift would then count twice. */
+/** Applies a plan. After a failure, the caller should retry only this call and not the planning, or a shift could be applied twice. */
 export async function applyPlan(client: KafkaClient, { change, group, partitions }: OffsetPlan): Promise<void> {
   const failure = describeFailure(change, group.group);
   if (change.action === "copy" && !change.overwrite && partitions.some(isReplaced)) {
@@ -139,7 +140,10 @@ export function writeOffsets(client: KafkaClient, { group, type }: ChangedGroup,
   return writing.catch((error: unknown) => explainMembers(error, failure));
 }
 
-/** A member has joined after the check, or a link holds the group. The coordinator's code is the same for both. */
+/**
+ * Explains the coordinator's rejection of an offset change. Either a member has joined after the check, or a cluster link is copying the
+ * group. The error code is the same for both.
+ */
 function explainMembers(error: unknown, failure: string): never {
   if (!["unknown-member-id", "non-empty-group"].includes(keepTrouble(error).code)) throw error;
   const remedy = `${STOP_MEMBERS}; if a link copies it, see the status of that link`;
@@ -165,7 +169,10 @@ export async function expectUnchanged(client: KafkaClient, group: ChangedGroup, 
   throw reject("offsets-changed", message, "repeat the dry run");
 }
 
-/** A group that does not exist gets `type`, or else `usual`. An existing one must have `type`. */
+/**
+ * Reads a group, or describes the new one if it does not exist. A new group gets the type `type`, or else `usual`. An existing group is
+ * rejected if `type` is set and does not match.
+ */
 export async function findOrNameGroup(
   client: KafkaClient,
   groupId: string,
@@ -216,7 +223,10 @@ function listChosen(choices: readonly Choice[], topics: readonly TopicInfo[], er
   return [...wanted.values()].sort(comparePartitions);
 }
 
-/** An offset outside the log becomes its start or its end. A time that no record reaches becomes the end. A shift needs one of `offsets`. */
+/**
+ * Computes the new offset of each partition. An offset outside the log becomes its start or its end. A time after all records becomes the
+ * end. A shift skips the partitions that have no entry in `offsets`.
+ */
 async function planMoves(
   client: KafkaClient,
   topics: readonly TopicInfo[],
@@ -244,7 +254,10 @@ async function planMoves(
   return { partitions, skipped, outOfRange, ends: wanted.map((each) => ends.get(keyOf(each)) ?? 0n) };
 }
 
-/** Other groups may have members, if those read other topics. The coordinator decides by their subscriptions. */
+/**
+ * Throws if the offsets of these topics cannot be deleted. Except in a share group, members are allowed if they read other topics. The
+ * coordinator makes the final check, by their subscriptions.
+ */
 function expectDeletable({ type, members }: ChangedGroup, chosen: readonly Choice[], failure: string): void {
   if (type === "share" && chosen.some(({ partitions }) => partitions !== undefined))
     throw reject("wrong-group-type", `${failure}, because a share group deletes only those of whole topics`, "name no partitions");
@@ -272,7 +285,7 @@ function noOffsets(failure: string, { group }: ChangedGroup, partitions: readonl
   return reject("no-offsets", message, "the group's page shows its offsets", "`weir group describe` shows its offsets");
 }
 
-/** Returns the stored offsets by `keyOf`. An offset is null where a share group has not started yet. */
+/** Returns the group's offsets by "TOPIC-PARTITION" (`keyOf`). An offset is null where a share group has not started yet. */
 export async function readStored(client: KafkaClient, { group, type }: ChangedGroup): Promise<ReadonlyMap<string, Stored>> {
   const stored: readonly Stored[] =
     type === "share"

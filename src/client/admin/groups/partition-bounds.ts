@@ -12,10 +12,10 @@ import { type AssignedPartition, keyOf } from "./group-view.ts";
 /** The maximum number of partitions in a ListOffsets request. Such a request is built and encoded in about a millisecond. */
 const PARTITIONS_PER_REQUEST = 1_000;
 
-/** Receives the reason why a result is missing. If it is undefined, nothing may be missing, and the first Trouble is thrown. */
+/** A callback that receives the reason why part of a result is missing. Without a callback, the first such Trouble is thrown. */
 export type OnMissing = ((trouble: Trouble) => void) | undefined;
 
-/** Offsets are by `keyOf`. */
+/** The start and end offsets of partitions. Their keys are "TOPIC-PARTITION" (`keyOf`). */
 export interface Bounds {
   readonly topics: ReadonlyMap<string, TopicInfo>;
   readonly starts: ReadonlyMap<string, bigint>;
@@ -32,7 +32,7 @@ export function noteMissing(error: unknown, onMissing: OnMissing): void {
 export async function readBounds(client: KafkaClient, wanted: Iterable<AssignedPartition>, onMissing: OnMissing): Promise<Bounds> {
   const named = [...(await groupInSlices(startListing(client.options), wanted, ({ topic }) => topic)).keys()];
   const found = named.length === 0 ? [] : (await client.metadata(named)).topics;
-  // A member of a classic group can be assigned any text as a topic.
+  // Invalid topic names count as absent too, because a classic group's assignment can contain any text as a topic.
   const absent: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
   const names = found.filter(({ errorCode }) => !absent.includes(errorCode)).map(({ name }) => name ?? "");
   const topics = names.length === 0 ? [] : await client.topics(names);
@@ -43,7 +43,10 @@ export async function readBounds(client: KafkaClient, wanted: Iterable<AssignedP
   return { topics: new Map(topics.map((topic) => [topic.name, topic])), starts, ends };
 }
 
-/** Returns, by `keyOf`, the first offset whose record is not older than `timestamp`, or -1. `timestamp` may also be EARLIEST or LATEST. */
+/**
+ * Returns each partition's first offset whose record is not older than `timestamp`, or -1. `timestamp` may also be EARLIEST or LATEST. The
+ * keys are "TOPIC-PARTITION" (`keyOf`).
+ */
 export async function readPlaces(
   client: KafkaClient,
   topics: readonly TopicInfo[],
@@ -74,7 +77,7 @@ export async function readPlaces(
   return offsets;
 }
 
-/** `Math.max` takes no bigint. */
+/** Returns the larger of two offsets. `Math.max` takes no bigint. */
 export function laterOf(left: bigint, right: bigint): bigint {
   if (left < right) return right;
   return left;

@@ -1,4 +1,7 @@
-/** A coordinator accepts or rejects each partition of a request by itself, so a failed change can have been made in part. */
+/**
+ * Checks the results of a change of offsets. A coordinator accepts or rejects each partition separately, so a failed change may have been
+ * applied in part.
+ */
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { KafkaTrouble, kafkaTrouble } from "../../client-troubles.ts";
 import type { Task } from "../../plain-errors.ts";

@@ -29,16 +29,13 @@ export interface ShareStart extends AssignedPartition {
 
 export interface ShareRow extends ShareStart {
   readonly end: bigint | null;
-  /**
-   * The age is computed from the timestamp of the record at the start offset. Null without lag, or without the permission to read the
-   * topic.
-   */
+  /** The age of the record at the start offset, by its timestamp. It is null if there is no lag, or if the user may not read the topic. */
   readonly oldestAgeSeconds: number | null;
   /** The number of members that the partition is assigned to. */
   readonly members: number;
 }
 
-/** Empty for a group of another type, and where share groups are not served. */
+/** Reads a share group's start offsets. The result is empty for a group of another type, or if the server has no share groups. */
 export async function readShareStarts(client: KafkaClient, groupId: string, onMissing?: OnMissing): Promise<readonly ShareStart[]> {
   const coordinator = await client.coordinator(groupId);
   if (!coordinator.serves(describeShareGroupOffsetsApi)) return [];
@@ -46,7 +43,7 @@ export async function readShareStarts(client: KafkaClient, groupId: string, onMi
   return toShareStarts(group, onMissing);
 }
 
-/** Throws the Trouble of the group. */
+/** Extracts the start offsets from one group of a DescribeShareGroupOffsets response. Throws a Trouble if the group has an error code. */
 export function toShareStarts(group: DescribeShareGroupOffsetsResponseGroup | undefined, onMissing: OnMissing): readonly ShareStart[] {
   if (group === undefined || group.errorCode === ErrorCodes.UNSUPPORTED_VERSION || group.errorCode === ErrorCodes.GROUP_ID_NOT_FOUND)
     return [];
@@ -102,7 +99,10 @@ export async function deleteShareStarts(
   expectAllChanged(results, ({ topic }) => task(`${failure}: ${topic}`, action, ["READ", "topic", topic]));
 }
 
-/** `wantsAge` names the topics whose oldest records are fetched. */
+/**
+ * Returns a row for each partition of a share group. For the topics that `wantsAge` accepts, it fetches the oldest unfinished record to get
+ * its age.
+ */
 export async function readShareRows(
   client: KafkaClient,
   { group, members }: Pick<GroupView, "group" | "members">,

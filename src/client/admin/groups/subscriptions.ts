@@ -23,7 +23,10 @@ export interface Subscription {
 
 const ABSENT: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
 
-/** The names that a member has subscribed to. The coordinator assigns only what matches a member's pattern, so those topics count too. */
+/**
+ * Returns the topics that a member subscribes to. For a member with a pattern, its assigned topics count too, because the coordinator
+ * assigns only matching ones.
+ */
 function listSubscribed({ subscribed, pattern, assigned }: MemberView): Set<string> {
   return new Set([...(subscribed ?? []), ...(pattern === null ? [] : assigned.map(({ topic }) => topic))]);
 }

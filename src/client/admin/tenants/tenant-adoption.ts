@@ -1,4 +1,7 @@
-/** The part of an adoption that no single broker knows: groups, transactional ids, and the users that are connected. */
+/**
+ * Checks what a new tenant would adopt through its name prefix, for the parts that no single broker knows: groups, transactional ids, and
+ * connected users.
+ */
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../../protocol/messages/consumer-group-describe.ts";
 import { listTransactionsApi, newListTransactionsRequest } from "../../../protocol/messages/list-transactions.ts";
@@ -20,7 +23,7 @@ export async function completePlan(client: KafkaClient, tenant: string, ofBroker
   for (const listing of await readListings(client, undefined))
     if (listing.groupId.startsWith(prefix)) parts.push(await planGroup(client, prefix, listing));
   const plan = joinPlans(parts);
-  // A group with settings is in both parts.
+  // Duplicates are removed, because a group with settings is both in the broker's plan and in the listing of groups.
   const byKey = new Map(plan.adopted.map((each) => [`${each.kind} ${each.name}`, each]));
   return { ...plan, adopted: [...byKey.keys()].sort().map((key) => byKey.get(key)!) };
 }
@@ -69,7 +72,10 @@ async function planTransactions(client: KafkaClient, prefix: string): Promise<Pa
   return { adopted: ids.map((name) => ({ kind: "transactional id", name })) };
 }
 
-/** Users of certificates, tokens and JAAS files are stored nowhere, so only their connections show them. */
+/**
+ * Finds the connected users whose names have the tenant's prefix. Users of certificates, tokens and JAAS files are not stored in the
+ * cluster, so only their connections show them.
+ */
 async function planUsers(client: KafkaClient, prefix: string): Promise<Part> {
   const { applications, incompleteBrokers } = await readApplications(client, {});
   const users = new Set(applications.flatMap(({ principal }) => (principal?.startsWith(`User:${prefix}`) ? principal : [])));

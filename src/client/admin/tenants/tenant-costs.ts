@@ -17,9 +17,9 @@ export interface Bill {
 
 /** The totals are the sums of `tenants`. */
 export interface TenantCosts extends Bill {
-  /** The measuring time of the broker that started last. */
+  /** For how long costs were measured, at the broker that started last. */
   readonly elapsedSeconds: number;
-  /** The most expensive first. The name null stands for all topics of no tenant. */
+  /** The tenants' bills, the most expensive first. The entry with the name null covers all topics that belong to no tenant. */
   readonly tenants: readonly (Bill & { readonly name: string | null })[];
 }
 

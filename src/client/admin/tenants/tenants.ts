@@ -51,7 +51,7 @@ async function adopt(client: KafkaClient, creation: TenantCreation, onAdopted?: 
   return tenants;
 }
 
-/** Release 0.2.0 sends no groups, clients and connections. */
+/** Fills in the fields `groups`, `clients` and `limits.connections`, which brokers of release 0.2.0 do not send. */
 function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantReport[] {
   return (answer.kind === "tenants" ? answer.tenants : []).map(({ groups = [], clients = [], ...tenant }) => ({
     ...tenant,
@@ -67,7 +67,10 @@ export async function findOwnTenant(client: KafkaClient): Promise<TenantReport |
   return answer.kind === "tenants" ? answer.tenants.find(({ name }) => name === answer.member) : undefined;
 }
 
-/** Release 0.2.0 rejects a list that it does not know, even an empty one. */
+/**
+ * Removes the empty lists from a request, because a broker of release 0.2.0 rejects a list field that it does not know, even if it is
+ * empty.
+ */
 function dropEmptyLists(question: TenantRequest): TenantRequest {
   if (!("settings" in question)) return question;
   const given = Object.entries(question.settings).filter(([, value]) => !Array.isArray(value) || value.length > 0);
@@ -76,7 +79,7 @@ function dropEmptyLists(question: TenantRequest): TenantRequest {
 
 async function refuseLeftGroups(client: KafkaClient, tenant: string): Promise<void> {
   const found = (await askTenants(client, { verb: "list" })).find(({ name }) => name === tenant);
-  // The broker names topics first. Their deletion also removes the offsets of groups.
+  // If the tenant still has topics, the broker's error about those comes first. Deleting them also removes the offsets of groups.
   if (found === undefined || found.topics > 0) return;
   const group = (await client.retrying(() => readListings(client, undefined))).find(({ groupId }) => groupId.startsWith(`${tenant}.`));
   if (group === undefined) return;
@@ -93,7 +96,10 @@ async function send(client: KafkaClient, question: TenantRequest) {
   return answer;
 }
 
-/** The metadata log does not know groups, so the controller cannot look for them. */
+/**
+ * Rejects a new tenant if a consumer group already has its prefix. The controller cannot check that, because groups are not in the metadata
+ * log.
+ */
 async function refuseUsedGroups(client: KafkaClient, tenant: string): Promise<void> {
   if ((await askTenants(client, { verb: "list" })).some(({ name }) => name === tenant)) return;
   const groups = await client.retrying(() => readListings(client, undefined));

@@ -12,7 +12,7 @@ import { listTables } from "../tables.ts";
 import { deleteRecordsBefore } from "../topic-changes.ts";
 import { readGaps } from "./read-gaps.ts";
 
-/** Records are counted by their offsets. */
+/** What emptying a topic will delete. The counts are differences of offsets. */
 export interface EmptyingPlan {
   readonly topic: string;
   /** The new start offsets, by partition. */
@@ -20,7 +20,7 @@ export interface EmptyingPlan {
   readonly deleted: bigint;
   /** The number of records from the start of an open transaction on, which are kept. */
   readonly kept: bigint;
-  /** A sentence, if the topic has a table. The user must accept it. */
+  /** A sentence about the effect on the topic's Iceberg table, if it has one. The user must accept that effect. */
   readonly tableLoss: string | undefined;
 }
 

@@ -5,7 +5,7 @@ import { GAPS_CALL } from "../../../protocol/lag/gaps-call.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 
-/** By partition. */
+/** Maps each partition number to the gaps in its offsets. */
 export type TopicGaps = ReadonlyMap<number, readonly Gap[]>;
 
 interface LedTopic {
@@ -14,8 +14,8 @@ interface LedTopic {
 }
 
 /**
- * Asks only about partitions whose end is high enough for a gap, so most topics cost no request. A server that does not tell, such as
- * Apache Kafka, counts as having no gaps.
+ * Reads the gaps of a topic's partitions. It asks only about partitions whose end offset is high enough to have a gap, so most topics need
+ * no request. A server that does not support the request, such as Apache Kafka, counts as having no gaps.
  */
 export async function readGaps(
   client: Pick<KafkaClient, "broker">,

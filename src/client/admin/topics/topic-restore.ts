@@ -55,7 +55,7 @@ export class TopicRestore {
     return retention!;
   }
 
-  /** Resolves with the end of each piece's log. */
+  /** Sends each piece to its partition's leader. Resolves with the log end offset for each piece. */
   send(verb: "append" | "checkpoint", pieces: readonly RestorePiece[]): Promise<readonly number[]> {
     const client = this.#client;
     return client.retrying(async () => {

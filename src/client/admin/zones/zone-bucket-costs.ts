@@ -15,13 +15,16 @@ export interface Spent {
   readonly dollarsPerMonth: number;
 }
 
-/** `walWrites` is a part of `writes`. The last three fields count bytes. */
+/**
+ * The costs of zone buckets by kind. `walWrites` is included in `writes`. For `sentBytes`, `receivedBytes` and `crossedBytes`, `count` is
+ * in bytes.
+ */
 export type ZoneBucketCosts = Readonly<Record<keyof Omit<ZoneBucketFields, "prices" | "hasParcels">, Spent>>;
 
 export interface WalChoice {
-  /** For the present load of all brokers, whichever WAL they have. */
+  /** What the present load of all brokers would cost with `express:` and with `peer:` WAL replicas, whichever they use now. */
   readonly dollarsPerMonth: { readonly express: number; readonly peer: number };
-  /** If each broker takes the cheaper one, as with `auto:` and zone buckets. */
+  /** The monthly cost if each broker uses the kind of replica that is cheaper for it, as `auto:` does with zone buckets. */
   readonly autoDollarsPerMonth: number;
   /** Some broker has `zone.buckets`. */
   readonly hasZoneBuckets: boolean;
@@ -77,8 +80,9 @@ export function compareWals(reports: readonly CostReportFields[]): WalChoice | u
 }
 
 /**
- * The bytes a second from which the PUTs of a busy broker cost less than the fee that they save. `zonePrice` is that of a GB to a peer.
- * Infinity: even a full object saves less than its PUT costs.
+ * Returns the produce rate, in bytes a second, from which a WAL replica in a zone bucket is cheaper than one on a peer. From there on, its
+ * PUTs cost less than the cross-zone fee that they save. `zonePrice` is the fee for sending a GB to a peer. The result is Infinity if even
+ * a full object saves less than its PUT costs.
  */
 export function findExpressBreakEven(prices: ZoneBucketPriceFields, zonePrice: number, intervalMs: number): number {
   const savedPerByte = (zonePrice - prices.writtenGb - prices.crossedGb) / GIGABYTE;

@@ -1,9 +1,10 @@
 /**
- * The part of `weir cluster cost` about zones: the fees for the bytes between them, and what relaying saves for each topic.
+ * The part of `weir cluster cost` about zones: the fees for cross-zone traffic, and what relaying would save for each topic.
  *
- * A saving is the fee for the records that cross or are relayed, less the requests for their parcels. A parcel costs one PUT, and one GET
- * from each other zone. Topics share parcels, so a topic that does not pay alone may pay together with the others.
- * With `zone.buckets`, parcels have the prices of those buckets, which also bill their bytes.
+ * The saving is the cross-zone fee for the records that cross zones or are relayed, minus the cost of their parcels. A parcel is a
+ * temporary object that carries relayed records. It costs one PUT, and one GET from each other zone. Topics share parcels, so relaying may
+ * pay for all topics together even if it does not for one alone. With `zone.buckets`, parcels have the prices of those buckets, which also
+ * bill their bytes.
  */
 import {
   addPaths,
@@ -17,9 +18,14 @@ import {
 } from "../../../protocol/cost-report.ts";
 import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
 
-/** The share of bytes with keys from which a topic counts as keyed. Rack-aware producers would send those bytes across zones. */
+/**
+ * The share of a topic's produced bytes with keys from which it counts as keyed. Even rack-aware producers send such bytes across zones.
+ */
 const KEYED_SHARE = 0.1;
-/** The share of cross-zone bytes that is tolerated. Rack-aware producers send some bytes across zones while partitions move. */
+/**
+ * The share of produced bytes that may cross zones while the producers still count as staying in their zone. Rack-aware producers send some
+ * across while partitions move.
+ */
 const STRAY_SHARE = 0.05;
 
 type Mode = keyof ParcelCountFields;
@@ -38,14 +44,14 @@ interface PairCost {
 export interface Relaying {
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
-  /** The part of `fetched` that went to share groups. It is in no saving. */
+  /** The part of `fetched` that went to share groups. Relaying cannot save its fees. */
   readonly shareFetched: RecordPathFields;
   readonly parcelDollarsPerMonth: ByMode;
-  /** Negative: the parcels cost more than the fees. */
+  /** What relaying saves in each mode. It is negative if the parcels cost more than the cross-zone fees. */
   readonly savedDollarsPerMonth: ByMode;
 }
 
-/** How the producers of a topic stay in their zone. */
+/** Advice on how the producers of a topic can avoid cross-zone traffic. */
 export interface ProducerAdvice {
   readonly name: string;
   /** The share of produced bytes that have keys, from 0 to 1. */
@@ -136,7 +142,7 @@ function estimateRelaying(report: ZoneReport, topics: readonly TopicZoneFields[]
   return { produced, fetched: addPaths(fetched, shareFetched), shareFetched, parcelDollarsPerMonth, savedDollarsPerMonth };
 }
 
-/** In dollars a month. */
+/** Returns the monthly cost in dollars of `count` parcels with `bytes` in total, each of which is read from `readers` other zones. */
 function priceParcels(report: ZoneReport, count: number, bytes: number, readers: number): number {
   const fast = report.zoneBuckets?.hasParcels === true ? report.zoneBuckets.prices : undefined;
   const { writes, reads } = fast ?? report.prices;
@@ -170,7 +176,10 @@ function addRelaying(left: Relaying, right: Relaying): Relaying {
   };
 }
 
-/** `together` is the mode that saves more for all topics than any topic saves alone. */
+/**
+ * Returns the advice on relaying one topic. `together` is the relay mode, if there is one, that saves more for all topics together than any
+ * topic saves alone.
+ */
 function advise(topic: Relaying & Pick<TopicZoneFields, "relay">, together: Mode | undefined): string {
   const { relay, savedDollarsPerMonth: saved } = topic;
   const paths = addPaths(topic.produced, topic.fetched);
@@ -191,7 +200,7 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
   const byName = new Map<string, Pick<TopicZoneFields, "relay" | "produced"> & { keyedBytes: number; dollarsPerMonth: number }>();
   for (const report of reports) {
     for (const { name, relay, produced, keyedBytes } of report.zones.topics) {
-      // The row of hidden topics mixes keyed ones with others.
+      // The row that sums the topics that the user may not describe is skipped, because it mixes keyed topics with others.
       if (keyedBytes === undefined || relay === null) continue;
       const before = byName.get(name);
       byName.set(name, {
@@ -213,7 +222,10 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
   return rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
 }
 
-/** A relay is named as the leader of every partition, so a rack-aware producer treats them all as local. */
+/**
+ * Returns the advice for a topic's producers. With the relay mode `all`, Metadata names a local relay as the leader of every partition. A
+ * rack-aware producer then treats all partitions as local, which defeats it.
+ */
 function adviseProducers(produced: RecordPathFields, isKeyed: boolean, isRelayed: boolean): string {
   const knownBytes = produced.local + remoteBytes(produced);
   if (knownBytes === 0) return "the zone of its producers is unknown";

@@ -1,6 +1,6 @@
 /**
- * Limits an import to one team if the target has tenants. Every tenant inherits the settings of the whole registry, so those of the source
- * become the settings of the imported contexts and subjects.
+ * Restricts a schema import to part of the target registry if that has tenants. Every tenant inherits the registry-wide settings, so those
+ * must not change. The source's registry-wide settings become settings of the imported contexts and subjects instead.
  */
 
 import type { JsonObject } from "../../../base/text/json.ts";
@@ -17,22 +17,31 @@ export interface Conflict {
   readonly reason: string;
 }
 
-/** The source as the target is to store it. */
+/** The source registry's content, in the form in which the target will store it. */
 export interface ImportSource extends RegistryCopy {
-  /** The scopes that have the mode IMPORT during the import. Together they contain all versions. */
+  /**
+   * The scopes (the registry, contexts or subjects) that have the mode IMPORT during the import. Together they contain all imported
+   * versions.
+   */
   readonly roots: ReadonlySet<string>;
-  /** These are not among `versions`. */
+  /** The versions that cannot be imported. They are not in `versions`. */
   readonly conflicts: readonly Conflict[];
   readonly warnings: readonly string[];
 }
 
-/** New ids of all tenants lie above the highest one, so an import must leave them room. */
+/**
+ * The highest schema id that may be imported into a registry with tenants. All tenants get new ids above the highest existing one, so an
+ * import must leave room for them.
+ */
 export const MAX_SHARED_ID = 2 ** 31 - 2 ** 24;
 
 const toScope = (tenant: string): string => `:.${tenant}:`;
 const toName = (subject: string): string => subject.slice(getContextScope(subject).length);
 
-/** In the default context, a tenant has only subjects with the characters of a topic's name. */
+/**
+ * Returns the tenant that owns a subject, if any. In the default context, only subjects with the characters of a topic name can belong to a
+ * tenant.
+ */
 export function findTenant(subject: string, tenants: readonly string[]): string | undefined {
   const name = getContextScope(subject) !== "" || hasLegalCharacters(subject) ? tryReadSubjectTenant(subject) : undefined;
   return tenants.find((tenant) => tenant === name);
@@ -49,7 +58,10 @@ function getConfig({ settings }: RegistryCopy, scope: string): JsonObject {
   return Object.assign({}, ...["", GLOBAL_SCOPE, scope].map((each) => settings.get(each)?.config));
 }
 
-/** Leaves out the versions that have a reason, and the aliases that lead to a subject that is not allowed. */
+/**
+ * Filters the source. A version for which `findReason` returns a reason becomes a conflict. An alias is dropped if it points to a subject
+ * that `isAllowed` rejects.
+ */
 function select(source: RegistryCopy, isAllowed: (subject: string) => boolean, findReason: (version: StoredVersion) => string | undefined) {
   const [versions, conflicts, warnings]: [StoredVersion[], Conflict[], string[]] = [[], [], []];
   for (const each of source.versions) {
@@ -74,12 +86,16 @@ export function keepWhole(source: RegistryCopy): ImportSource {
   return { ...source, roots: new Set([""]), conflicts: [], warnings: [] };
 }
 
-/** Moves one context into that of the tenant. It is the source's default context, unless the source has that of the tenant too. */
+/**
+ * Moves one context of the source into the tenant's context. That is the source's default context, unless the source has a context with the
+ * tenant's name.
+ */
 export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVersion[], tenant: string): ImportSource {
   const root = toScope(tenant);
   const from = source.versions.some(({ subject }) => subject.startsWith(root)) ? root : "";
   const isAllowed = (subject: string): boolean => getContextScope(subject) === from;
-  // An adopted topic has its subjects in the default context. Members cannot tell their names and ids from those of the tenant's context.
+  // Topics that the tenant has adopted keep their subjects in the default context. Members see those together with the tenant's context, so
+  // their names and ids must not collide with imported ones.
   const adopted = target.filter(({ subject }) => getContextScope(subject) === "" && findTenant(subject, [tenant]) !== undefined);
   const [adoptedNames, adoptedById] = [new Set(adopted.map(({ subject }) => subject)), Map.groupBy(adopted, ({ id }) => id)];
   const { versions, settings, ...rest } = select(source, isAllowed, (each) => {
@@ -90,7 +106,7 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
     const twin = adoptedById.get(each.id)?.find(({ schema }) => schema !== each.schema);
     return twin && `its id belongs to another schema, version ${twin.version} of ${twin.subject}`;
   });
-  // A name without a context means the context of the subject that has it.
+  // References and aliases lose their context, because a name without one refers to the context of the subject that contains it.
   const toRelative = (name: string): string => toName(qualifyReference("", name));
   const moved = [...settings].map(([subject, { config, mode }]): [string, Settings] => [
     root + toName(subject),
@@ -109,7 +125,8 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
 }
 
 /**
- * Narrows the import for a team that is not a tenant. The default context has no settings of its own, so each of its subjects gets them.
+ * Restricts an import without `--tenant` to the subjects that belong to no tenant. The default context has no settings of its own, so each
+ * of its subjects gets the source's settings.
  */
 export function keepBesideTenants(source: RegistryCopy, tenants: readonly string[]): ImportSource {
   const isAllowed = (subject: string): boolean => findTenant(subject, tenants) === undefined;

@@ -11,8 +11,8 @@ import type { RegistryCopy, StoredVersion } from "./read-registry.ts";
 
 export interface ImportPlan {
   /**
-   * The versions to add. Each comes after those that it refers to. The highest id is first, so an interrupted import leaves the target's
-   * next id above all.
+   * The versions to add. Each comes after those that it refers to. The one with the highest id is added first, so that even after an
+   * interrupted import the target assigns only ids above the imported ones.
    */
   readonly additions: readonly StoredVersion[];
   /** The soft deletions, which run after the additions. Each comes before those that it refers to. */
@@ -72,7 +72,7 @@ function findFault({ subject, schema, schemaType }: StoredVersion): string | und
 
 export const isStorable = (version: StoredVersion): boolean => findFault(version) === undefined;
 
-/** The target as it is after the versions that were accepted so far. */
+/** The state that the target registry will have after importing the versions that were accepted so far. */
 class Outcome {
   readonly versions = new Map<string, StoredVersion>();
   readonly #byId = new Map<string, StoredVersion>();
@@ -106,7 +106,8 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
   );
   const conflicts = new Map<string, Conflict>();
   const known = new Set([...before.keys(), ...source.versions.map(toKey)]);
-  // A version that was left out before has its name of the source.
+  // A version that `narrow-import.ts` has left out is listed under its subject at the source, so its key does not match. If there is any
+  // such conflict, a reference to an unknown version therefore counts as left out.
   const isLeftOut = (key: string): boolean =>
     conflicts.has(key) || (source.conflicts.length > 0 && !known.has(key) && !key.startsWith("-"));
   const accepted: StoredVersion[] = [];
@@ -136,7 +137,7 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
   };
 }
 
-/** With `staysInImport`, the source's roots have the mode IMPORT at the end. */
+/** Plans the import. With `staysInImport`, the scopes in `source.roots` keep the mode IMPORT at the end. */
 export function planImport(source: ImportSource, target: RegistryCopy, staysInImport: boolean): ImportPlan {
   const plan = planVersions(source, target);
   const configs = new Map<string, JsonObject>();
@@ -150,10 +151,10 @@ export function planImport(source: ImportSource, target: RegistryCopy, staysInIm
     if (known.length > 0) configs.set(scope, Object.fromEntries(known));
     for (const [name] of differing)
       if (!CONFIG_FIELDS.has(name)) warnings.add(`the setting ${name} is not copied, because Weir does not know it`);
-    // IMPORT is what a killed import leaves behind.
+    // The target's present mode is kept, unless it is IMPORT, which a killed import may have left behind.
     const kept = present.mode === "IMPORT" ? undefined : present.mode;
     const copied = MODES.find((known) => known === mode);
-    // The whole source is usually read-only for the move, and the target must not become so.
+    // The source's registry-wide mode is not copied. It is usually read-only for the migration, and the target must not become so.
     const last = scope === "" ? (kept ?? "READWRITE") : ((scope === GLOBAL_SCOPE ? undefined : copied) ?? kept);
     const wanted = staysInImport && source.roots.has(scope) ? "IMPORT" : last;
     if (wanted !== present.mode) modes.set(scope, wanted);

@@ -16,7 +16,7 @@ export interface Settings {
 
 export interface RegistryCopy {
   readonly versions: readonly StoredVersion[];
-  /** By scope. */
+  /** The settings by scope, which is a subject, a context, or "" for the whole registry. */
   readonly settings: ReadonlyMap<string, Settings>;
 }
 
@@ -26,7 +26,9 @@ const REQUESTS_AT_ONCE = 8;
 /** A subject name for which no registry has settings. */
 const NO_SUBJECT = "weir-import-probe-5f0c1d7e";
 
-/** The results are in the order of the items. The first failure ends it. */
+/**
+ * Calls `read` for each item, a few at a time. The results are in the order of the items. After the first failure, no further call starts.
+ */
 export async function readEach<Item, Result>(
   items: readonly Item[],
   read: (item: Item) => Promise<Result>,
@@ -48,7 +50,7 @@ export async function readEach<Item, Result>(
 }
 
 export async function readVersions(registry: RegistryClient, progress: Progress): Promise<StoredVersion[]> {
-  // A registry without contexts would take the pattern for a prefix.
+  // The wildcard ":*:" for all contexts is used only if the registry has contexts. One without them would take it as a literal prefix.
   const prefix = ((await unlessRefused(registry.listContexts(), 404, 405)) ?? []).some((context) => context !== ".") ? ":*:" : undefined;
   const liveSubjects = new Set(await registry.listSubjects({ prefix }));
   const subjects = [...new Set([...(await registry.listSubjects({ prefix, deleted: true })), ...liveSubjects])];
@@ -56,12 +58,13 @@ export async function readVersions(registry: RegistryClient, progress: Progress)
   progress(step, 0, subjects.length);
   const listSchemas = async (deleted: boolean) =>
     Map.groupBy((await unlessRefused(registry.listSchemas({ prefix, deleted }), 403, 404, 405)) ?? [], ({ subject }) => subject);
-  // Not every registry marks the deleted versions in its answers.
+  // The versions are listed with and without the deleted ones, because not every registry flags those in its responses.
   const [listedLive, listed] = [await listSchemas(false), await listSchemas(true)];
   const readSubject = async (subject: string): Promise<StoredVersion[]> => {
     const all = listed.get(subject) ?? (await readOneByOne(registry, subject));
     let live = listedLive.get(subject)?.map(({ version }) => version) ?? [];
-    // A version can also be missing because a change has shifted the pages.
+    // A version that is missing from the list of live ones may not be deleted. A concurrent change can shift the pages of that list, so the
+    // subject is asked directly.
     if (liveSubjects.has(subject) && live.length !== all.length) live = (await unlessRefused(registry.listVersions(subject), 404)) ?? [];
     const isLive = new Set(live);
     return all.map((each) => ({ ...each, isDeleted: !isLive.has(each.version) }));
@@ -79,7 +82,10 @@ async function readOneByOne(registry: RegistryClient, subject: string): Promise<
   return found;
 }
 
-/** The registry, the contexts and the subjects. The API has no list of the other subjects that have settings. */
+/**
+ * Lists the scopes whose settings are read: the registry, and the contexts and subjects of `versions`. The API cannot list subjects that
+ * have only settings.
+ */
 export function listScopes(versions: readonly SubjectVersion[]): string[] {
   return [
     ...new Set(["", GLOBAL_SCOPE, ...versions.map(({ subject }) => getContextScope(subject)), ...versions.map(({ subject }) => subject)]),
@@ -91,13 +97,14 @@ export async function readSettings(
   scopes: readonly string[],
   progress: Progress,
 ): Promise<Map<string, Settings>> {
-  // Older registries return the inherited settings for any subject, and some reject requests about modes.
+  // A subject that does not exist is probed first, because older registries return the inherited settings for any subject. Some also reject
+  // requests about modes.
   const inheritedConfig = await unlessRefused(registry.readConfig(NO_SUBJECT), 403);
   const hasModes = (await unlessRefused(registry.readMode(""), 405, 422)) !== undefined;
   const inheritedMode = hasModes ? await unlessRefused(registry.readMode(NO_SUBJECT), 403) : undefined;
   const read = async (scope: string): Promise<[string, Settings]> => {
     const asked = Promise.all([registry.readConfig(scope), hasModes ? registry.readMode(scope) : undefined]);
-    // Older registries may refuse that name.
+    // Older registries may reject GLOBAL_SCOPE as a name.
     const [config, mode] = (await (scope === GLOBAL_SCOPE ? unlessRefused(asked, 400, 403, 422) : asked)) ?? [];
     if (scope === "") return [scope, { config, mode }];
     return [

@@ -8,12 +8,12 @@ import { type ImportPlan, isStorable, planImport } from "./plan-import.ts";
 import { listScopes, type Progress, type RegistryCopy, readSettings, readVersions } from "./read-registry.ts";
 
 export interface ImportOptions {
-  /** A registry, or what was read of it. */
+  /** The source registry, or a copy of its content that was read before. */
   readonly source: RegistryClient | RegistryCopy;
   readonly target: RegistryClient;
   /** The subjects go into the context of this tenant. */
   readonly tenant?: string | undefined;
-  /** The target assigns no id until a later import or a change of its mode. */
+  /** If true, the target stays in the mode IMPORT. It then assigns no schema id until a later import ends, or its mode is changed. */
   readonly staysInImport: boolean;
   readonly progress: Progress;
 }
@@ -26,7 +26,7 @@ export interface PreparedImport {
 
 const AGAIN = "run the command again, which continues where this one ended";
 
-/** Changes nothing. Rejects with a Trouble. */
+/** Reads both registries and plans the import. It changes nothing, and rejects with a Trouble. */
 export async function prepareImport(options: ImportOptions): Promise<PreparedImport> {
   const { progress, tenant } = options;
   // A target that cannot be reached is noticed before the long reading of the source.
@@ -46,7 +46,7 @@ async function readCopy(registry: RegistryClient, progress: Progress): Promise<R
 }
 
 async function readTenants({ target, tenant }: ImportOptions): Promise<readonly string[]> {
-  // Whoever may not list the tenants cannot change the whole registry either, but may still compare.
+  // A denial counts as having no tenants. Such a user cannot change the whole registry either, but may still compare the two.
   if (tenant === undefined) return (await unlessRefused(target.listTenants(), 401, 403, 404, 405)) ?? [];
   const tenants = await unlessRefused(target.listTenants(), 404, 405);
   if (tenants === undefined)
@@ -55,7 +55,10 @@ async function readTenants({ target, tenant }: ImportOptions): Promise<readonly 
   throw mistake("tenant-unknown", `there is no tenant ${escapeControls(tenant)}`, "create it with `weir tenant create`");
 }
 
-/** Rejects with a Trouble. The target's modes are then as before, if it still answers. */
+/**
+ * Applies the plan, and verifies the result. After a failure it rejects with a Trouble, and restores the target's modes if the target still
+ * responds.
+ */
 export async function runImport(options: ImportOptions, prepared: PreparedImport, isStopped: () => boolean): Promise<void> {
   const { target } = options;
   const { plan } = prepared;
@@ -64,7 +67,8 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
   const setMode = (scope: string, mode: string | undefined): Promise<void> =>
     mode === undefined ? target.reset("mode", scope) : target.setMode(scope, mode, true);
   const changed = [...plan.additions, ...plan.deletions].map(({ subject }) => subject).concat([...plan.configs.keys()]);
-  // A root is included, because it must assign no id meanwhile. A mode of a context or a subject in it would override that one.
+  // The scopes that may need the mode IMPORT. The import's `roots` get it, because they must assign no id meanwhile. So does a context or
+  // subject with a mode of its own, which would override theirs.
   const scopes = new Set(changed.flatMap((scope) => ["", GLOBAL_SCOPE, getContextScope(scope), scope]));
   const opened: string[] = [];
   try {
@@ -83,7 +87,7 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
     throw error;
   }
   const modes = new Map([...opened.map((scope) => [scope, getMode(scope)] as const), ...plan.modes]);
-  // A root is last, so that its mode shows an import that has not ended.
+  // The widest scopes are changed last, so that their mode IMPORT shows an import that has not finished.
   for (const [scope, mode] of [...modes].sort(([left], [right]) => right.length - left.length)) await setMode(scope, mode);
   await verify(options, prepared, [...new Set([...modes.keys(), ...plan.configs.keys()])]);
 }
@@ -111,7 +115,7 @@ async function writeChanges({ target, progress }: ImportOptions, plan: ImportPla
   for (const [scope, config] of plan.configs) await write(`configure ${scope || "the registry"}`, () => target.setConfig(scope, config));
 }
 
-/** A second plan must have nothing to do. */
+/** Reads the target again and plans a second import. Throws unless that has nothing left to do. */
 async function verify(options: ImportOptions, prepared: PreparedImport, changedScopes: readonly string[]): Promise<void> {
   const { target, staysInImport } = options;
   const progress: Progress = (step, done, total) => options.progress(`verifying: ${step}`, done, total);
