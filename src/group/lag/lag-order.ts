@@ -42,6 +42,8 @@ export function* listRunningFirst<Shard extends { groups(): Iterable<AnyGroup> }
 const WATCHED_GROUP_BYTES = 600;
 const WATCHED_TOPIC_BYTES = 1_000;
 const WATCHED_PARTITION_BYTES = 160;
+/** A round asks for the states of all share-partitions at once, and each open call takes this much. */
+const SHARE_CALL_BYTES = 2_000;
 
 /** What the lag sampler and the console's history keep for a group. `offsets` is the summary of its committed offsets. */
 export function estimateWatchedBytes(group: AnyGroup, offsets: { readonly size: number; readonly count: number }): number {
@@ -50,7 +52,8 @@ export function estimateWatchedBytes(group: AnyGroup, offsets: { readonly size: 
 }
 
 function estimate({ shard, group }: PlacedGroup): number {
-  return estimateWatchedBytes(group, shard.offsets.getSummary(group.groupId));
+  const callBytes = group.kind === "share" ? group.stateCount * SHARE_CALL_BYTES : 0;
+  return estimateWatchedBytes(group, shard.offsets.getSummary(group.groupId)) + callBytes;
 }
 
 /** Keeps all groups with members, and as many others as fit into `idleBytes`. */

@@ -2,8 +2,8 @@
  * One careless application against two brokers with 1 GiB each: it fills both, asks one for ten times its limit, and goes on when the other is killed. A
  * neighbour with the same user and host must work throughout, and `weir cluster` must name the application.
  *
- * The brokers get their memory through `machine.brokers`, and the test compares their peak resident memory with it. That is stricter than a
- * cgroup, in which the garbage collector would run earlier.
+ * The brokers get their memory through `machine.brokers`, and the test compares their peak resident memory with it. The garbage collector is
+ * told the same size, which it would otherwise read from the cgroup.
  */
 import { readFileSync } from "node:fs";
 import { tryReadFile } from "../../../src/base/system/try-read-file.ts";
@@ -119,7 +119,9 @@ export async function floodCluster(flood: Flood): Promise<FloodResult> {
   const machineBytes = readMemoryLimitBytes(tryReadFile);
   const shares = Math.min(64, Math.ceil(machineBytes / GIBIBYTE));
   const settings = { cloud: "none", "machine.brokers": `${shares}`, "group.initial.rebalance.delay.ms": "0", ...flood.settings };
-  await using cluster = await LocalBrokers.start([1, 2], settings);
+  const memoryBytes = Math.floor(machineBytes / shares);
+  await using cluster = new LocalBrokers();
+  for (const id of [1, 2]) await cluster.add(id, settings, weirExecutable, { BUN_JSC_forceRAMSize: `${memoryBytes}` });
   const [survivor, victim] = [cluster.get(1), cluster.get(2)];
   const show = async () => (await runTool([weirExecutable, "cluster", "--bootstrap-server", survivor.bootstrap])).stdout;
   await prepare(survivor);
@@ -142,5 +144,5 @@ export async function floodCluster(flood: Flood): Promise<FloodResult> {
   await runNeighbour(survivor.bootstrap, "after");
   shown.push(await show());
   items.push((await readUsage(survivor, flood.kind)).items);
-  return { memoryBytes: machineBytes / shares, peakBytes: [...peakBytes, readPeakBytes(survivor)], items, shown };
+  return { memoryBytes, peakBytes: [...peakBytes, readPeakBytes(survivor)], items, shown };
 }
