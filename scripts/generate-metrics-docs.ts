@@ -20,6 +20,7 @@ import { loadConfig } from "../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../src/config/security/authorizer-settings.ts";
 import { VolumeBudget } from "../src/flow/volume/volume-budget.ts";
 import { loadAddon } from "../src/native/load-addon.ts";
+import { CredentialWatch } from "../src/objectstore/credential-watch.ts";
 import { MemoryStore } from "../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../src/objectstore/metered-store.ts";
 import { openObjectStore } from "../src/objectstore/open-store.ts";
@@ -120,6 +121,7 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
     recorder.observedSeries(name, `${help} Needs \`exporter.metrics.enable\`.`, labelNames);
   new ReplicaMetrics(recorder, clock, () => []);
   new BucketMeters(recorder);
+  new CredentialWatch(clock, silent, recorder);
   new LoopPauses({ clock, logger: silent, metrics: recorder, readCpuMs: Number });
   makeThreadJobs(config.uploadSizeBytes, recorder, fail);
   declareSideMetrics(

@@ -20,7 +20,7 @@ groups:
 
       - alert: WeirStoreUnavailable
         expr: >-
-          sum by (job, instance) (rate(weir_store_errors_total{code=~"store-(unavailable|unreachable|timeout|outcome-unknown)"}[5m]))
+          sum by (job, instance) (rate(weir_store_errors_total{code=~"store-(unavailable|unreachable|timeout|outcome-unknown|credentials-(unavailable|unreachable|timeout))"}[5m]))
           > 0.5 * sum by (job, instance) (rate(weir_store_requests_total[5m]))
           or max by (job, instance) (weir_store_available) == 0
         for: 2m
@@ -28,6 +28,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: most requests to the object store fail"
           runbook: docs/alerts.md#store-unavailable
+
+      - alert: WeirCredentialsNotRenewed
+        expr: weir_credentials_renewal_failing == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: the cloud credentials cannot be renewed, and writes stop when they expire"
+          runbook: docs/alerts.md#credentials-not-renewed
 
       - alert: WeirDeviceFailing
         expr: increase(weir_wal_failed_writes_total[5m]) > 0

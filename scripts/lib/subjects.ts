@@ -30,7 +30,7 @@ export const METRIC_SUBJECTS: Subjects = {
   "Share groups": "share_",
   Transactions: "transaction",
   "Write-ahead log": "wal_ held_",
-  "Object store and uploads": "store_ upload_ work_ unreferenced_ unsettled_",
+  "Object store and uploads": "store_ credentials_ upload_ work_ unreferenced_ unsettled_",
   "Merging, log compaction and deletion": "merge_ compaction_ segment_ replaced_ deleted_",
   Metadata: "metadata_ controller_ page undeletable_",
   "Brokers and failover":
@@ -53,7 +53,7 @@ export const EVENT_SUBJECTS: Subjects = {
   Balancing:
     "balance. share.wanted share.taken partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unsaturated broker.unreachable broker.awaits- broker.misses- broker.clients-",
   "Write-ahead log": "wal.",
-  "Object store and uploads": "store. upload. objects. work. cluster.",
+  "Object store and uploads": "store. credentials. upload. objects. work. cluster.",
   Metadata: "metadata. controller. pages.",
   "Topics and partitions": "topic. partition. records. retention. merge. compaction.",
   "Connections and requests": "server. overload. client-state. catch-up. connection. request. fetch. list-offsets.",

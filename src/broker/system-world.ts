@@ -33,6 +33,7 @@ import { SystemProcessor } from "../machine/processor.ts";
 import { SystemRoutes } from "../machine/routes.ts";
 import { loadAddon } from "../native/load-addon.ts";
 import { CheckedClock } from "../objectstore/checked-clock.ts";
+import { CredentialWatch } from "../objectstore/credential-watch.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import { openObjectStore, openSideStore, openTableStore } from "../objectstore/open-store.ts";
 import type { S3Access } from "../objectstore/s3/s3-access.ts";
@@ -93,7 +94,19 @@ export function makeSystemWorld(
   });
   const makePeerTransport = (): TlsTransport => new TlsTransport(addon.makeCertificate("weir"), clock, onBug);
   const bandwidth = new Bandwidth(clock);
-  const storeParts = { bandwidth, clock, random, logger, metrics, crc32c: addon.crc32c, storeUsage, s3Access, transferJobs: jobs };
+  const credentialWatch = new CredentialWatch(clock, logger, metrics);
+  const storeParts = {
+    credentialWatch,
+    bandwidth,
+    clock,
+    random,
+    logger,
+    metrics,
+    crc32c: addon.crc32c,
+    storeUsage,
+    s3Access,
+    transferJobs: jobs,
+  };
   const findUsage = ({ name }: StorePlace): StoreUsage => {
     const zone = config.zoneBuckets.find(({ store }) => findSideStore(store, config.objectStore).name === name)?.zone;
     return zone === undefined ? storeUsage : storeUsage.ofZoneBucket(zone, getZoneBucketPrices(config));
@@ -125,6 +138,7 @@ export function makeSystemWorld(
     },
     openTableStore: (place) => openTableStore(place, { ...storeParts, sdkOnly: areTablesSdkOnly(config) }),
     s3Access,
+    credentialWatch,
     hasWal: () => getWalKind(config.wal).exists(existsSync),
     openWalDevice: (existing, options) => openWalDevice(config, existing, options?.isReadOnly ?? false),
     recentLog,

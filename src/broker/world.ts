@@ -21,6 +21,7 @@ import type { Neighbours } from "../machine/neighbours.ts";
 import type { ProcessPlace } from "../machine/process-place.ts";
 import type { Processor } from "../machine/processor.ts";
 import type { Routes } from "../machine/routes.ts";
+import type { CredentialWatch } from "../objectstore/credential-watch.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { S3Access } from "../objectstore/s3/s3-access.ts";
@@ -87,6 +88,7 @@ export interface World {
   openTableStore(place: StorePlace): Promise<ObjectStore>;
   /** The access settings for AWS services other than S3 that Iceberg tables use. */
   readonly s3Access?: S3Access;
+  readonly credentialWatch?: CredentialWatch;
   /** False when `openWalDevice` would create the WAL. */
   hasWal(): boolean;
   /**

@@ -166,6 +166,9 @@ export interface ObjectStore {
   /** Whether the response to the latest write had a version id. Some stores ignore the condition of a create while versioning is on. */
   readonly isVersioned?: boolean;
 
+  /** Names the source of the credentials and their identity, without secrets. It is undefined until the store has credentials. */
+  readonly credentialSource?: string | undefined;
+
   /** Scheme, host and port of the server that answered last. Undefined before its first response, and for a store without a server. */
   readonly serverUrl?: string | undefined;
 

@@ -50,6 +50,9 @@ const CERTAINLY_NOT_APPLIED: ReadonlySet<string> = new Set([
   "store-conflict",
   "store-full",
   "store-credentials-expired",
+  "store-credentials-unavailable",
+  "store-credentials-unreachable",
+  "store-credentials-timeout",
   "store-clock-skew",
 ]);
 

@@ -65,6 +65,10 @@ export abstract class StoreDecorator implements EveryMember {
     return this.inner.isVersioned === true;
   }
 
+  get credentialSource(): string | undefined {
+    return this.inner.credentialSource;
+  }
+
   get serverUrl(): string | undefined {
     return this.inner.serverUrl;
   }

@@ -18,6 +18,8 @@ export interface StoreTroubleContext {
   readonly detail: string;
   /** A remedy that replaces the error code's general one, for example in a vendor's terms. */
   readonly remedy?: string | undefined;
+  /** If this is true, the error is retryable although its code usually is not. */
+  readonly isRetryable?: boolean;
   readonly cause?: unknown;
 }
 
@@ -85,6 +87,27 @@ const KINDS = {
     remedy: "Give this process credentials for the store.",
     retryable: false,
   },
+  "store-credentials-denied": {
+    says: "needs credentials, and their source has rejected the request for them",
+    remedy: "Check that the identity exists and that its source trusts this machine. The bucket's permissions are not the cause.",
+    retryable: false,
+  },
+  "store-credentials-unavailable": {
+    says: "needs credentials, and their source is unavailable",
+    remedy: "Check the state and the request quota of the service that issues the credentials. Weir keeps asking it.",
+    retryable: true,
+  },
+  "store-credentials-unreachable": {
+    says: "needs credentials, and their source cannot be reached",
+    remedy: "Check that the service that issues the credentials is up, and that it can be reached from here.",
+    retryable: true,
+  },
+  "store-credentials-timeout": {
+    says: "needs credentials, and their source did not respond in time",
+    remedy:
+      "Check the route, the firewall and the proxy to the service that issues the credentials. A private subnet needs an endpoint for it.",
+    retryable: true,
+  },
   "store-checksum-mismatch": {
     says: "reported or returned a checksum that does not match",
     remedy: "Check memory and network of both machines; the object itself may be damaged.",
@@ -140,7 +163,7 @@ export function storeTrouble(code: StoreTroubleCode, context: StoreTroubleContex
     code,
     message: `object.store ${context.store} ${kind.says}: ${context.operation}${where}: ${context.detail}`,
     remedy: context.remedy ?? kind.remedy,
-    retryable: kind.retryable,
+    retryable: kind.retryable || context.isRetryable === true,
     ...(kind.exitCode === undefined ? {} : { exitCode: kind.exitCode }),
     cause: context.cause,
   });

@@ -340,6 +340,9 @@ export const EVENTS = {
     "A connection to `peer.listener` was rejected, because it did not come from a broker of this cluster. A takeover on another machine causes one when it checks whether this broker is alive.",
   "store.unavailable": "The object store does not respond or rejects requests. Requests are retried. Logged once a minute while it lasts.",
   "store.recovered": "The object store responds again. The line says how long it was unavailable.",
+  "credentials.renewal-failed":
+    "The source of the cloud credentials gives no new ones. The line says when the present ones expire. Logged once a minute while it lasts.",
+  "credentials.renewed": "The source of the cloud credentials works again.",
   "store.fault":
     "The bucket has lost `weir.cluster` or the metadata log, or ignores conditional writes. Logged once a minute while it lasts. See [the alert](alerts.md#store-fault).",
   "store.fault-gone": "The bucket has passed that check again, and the broker continues.",

@@ -19,20 +19,23 @@ const MAX_UNREACHABLE_MS = 5_000;
 const LOG_EVERY_MS = 300_000;
 const START_EVENTS: RetryEvents = { failing: "start.waiting", working: "start.resumed", effect: "the broker has not started yet" };
 
-const UNREACHABLE: StoreTroubleCode = "store-unreachable";
+const UNREACHABLE: readonly StoreTroubleCode[] = ["store-unreachable", "store-credentials-unreachable"];
 const OUTAGES: ReadonlySet<string> = new Set<StoreTroubleCode>([
-  UNREACHABLE,
+  ...UNREACHABLE,
   "store-unavailable",
   "store-timeout",
   "store-outcome-unknown",
   "store-conflict",
   "store-credentials-expired",
+  "store-credentials-unavailable",
+  "store-credentials-timeout",
 ]);
 /**
  * These errors are mistakes in a new configuration. In a configuration that worked before, they mean that something else is not ready yet.
  */
 const NOT_READY: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-no-credentials",
+  "store-credentials-denied",
   "store-access-denied",
   "store-clock-skew",
   "store-no-bucket",
@@ -79,7 +82,7 @@ export class StartRetry {
   private canPass({ code }: Trouble): boolean {
     if (this.isWalClaimed) return OUTAGES.has(code) || NOT_READY.has(code);
     if (!OUTAGES.has(code)) return false;
-    if (code !== UNREACHABLE) this.hasAnswered = true;
+    if (!UNREACHABLE.includes(code as StoreTroubleCode)) this.hasAnswered = true;
     return this.hasAnswered || this.clock.monotonicMs() - this.startedMs < MAX_UNREACHABLE_MS;
   }
 }

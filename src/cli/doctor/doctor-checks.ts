@@ -222,8 +222,9 @@ export async function checkStore(
     if (remains.length > 0) rows.push(failedBy("bucket", remainsTrouble(store, remains), ""));
     else rows.push(ok("bucket", `${store.description}: ${found.exists ? `cluster ${found.clusterId}` : "no cluster yet"}`));
   } catch (error) {
-    return [failedBy("bucket", error, "check object.store and the credentials")];
+    return [failedBy("bucket", error, "check object.store and the credentials"), ...nameCredentials(store)];
   }
+  rows.push(...nameCredentials(store));
   rows.push(checkClock(store));
   const nonce = Buffer.from(random.fillBytes(new Uint8Array(8))).toString("hex");
   rows.push(...(await checkPermissions(scoped, nonce, permissions)));
@@ -232,6 +233,11 @@ export async function checkStore(
   const canWrite = rows.some(({ check, verdict }) => check === "permission put" && verdict === "ok");
   if (canWrite) rows.push(...checkBucketKey("encryption", scoped), ...(await checkChecksum(place, scoped, nonce)));
   return rows;
+}
+
+/** Returns no row for a store that needs no credentials, or that got none. The row `bucket` then names the source that has failed. */
+function nameCredentials({ credentialSource }: ObjectStore): readonly Check[] {
+  return credentialSource === undefined ? [] : [ok("credential source", credentialSource)];
 }
 
 /** Turns a passing `bucket` row into a warning if the objects are in memory. */

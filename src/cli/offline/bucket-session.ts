@@ -7,6 +7,7 @@ import { isSideSdkOnly } from "../../config/sdk-only.ts";
 import { addSideHeaders } from "../../config/side-headers.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import { loadAddon } from "../../native/load-addon.ts";
+import { CredentialWatch } from "../../objectstore/credential-watch.ts";
 import type { BodyParts, StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openObjectStore, openSideStore } from "../../objectstore/open-store.ts";
@@ -62,9 +63,10 @@ export async function withStores<T>(body: (stores: Stores) => Promise<T>): Promi
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line, level) => writeLine(2, line, level) });
   const world = { clock, random: new SystemRandom(), logger, crc32c: addon.crc32c, jobs: addon, blockCodecs: addon };
+  const credentialWatch = new CredentialWatch(clock, logger, new PrometheusMetrics());
   const opened: ObjectStore[] = [];
   const open: OpenStore = async (place, parts) => {
-    const store = await openObjectStore(place, { ...world, ...parts, metrics: new PrometheusMetrics() });
+    const store = await openObjectStore(place, { ...world, ...parts, credentialWatch, metrics: new PrometheusMetrics() });
     opened.push(store);
     return store;
   };

@@ -8,8 +8,8 @@
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CRC64 } from "../http/checksums.ts";
+import { SourceError, UNTRUSTED_SOURCE_REMEDY } from "../http/credential-source.ts";
 import type { Dialect, HttpAnswer, Verdict } from "../http/dialect.ts";
-import { SourceDown } from "../http/failures.ts";
 import type { Expiring } from "../http/renewed-credentials.ts";
 import { encodeUrlPart, type HttpRequest } from "../http/send-request.ts";
 import { MAX_LIST_PAGE } from "../keys.ts";
@@ -61,17 +61,28 @@ export class AzureDialect implements Dialect<AzureCredentials> {
     return `az://${this.#named.container}${prefix === "" ? "" : `/${prefix}`} (${this.#named.endpoint})`;
   }
 
+  describeSource(): string {
+    const login = this.#login;
+    if (login.kind === "key" || login.kind === "sas") return `the ${login.kind === "key" ? "account key" : "SAS"} in ${login.source}`;
+    return `Microsoft Entra ID, with ${login.source}${login.clientId === undefined ? "" : `, for the client ${login.clientId}`}`;
+  }
+
   async askCredentials(): Promise<AzureCredentials> {
     const login = this.#login;
     if (login.kind === "key") return { secret: "" };
     if (login.kind === "sas") return { secret: /(?:^|&)sig=([^&]*)/.exec(login.query)?.[1] ?? "" };
-    const { fetchToken, isPassing } = await import("./azure-tokens.ts");
+    const { fetchToken, classifyTokenError } = await import("./azure-tokens.ts");
     try {
       const { token, endMs } = await fetchToken(login);
       return { secret: token, expiration: new Date(endMs) };
     } catch (error) {
       const said = login.kind === "secret" ? messageOf(error).replaceAll(login.secret, "[hidden]") : messageOf(error);
-      throw new (isPassing(error) ? SourceDown : Error)(`no token for ${login.source}: ${said}`);
+      const line = said
+        .slice(0, 600)
+        .replace(/\?[^\s"]+/g, "")
+        .replace(/\s+/g, " ");
+      const remedy = /certificate/i.test(line) && login.kind !== "certificate" ? UNTRUSTED_SOURCE_REMEDY : undefined;
+      throw new SourceError(classifyTokenError(error, login), `no token for ${login.source}: ${line}`, remedy);
     }
   }
 
@@ -181,6 +192,7 @@ function listRemedies({ account, container }: AzureContainer, { kind, source }: 
   return {
     "store-access-denied": denied,
     "store-credentials-expired": expired,
+    "store-credentials-denied": expired,
     "store-no-credentials":
       "Give the machine a managed identity or the pod a workload identity. Or set AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET, or AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN.",
     "store-no-bucket": `Create it with \`az storage container create --account-name ${account} --name ${container}\`, or correct object.store.`,

@@ -9,11 +9,13 @@ import {
   type TokenCredential,
   WorkloadIdentityCredential,
 } from "@azure/identity";
+import type { SourceFault } from "../http/credential-source.ts";
 import type { Identity } from "./azure-login.ts";
 
 /** The OAuth scope of Azure Storage. It is the same in Azure's national clouds. */
 const SCOPE = "https://storage.azure.com/.default";
-const PASSING_CODES = /\b(?:network_error|endpoints_resolution_error|temporarily_unavailable|server_error)\b/;
+const NETWORK_CODES = /\b(?:network_error|endpoints_resolution_error)\b/;
+const PASSING_CODES = /\b(?:temporarily_unavailable|server_error)\b/;
 
 export interface AzureToken {
   readonly token: string;
@@ -32,13 +34,16 @@ export async function fetchToken(identity: Identity): Promise<AzureToken> {
 }
 
 /**
- * Returns whether an error of `fetchToken` may be transient. A machine's metadata service returns 404 and 410 while it is being updated.
+ * Classifies an error of `fetchToken`. A machine's metadata service returns 404 and 410 while it is being updated.
  */
-export function isPassing(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
+export function classifyTokenError(error: unknown, { kind }: Identity): SourceFault {
+  if (!(error instanceof Error)) return "missing";
   const { status = 0 } = (error.cause ?? {}) as { status?: number };
   // For identities other than managed ones, the library's error has no HTTP status. So its message is searched too.
-  return status >= 500 || [404, 408, 410, 429].includes(status) || PASSING_CODES.test(error.message);
+  if (status >= 500 || [404, 408, 410, 429].includes(status) || PASSING_CODES.test(error.message)) return "unavailable";
+  // The library also reports an error page that is not JSON as a network error.
+  if (NETWORK_CODES.test(error.message)) return "unreachable";
+  return kind !== "managed" && /\bAADSTS\d|\binvalid_(?:client|grant)\b/.test(error.message) ? "denied" : "missing";
 }
 
 function makeCredential(identity: Identity): TokenCredential {

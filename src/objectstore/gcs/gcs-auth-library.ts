@@ -18,7 +18,8 @@ import {
 import type { Clock } from "../../base/clock.ts";
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import { messageOf } from "../../base/trouble.ts";
-import { type GoogleToken, isPassingStatus, isToken, quoteService, sendForToken, TokenError } from "./token-requests.ts";
+import { isPassingStatus, SourceError, type SourceFault } from "../http/credential-source.ts";
+import { type GoogleToken, isToken, quoteService, sendForToken } from "./token-requests.ts";
 
 /** Only a token with this scope can be downscoped for the readers of tables. IAM roles limit what it allows. */
 const SCOPES = ["https://www.googleapis.com/auth/cloud-platform"];
@@ -37,7 +38,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   external_account_authorized_user: LOG_IN,
 };
 
-/** Gets an access token with the parsed credential file. Rejects with a TokenError. `path` is only used in error messages. */
+/** Gets an access token with the parsed credential file. Rejects with a SourceError. `path` is only used in error messages. */
 export async function askWithFile(file: JsonObject, path: string, clock: Clock): Promise<GoogleToken> {
   const exchange = new Exchange(isObject(file.source_credentials) ? file.source_credentials : file);
   try {
@@ -51,12 +52,12 @@ export async function askWithFile(file: JsonObject, path: string, clock: Clock):
     endMs ??= client.credentials.expiry_date;
     return { token, lifetimeMs: exchange.lifetimeMs ?? (endMs ? endMs - clock.wallMs() : USUAL_LIFETIME_MS) };
   } catch (error) {
-    if (error instanceof TokenError) throw error;
-    const { failure, isPassing } = exchange;
-    const remedy = isPassing ? "Check that the token service can be reached from here." : (REMEDIES[String(file.type)] ?? NEW_FILE);
+    if (error instanceof SourceError) throw error;
+    const { failure, fault } = exchange;
+    const remedy = fault === "missing" || fault === "denied" ? (REMEDIES[String(file.type)] ?? NEW_FILE) : undefined;
     // A parser's message would repeat the credential that it has read.
     const reason = failure ?? (error instanceof SyntaxError ? "its credential source is not JSON" : messageOf(error));
-    throw new TokenError(`${path} gave no token: ${quoteService(reason)}`, remedy, isPassing);
+    throw new SourceError(fault, `${path} gave no token: ${quoteService(reason)}`, remedy);
   }
 }
 
@@ -64,7 +65,7 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
   const need = (name: string): string => {
     const value = file[name];
     if (typeof value === "string" && value !== "") return value;
-    throw new TokenError(`${path} lacks the field ${name}`, NEW_FILE);
+    throw new SourceError("missing", `${path} lacks the field ${name}`, NEW_FILE);
   };
   // `useAuthRequestParameters` is off, because it would enable the library's debug log, which contains tokens.
   const common = { transporter, useAuthRequestParameters: false };
@@ -93,7 +94,8 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
       const source = isObject(file.credential_source) ? file.credential_source : {};
       const unfit = ["executable", "certificate"].find((kind) => source[kind] !== undefined);
       if (unfit !== undefined) {
-        throw new TokenError(
+        throw new SourceError(
+          "missing",
           `${path} has a credential source of the kind ${unfit}`,
           "Use a credential source that is a file, a URL or AWS.",
         );
@@ -107,13 +109,13 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
     case "impersonated_service_account": {
       const url = need("service_account_impersonation_url");
       const [, endpoint, targetPrincipal] = /^(.+)\/v1\/projects\/-\/serviceAccounts\/([^/]+):generateAccessToken$/.exec(url) ?? [];
-      if (!endpoint || !targetPrincipal) throw new TokenError(`${path} names no service account to impersonate`, NEW_FILE);
+      if (!endpoint || !targetPrincipal) throw new SourceError("missing", `${path} names no service account to impersonate`, NEW_FILE);
       const sourceClient = makeClient(isObject(file.source_credentials) ? file.source_credentials : {}, path, transporter);
       const delegates = Array.isArray(file.delegates) ? file.delegates.map(String) : [];
       return new Impersonated({ ...common, sourceClient, endpoint, targetPrincipal, delegates, targetScopes: SCOPES });
     }
     default:
-      throw new TokenError(`${path} has a type of credentials that is not supported`, NEW_FILE);
+      throw new SourceError("missing", `${path} has a type of credentials that is not supported`, NEW_FILE);
   }
 }
 
@@ -121,7 +123,7 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
 class Exchange {
   readonly transporter: gaxios.Gaxios;
   failure: string | undefined;
-  isPassing = false;
+  fault: SourceFault = "missing";
   /** The token's lifetime, or undefined if the last response has an expiry time instead. */
   lifetimeMs: number | undefined;
   readonly #oauthUrl: string;
@@ -139,12 +141,12 @@ class Exchange {
     if (body instanceof URLSearchParams) sent.set("content-type", "application/x-www-form-urlencoded");
     const { status, text } = await sendForToken(url, method, sent.toJSON(), String(body ?? "")).catch((error: unknown) => {
       this.failure = `${host} did not respond: ${messageOf(error)}`;
-      this.isPassing = true;
+      this.fault = "unreachable";
       throw error;
     });
     const answer = tryParseJson(text);
     if (status >= 300) this.failure = `${host} returned ${status} ${hideSent(describeRefusal(answer) ?? text, body)}`;
-    this.isPassing = isPassingStatus(status);
+    this.fault = isPassingStatus(status) ? "unavailable" : status >= 300 ? "denied" : "missing";
     this.lifetimeMs = isObject(answer) && Number(answer.expires_in) > 0 ? 1_000 * Number(answer.expires_in) : undefined;
     return new Response(text, { status, headers: { "content-type": isObject(answer) ? "application/json" : "text/plain" } });
   }

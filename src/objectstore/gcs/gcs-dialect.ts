@@ -22,6 +22,7 @@ export interface GcsDialectParts {
   readonly checksum: Checksum;
   readonly limiter: DeleteLimiter;
   askCredentials(): Promise<GcsCredentials>;
+  describeSource(): string;
 }
 
 type Query = Readonly<Record<string, string | undefined>>;
@@ -40,6 +41,7 @@ export class GcsDialect implements Dialect<GcsCredentials> {
   readonly limitsKeyWrites = true;
   readonly checksum: Checksum;
   readonly askCredentials: () => Promise<GcsCredentials>;
+  readonly describeSource: () => string;
   readonly #named: GcsBucket;
   readonly #limiter: DeleteLimiter;
 
@@ -48,6 +50,7 @@ export class GcsDialect implements Dialect<GcsCredentials> {
     this.#limiter = parts.limiter;
     this.checksum = parts.checksum;
     this.askCredentials = parts.askCredentials;
+    this.describeSource = parts.describeSource;
   }
 
   describe(prefix: string): string {

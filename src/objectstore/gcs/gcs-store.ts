@@ -7,11 +7,9 @@ import { makeCrc32cChecksum } from "../http/checksums.ts";
 import { DeleteLimiter } from "../http/delete-limiter.ts";
 import { HttpStore, type HttpStoreOptions } from "../http/http-store.ts";
 import type { BodyParts } from "../kinds/store-kind.ts";
-import { storeTrouble } from "../troubles.ts";
 import type { GcsBucket } from "./gcs-bucket.ts";
 import { type GcsCredentials, GcsDialect } from "./gcs-dialect.ts";
-import { askToken, findTokenSource, type TokenSource } from "./gcs-tokens.ts";
-import { TokenError } from "./token-requests.ts";
+import { askToken, describeTokenSource, findTokenSource, type TokenSource } from "./gcs-tokens.ts";
 
 export interface GcsStoreOptions extends Omit<HttpStoreOptions, "prefix">, Pick<BodyParts, "crc32c" | "s3Access"> {
   /** The environment variables, which determine where access tokens come from. */
@@ -26,28 +24,25 @@ const limiters = new WeakMap<GcsBucket, DeleteLimiter>();
 export class GcsStore extends HttpStore<GcsCredentials> {
   /** Creates the store without sending a request. Throws the Trouble "store-bad-prefix" if the prefix is invalid. */
   constructor(named: GcsBucket, options: GcsStoreOptions) {
-    const { clock, crc32c, environment, token } = options;
+    const { clock, crc32c, environment, token, s3Access = {} } = options;
     const source = token === undefined ? findTokenSource(named, environment) : undefined;
     const dialect = new GcsDialect(named, {
       checksum: makeCrc32cChecksum(crc32c),
       limiter: limiters.getOrInsertComputed(named, () => new DeleteLimiter(clock)),
-      askCredentials: async () => (source === undefined ? { token } : this.#askToken(source, options)),
+      askCredentials: async () => (source === undefined ? { token } : this.#askToken(source, { ...options, s3Access })),
+      describeSource: () =>
+        source === undefined
+          ? token === undefined
+            ? "none, because the endpoint is an emulator"
+            : "the catalog"
+          : describeTokenSource(source, s3Access.googleFile),
     });
     super(dialect, { ...options, prefix: named.prefix });
   }
 
   async #askToken(source: TokenSource, { clock, s3Access }: GcsStoreOptions): Promise<GcsCredentials> {
     const askedMs = clock.wallMs() + (this.clockSkewMs ?? 0);
-    try {
-      const { token, lifetimeMs } = await askToken(source, clock, s3Access);
-      return { token, expiration: new Date(askedMs + lifetimeMs) };
-    } catch (error) {
-      if (!(error instanceof TokenError)) throw error;
-      const context = { store: this.description, operation: "log in", key: "", detail: error.message, remedy: error.remedy };
-      // If the store has responded before, the credentials count as expired, so the broker waits for new ones. At startup, the broker waits
-      // only if the token service has failed, and not if credentials are missing or rejected.
-      if (this.serverUrl !== undefined) throw storeTrouble("store-credentials-expired", context);
-      throw storeTrouble(error.isPassing ? "store-unreachable" : "store-no-credentials", context);
-    }
+    const { token, lifetimeMs } = await askToken(source, clock, s3Access);
+    return { token, expiration: new Date(askedMs + lifetimeMs) };
   }
 }

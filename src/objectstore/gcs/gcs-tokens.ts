@@ -18,9 +18,10 @@ import type { Environment } from "../../base/system/process-environment.ts";
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import { decodeTextFile } from "../../base/text/text-file.ts";
 import { messageOf } from "../../base/trouble.ts";
+import { isPassingStatus, SourceError } from "../http/credential-source.ts";
 import type { S3Access } from "../s3/s3-access.ts";
 import { type GcsBucket, isPlainHttp } from "./gcs-bucket.ts";
-import { type GoogleToken, isPassingStatus, isToken, quoteService, sendForToken, TokenError } from "./token-requests.ts";
+import { type GoogleToken, isToken, quoteService, sendForToken } from "./token-requests.ts";
 
 export type TokenSource = { readonly kind: "file"; readonly path: string } | { readonly kind: "metadata"; readonly url: string };
 
@@ -41,8 +42,16 @@ export function findTokenSource(bucket: Pick<GcsBucket, "endpoint">, environment
   return { kind: "metadata", url: `http://${(host || METADATA_HOST).replace(/^http:\/\/|\/+$/g, "")}${TOKEN_PATH}` };
 }
 
+/** Names a source, and the identity in the credential file that was read last. */
+export function describeTokenSource(source: TokenSource, file: S3Access["googleFile"]): string {
+  if (source.kind === "metadata") return "the metadata server, for the service account of this machine or pod";
+  const { client_email: email, service_account_impersonation_url: url, audience } = file ?? {};
+  const identity = email ?? /([^/]+):generateAccessToken$/.exec(String(url))?.[1] ?? audience;
+  return typeof identity === "string" ? `the credential file for ${quoteService(identity)}` : "Google's credential file";
+}
+
 /**
- * Makes one attempt to get a token, and rejects with a TokenError. `last` keeps the last credential file that worked, in case the file is
+ * Makes one attempt to get a token, and rejects with a SourceError. `last` keeps the last credential file that worked, in case the file is
  * deleted or half written.
  */
 export async function askToken(source: TokenSource, clock: Clock, last: Pick<S3Access, "googleFile"> = {}): Promise<GoogleToken> {
@@ -55,12 +64,17 @@ export async function askToken(source: TokenSource, clock: Clock, last: Pick<S3A
 }
 
 async function readCredentialFile(path: string): Promise<JsonObject> {
-  if (/[{\n]|^[\w+/=]{200,}$/.test(path)) throw new TokenError("GOOGLE_APPLICATION_CREDENTIALS holds a key instead of a path", NAME_A_FILE);
+  if (/[{\n]|^[\w+/=]{200,}$/.test(path))
+    throw new SourceError("missing", "GOOGLE_APPLICATION_CREDENTIALS holds a key instead of a path", NAME_A_FILE);
   const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
-    throw new TokenError(`${path} cannot be read (${error.code})`, `${NAME_A_FILE} The broker's user must be allowed to read it.`);
+    throw new SourceError(
+      "missing",
+      `${path} cannot be read (${error.code})`,
+      `${NAME_A_FILE} The broker's user must be allowed to read it.`,
+    );
   });
   const file = tryParseJson(decodeTextFile(bytes));
-  if (!isObject(file)) throw new TokenError(`${path} is not a JSON object`, `${NAME_A_FILE} P12 keys are not supported.`);
+  if (!isObject(file)) throw new SourceError("missing", `${path} is not a JSON object`, `${NAME_A_FILE} P12 keys are not supported.`);
   return file;
 }
 
@@ -69,14 +83,17 @@ async function askMetadataServer(url: string): Promise<GoogleToken> {
   const server = `the metadata server at ${URL.parse(url)?.host ?? "GCE_METADATA_HOST"}`;
   const { status, text } = await sendForToken(url, "GET", { "Metadata-Flavor": "Google" }).catch((error: unknown) => {
     const remedy = `Outside Google Cloud: ${NAME_A_FILE} On Google Cloud, no proxy or network policy may block the metadata server.`;
-    throw new TokenError(`no credential file is set, and ${server} did not respond: ${quoteService(messageOf(error))}`, remedy, true);
+    throw new SourceError(
+      "unreachable",
+      `no credential file is set, and ${server} did not respond: ${quoteService(messageOf(error))}`,
+      remedy,
+    );
   });
   const answer = tryParseJson(text);
   const { access_token: token, expires_in: seconds } = isObject(answer) ? answer : ({} as JsonObject);
   if (status === 200 && isToken(token) && typeof seconds === "number" && seconds > 0) return { token, lifetimeMs: 1_000 * seconds };
-  throw new TokenError(
-    `${server} gave no token: ${status === 200 ? "its response has none" : `status ${status} ${quoteService(text)}`}`,
-    `Attach a service account to the machine. On GKE, turn on Workload Identity Federation for the node pool. Elsewhere: ${NAME_A_FILE}`,
-    isPassingStatus(status),
-  );
+  const message = `${server} gave no token: ${status === 200 ? "its response has none" : `status ${status} ${quoteService(text)}`}`;
+  if (isPassingStatus(status)) throw new SourceError("unavailable", message);
+  const remedy = `Attach a service account to the machine. On GKE, turn on Workload Identity Federation for the node pool. Elsewhere: ${NAME_A_FILE}`;
+  throw new SourceError(status === 401 || status === 403 ? "denied" : "missing", message, remedy);
 }

@@ -7,11 +7,13 @@ import type { Clock } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
+import { SourceError } from "../http/credential-source.ts";
 import type { VendedCredentials, VendRequest } from "../kinds/store-kind.ts";
 import type { S3Access } from "../s3/s3-access.ts";
+import { getGeneralRemedy } from "../troubles.ts";
 import { type GcsBucket, isPlainHttp } from "./gcs-bucket.ts";
 import { askToken, findTokenSource } from "./gcs-tokens.ts";
-import { isToken, quoteService, sendForToken, TokenError } from "./token-requests.ts";
+import { isToken, quoteService, sendForToken } from "./token-requests.ts";
 
 interface VendingParts {
   readonly clock: Clock;
@@ -51,7 +53,7 @@ export async function vendGcsCredentials(named: GcsBucket, { role, folder }: Ven
     throw new Trouble({
       code: "table-credentials-unavailable",
       message: `Google's STS gave no downscoped token for ${role}: ${quoteService(messageOf(error))}`,
-      remedy: error instanceof TokenError ? error.remedy : REMEDY,
+      remedy: error instanceof SourceError ? (error.remedy ?? getGeneralRemedy(error.code)) : REMEDY,
       retryable: true,
     });
   }

@@ -1,4 +1,4 @@
-/** Helpers for all requests to Google's token services: time and size limits, the error type, and the removal of secrets from messages. */
+/** Helpers for all requests to Google's token services: time and size limits, and the removal of secrets from messages. */
 import { sendHttp } from "../../base/system/system-web.ts";
 import { escapeControls } from "../../base/trouble.ts";
 
@@ -6,19 +6,6 @@ export interface GoogleToken {
   readonly token: string;
   /** The remaining lifetime. The expiry is not kept as a wall time, so a wrong clock does not matter. */
   readonly lifetimeMs: number;
-}
-
-/** No token was issued. */
-export class TokenError extends Error {
-  readonly remedy: string;
-  /** True if the token service failed or did not respond, so a retry may succeed. False if the credentials are missing or were rejected. */
-  readonly isPassing: boolean;
-
-  constructor(message: string, remedy: string, isPassing = false) {
-    super(message);
-    this.remedy = remedy;
-    this.isPassing = isPassing;
-  }
 }
 
 const TIMEOUT_MS = 8_000;
@@ -30,8 +17,6 @@ export async function sendForToken(url: string, method: string, headers: Readonl
   const { status, body } = await sendHttp({ url, method, headers, body: Buffer.from(text), tls: undefined, ...limits });
   return { status, text: new TextDecoder().decode(body) };
 }
-
-export const isPassingStatus = (status: number): boolean => status >= 500 || status === 408 || status === 429;
 
 /**
  * Returns whether a token is valid in an HTTP header. It is checked first, because the runtime's error for a bad header would reveal it.

@@ -27,7 +27,7 @@ export interface HttpAnswer {
  * - `credentials-refused`: the credentials are unknown or invalid. They are renewed once. If the request fails again, the error is
  *   "store-credentials-expired" if any request has succeeded before, and otherwise "store-access-denied".
  *
- * The code "store-credentials-expired" also causes one renewal.
+ * The code "store-credentials-expired" also causes one renewal, and so does any denial with status 403.
  */
 export type Meaning = "exists" | "missing" | "perhaps-missing" | "credentials-refused" | StoreTroubleCode;
 
@@ -61,10 +61,12 @@ export interface Dialect<Held extends Expiring> {
   readonly checksum: Checksum;
 
   /**
-   * Gets new credentials from their source, without caching. If it rejects with a Trouble, the store's caller gets that Trouble unchanged,
-   * so its text must contain no secret.
+   * Gets new credentials from their source, without caching. Rejects with a SourceError. Any other error means that no credentials are
+   * configured. An error's text must contain no secret.
    */
   askCredentials(): Promise<Held>;
+  /** Implements `CredentialSource.describe`. */
+  describeSource(): string;
   /**
    * Returns the request with its signature or token. `request` already has its final `range` and `content-length` headers. `wallMs` is the
    * current time by the server's clock.

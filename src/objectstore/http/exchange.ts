@@ -2,7 +2,7 @@
  * Authorizes and sends the HTTP requests of one `HttpStore` call, and converts their failures to Troubles.
  *
  * Invariants:
- * - A request is sent again only after its credentials were rejected, and only once.
+ * - A request is sent again only after its credentials were rejected or denied and newer ones exist, and only once.
  * - A failed create counts as not applied only if it was not sent, or if its HTTP status proves that.
  * - No Trouble has a URL query or a credential in its text. None has a `cause`, because the runtime's errors contain the URL.
  */
@@ -10,8 +10,9 @@ import type { Clock } from "../../base/clock.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { describeError, type StoreTroubleCode, storeTrouble } from "../troubles.ts";
+import { SourceError } from "./credential-source.ts";
 import type { Dialect, HttpAnswer, HttpOperation, Verdict } from "./dialect.ts";
-import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS, SourceDown } from "./failures.ts";
+import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS } from "./failures.ts";
 import type { Expiring, RenewedCredentials } from "./renewed-credentials.ts";
 import type { HttpRequest } from "./send-request.ts";
 import type { ObjectRead } from "./server-store.ts";
@@ -54,6 +55,7 @@ export class Exchange<Held extends Expiring> {
   readonly #used: Held[] = [];
   /** True while a create request is in flight, and afterwards if its response does not rule out that the object was written. */
   #mayBeApplied = false;
+  #awaitsSource = false;
 
   constructor(parts: ExchangeParts<Held>, operation: string, key: string) {
     this.#parts = parts;
@@ -66,12 +68,15 @@ export class Exchange<Held extends Expiring> {
     const { credentials } = this.#parts;
     for (let isRenewed = false; ; isRenewed = true) {
       const held = credentials.tryGetFresh() ?? (await this.#awaitCredentials());
+      // The call may have ended during the wait, and was then reported as not applied.
+      signal.throwIfAborted();
       const { generation } = credentials;
       const reply = await this.#sendOnce(operation, request, held, signal, payload);
       const meaning = reply.verdict?.meaning;
       if (reply.verdict === undefined || meaning === "exists" || meaning === "missing") credentials.noteAccepted();
-      if (meaning !== "credentials-refused" && meaning !== "store-credentials-expired") return reply;
-      credentials.noteRefused(generation);
+      const isDenied = reply.status === 403 && (meaning === undefined || meaning === "store-access-denied");
+      if (meaning === "credentials-refused" || meaning === "store-credentials-expired") credentials.noteRefused(generation);
+      else if (!isDenied) return reply;
       if (isRenewed || !(await credentials.replace(generation))) return reply;
     }
   }
@@ -99,26 +104,28 @@ export class Exchange<Held extends Expiring> {
   readonly classify = (failure: CallFailure): unknown => {
     const { error } = failure;
     if (error instanceof Trouble) return error;
+    if (failure.timedOut && this.#awaitsSource) return this.#blameSource(this.#parts.credentials.describeSilence());
     const isEnded = failure.timedOut || failure.aborted;
     const code = isEnded ? classifyEnded({ ...failure, sent: this.#mayBeApplied }) : classifyNetworkError(failure);
     if (code === undefined) return error;
-    const waited = isEnded && failure.sent && this.#used.length === 0 ? "the source of the credentials has not responded: " : "";
-    return this.#make(code, waited + describeError(error), isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : undefined);
+    return this.#make(code, describeError(error), isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : undefined);
   };
 
   async #awaitCredentials(): Promise<Held> {
-    const { credentials } = this.#parts;
+    this.#awaitsSource = true;
     try {
-      return await credentials.provide();
+      return await this.#parts.credentials.provide();
     } catch (error) {
-      if (error instanceof Trouble) throw error;
-      if (error instanceof SourceDown && !credentials.hasWorked) {
-        const remedy = `Check that the token service can be reached from here. ${this.#parts.dialect.remedies["store-no-credentials"] ?? ""}`;
-        throw this.#make("store-unreachable", error.message, remedy.trim());
-      }
-      const code = credentials.hasWorked ? "store-credentials-expired" : "store-no-credentials";
-      throw this.#make(code, describeError(error), isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : undefined);
+      throw error instanceof SourceError ? this.#blameSource(error) : error;
+    } finally {
+      this.#awaitsSource = false;
     }
+  }
+
+  #blameSource(error: SourceError): Trouble {
+    const { calls, dialect, credentials } = this.#parts;
+    const call = { ...calls.getContext(this.#operation, this.#key, ""), remedy: dialect.remedies[error.code] };
+    return error.toTrouble(call, credentials.hasWorked);
   }
 
   async #sendOnce(

@@ -21,9 +21,6 @@ export interface CallFailure {
   readonly aborted: boolean;
 }
 
-/** The service that issues credentials is busy or down. Unlike a rejection, this failure may be temporary. */
-export class SourceDown extends Error {}
-
 export const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 307, 308]);
 
 /** Matches errors that occur before any byte of the request is sent: in the DNS lookup, the connection setup or the TLS handshake. */

@@ -45,11 +45,21 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     super({ ...options, remedies: dialect.remedies }, (prefix) => dialect.describe(prefix));
     const { clock, ca } = options;
     const getSkewMs = () => this.clockSkewMs ?? 0;
-    const credentials = new RenewedCredentials(async () => dialect.askCredentials(), clock, getSkewMs);
+    // All buckets of one vendor have the same source, so the URL's scheme identifies it.
+    const source = {
+      id: this.description.split(":")[0]!,
+      describe: () => dialect.describeSource(),
+      ask: async () => dialect.askCredentials(),
+    };
+    const credentials = new RenewedCredentials(source, clock, { getSkewMs, watch: options.credentialWatch });
     this.#parts = { dialect, calls: this.calls, credentials, clock, ca };
     this.#dialect = dialect;
     this.checksum = dialect.checksum;
     this.limitsKeyWrites = dialect.limitsKeyWrites === true;
+  }
+
+  get credentialSource(): string | undefined {
+    return this.#parts.credentials.description;
   }
 
   async delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]> {

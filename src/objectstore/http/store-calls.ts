@@ -14,7 +14,7 @@ import type { CallFailure } from "./failures.ts";
 import { readBodyInto } from "./read-body.ts";
 import { type Send, sendRequest } from "./send-request.ts";
 
-export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "isForSides" | "isForTables" | "transferJobs"> {
+export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "credentialWatch" | "isForSides" | "isForTables" | "transferJobs"> {
   readonly prefix: string;
   /** Receives the Date header of each response, and the monotonic time at which the request was sent (`CheckedClock.noteStoreTime`). */
   readonly onStoreTime?: ((dateMs: number, sentMs: number) => void) | undefined;

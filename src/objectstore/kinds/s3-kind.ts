@@ -71,6 +71,7 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
         onDeclined,
         credentials,
         access: s3Access,
+        credentialWatch: use.credentialWatch,
         transferJobs,
         isForTables,
         checksum,

@@ -7,6 +7,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import type { Random } from "../../base/random.ts";
 import type { Trouble } from "../../base/trouble.ts";
+import type { CredentialWatch } from "../credential-watch.ts";
 import type { ObjectStore } from "../object-store.ts";
 import type { S3Access } from "../s3/s3-access.ts";
 import type { HeaderOptions } from "../s3/s3-header-options.ts";
@@ -137,6 +138,8 @@ export interface BodyParts {
   readonly onStoreTime?: (dateMs: number, sentMs: number) => void;
   /** The credentials, region and certificate authorities that were read last. All stores of one process share them as a fallback. */
   readonly s3Access?: S3Access;
+  /** Receives the outcome of each renewal of credentials. All stores of one process share it. */
+  readonly credentialWatch?: CredentialWatch | undefined;
   /** If this is true, a missing directory is not created. The default is false. */
   readonly isReadOnly?: boolean;
   /** Whether this is an additional store of the process, for WAL replicas. The default is false. */

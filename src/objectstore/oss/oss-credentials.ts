@@ -13,10 +13,11 @@ import { readFile } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
+import { isPassingStatus, SourceError } from "../http/credential-source.ts";
 import { readText } from "../http/exchange.ts";
 import type { Expiring } from "../http/renewed-credentials.ts";
 import { encodeUrlPart, type HttpRequest, sendRequest } from "../http/send-request.ts";
-import { describeError, storeTrouble } from "../troubles.ts";
+import { describeError } from "../troubles.ts";
 import type { OssBucket } from "./oss-bucket.ts";
 
 export interface OssKeys extends Expiring {
@@ -38,6 +39,7 @@ const KEY_VARIABLES = [
   ["ALIBABA_CLOUD_ACCESS_KEY_ID", "ALIBABA_CLOUD_ACCESS_KEY_SECRET", "ALIBABA_CLOUD_SECURITY_TOKEN"],
   ["OSS_ACCESS_KEY_ID", "OSS_ACCESS_KEY_SECRET", "OSS_SESSION_TOKEN"],
 ] as const;
+const TRUST_REMEDY = "Check that the RAM role trusts this OIDC provider, namespace and service account.";
 const TIMEOUT_MS = 8_000;
 const SESSION_SECONDS = 3_600;
 
@@ -48,7 +50,7 @@ const SESSION_SECONDS = 3_600;
 export const isKeyText = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
 /**
- * Gets credentials from the first configured source. Rejects with a retryable Trouble if a service is down, and otherwise with an Error.
+ * Gets credentials from the first configured source. Rejects with a SourceError if a service fails, and otherwise with an Error.
  * Neither contains a secret.
  */
 export async function askOssKeys(place: OssBucket, sources: CredentialSources): Promise<OssKeys> {
@@ -65,7 +67,16 @@ export async function askOssKeys(place: OssBucket, sources: CredentialSources): 
   if (["OIDC_TOKEN_FILE", "OIDC_PROVIDER_ARN", "ROLE_ARN"].some(readOwn)) return assumePodRole(place, readOwn, sources.clock);
   const role = readOwn("ECS_METADATA");
   if (role === undefined) throw new Error("no variable names an AccessKey or a RAM role");
-  return readMachineRole(place, role, sources.metadataUrl);
+  return readMachineRole(role, sources.metadataUrl);
+}
+
+/** Names the source that `askOssKeys` uses, and its identity. */
+export function describeOssSource(environment: Environment): string {
+  const read = (name: string): string | undefined => environment[name]?.trim() || undefined;
+  const [variable] = KEY_VARIABLES.find(([id]) => read(id) !== undefined) ?? [];
+  if (variable !== undefined) return `${variable}, with the AccessKey ...${read(variable)?.slice(-4)}`;
+  const role = read("ALIBABA_CLOUD_ROLE_ARN");
+  return role === undefined ? `the metadata service, for the RAM role ${read("ALIBABA_CLOUD_ECS_METADATA")}` : `STS, for the role ${role}`;
 }
 
 type ReadVariable = (name: string) => string | undefined;
@@ -88,11 +99,11 @@ async function assumePodRole(place: OssBucket, read: ReadVariable, clock: Creden
   const time = new Date(clock.wallMs()).toISOString().replace(/\.\d+/, "");
   const url = `${findStsUrl(place, read)}/?Action=AssumeRoleWithOIDC&Format=JSON&Version=2015-04-01&Timestamp=${encodeUrlPart(time)}`;
   const headers = { "content-type": "application/x-www-form-urlencoded" };
-  const { status, text } = await ask(place, "STS", { method: "POST", url, headers }, form.toString());
+  const { status, text } = await ask("STS", { method: "POST", url, headers }, form.toString());
   const answer = parseObject(text);
   if (status === 200) return toKeys("STS", isObject(answer.Credentials) ? answer.Credentials : {});
   const said = `STS has returned ${status} ${answer.Code ?? ""}: ${answer.Message ?? ""}`.replaceAll(token, "[hidden]").slice(0, 400);
-  throw String(answer.Code).startsWith("Throttling") ? unavailable(place, said) : new Error(said);
+  throw String(answer.Code).startsWith("Throttling") ? new SourceError("unavailable", said) : new SourceError("denied", said, TRUST_REMEDY);
 }
 
 /** Returns the URL of Alibaba's STS. Throws if the pod's token would cross the network without TLS. */
@@ -105,10 +116,10 @@ export function findStsUrl({ region, endpoint }: OssBucket, read: ReadVariable):
 }
 
 /** Reads the credentials of the machine's RAM role, always in the metadata service's security hardening mode. */
-async function readMachineRole(place: OssBucket, role: string, metadataUrl: string): Promise<OssKeys> {
+async function readMachineRole(role: string, metadataUrl: string): Promise<OssKeys> {
   const who = "the metadata service";
   const get = async (method: string, path: string, headers: HttpRequest["headers"]): Promise<string> => {
-    const { status, text } = await ask(place, who, { method, url: metadataUrl + path, headers });
+    const { status, text } = await ask(who, { method, url: metadataUrl + path, headers });
     if (status === 200) return text.trim();
     throw new Error(`${who} has responded to ${path} with ${status}${status === 404 ? ". Is this RAM role attached to the instance" : ""}`);
   };
@@ -122,22 +133,20 @@ async function readMachineRole(place: OssBucket, role: string, metadataUrl: stri
  * Sends one request to STS or to the metadata service. An `http:` request bypasses the proxy, which would otherwise reach the metadata
  * service of the proxy's own machine.
  */
-async function ask(place: OssBucket, who: string, request: HttpRequest, form?: string): Promise<{ status: number; text: string }> {
+async function ask(who: string, request: HttpRequest, form?: string): Promise<{ status: number; text: string }> {
+  const failed = `${who} at ${new URL(request.url).host} has given no credentials`;
   try {
     const { status, body } = await sendRequest(request, form, AbortSignal.timeout(TIMEOUT_MS), {
       avoidsProxy: request.url.startsWith("http:"),
     });
     const text = await readText(body);
-    if (status === 429 || status >= 500) throw new Error(`status ${status}`);
+    if (isPassingStatus(status)) throw new SourceError("unavailable", `${failed}: status ${status}`);
     return { status, text };
   } catch (error) {
-    throw unavailable(place, `${who} at ${new URL(request.url).host} has given no credentials: ${describeError(error)}`);
+    if (error instanceof SourceError) throw error;
+    const isLate = error instanceof Error && error.name === "TimeoutError";
+    throw new SourceError(isLate ? "timeout" : "unreachable", `${failed}: ${describeError(error).replace(/\?\S+/g, "")}`);
   }
-}
-
-function unavailable({ bucket, prefix }: OssBucket, detail: string): Error {
-  const remedy = "Check that this service can be reached from here.";
-  return storeTrouble("store-unavailable", { store: `oss://${bucket}/${prefix}`, operation: "get credentials", key: "", detail, remedy });
 }
 
 function parseObject(text: string): JsonObject {

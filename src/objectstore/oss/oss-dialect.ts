@@ -69,13 +69,15 @@ export class OssDialect implements Dialect<OssKeys> {
     "store-unreachable": "Check region and endpoint in the URL. The internal endpoint can be reached only from the bucket's region.",
   };
   readonly askCredentials: () => Promise<OssKeys>;
+  readonly describeSource: () => string;
   /** Whether any response has had an object version id, which proves that the bucket has versioning. */
   hasSeenVersion = false;
   readonly #place: OssBucket;
   readonly #signer: OssSigner;
   readonly #limiter: DeleteLimiter;
 
-  constructor(place: OssBucket, askCredentials: () => Promise<OssKeys>, clock: Clock) {
+  constructor(place: OssBucket, askCredentials: () => Promise<OssKeys>, clock: Clock, source = "the given keys") {
+    this.describeSource = () => source;
     this.#limiter = new DeleteLimiter(clock);
     this.#place = place;
     this.#signer = new OssSigner(place);

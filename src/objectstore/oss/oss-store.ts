@@ -10,7 +10,7 @@ import { HttpStore, type HttpStoreOptions } from "../http/http-store.ts";
 import type { PutResult, StoreCallOptions } from "../object-store.ts";
 import { storeTrouble } from "../troubles.ts";
 import type { OssBucket } from "./oss-bucket.ts";
-import { askOssKeys, ECS_METADATA_URL, type OssKeys } from "./oss-credentials.ts";
+import { askOssKeys, describeOssSource, ECS_METADATA_URL, type OssKeys } from "./oss-credentials.ts";
 import { OssDialect } from "./oss-dialect.ts";
 
 export const VERSIONING_REMEDY =
@@ -19,7 +19,7 @@ export const VERSIONING_REMEDY =
 /** Creates the dialect for an OSS bucket. It uses `keys`, or by default the credentials that the environment names. */
 export function makeOssDialect(place: OssBucket, keys: OssKeys | undefined, clock: Clock): OssDialect {
   const ask = async () => keys ?? askOssKeys(place, { environment: readProcessEnvironment(), metadataUrl: ECS_METADATA_URL, clock });
-  return new OssDialect(place, ask, clock);
+  return new OssDialect(place, ask, clock, keys === undefined ? describeOssSource(readProcessEnvironment()) : undefined);
 }
 
 export class OssStore extends HttpStore<OssKeys> {

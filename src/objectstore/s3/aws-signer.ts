@@ -3,9 +3,10 @@ import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
 import { SignatureV4 } from "@smithy/signature-v4";
 import type { Clock } from "../../base/clock.ts";
 import type { HttpRequest } from "../../base/web.ts";
+import type { CredentialWatch } from "../credential-watch.ts";
 import { RenewedCredentials } from "../http/renewed-credentials.ts";
+import { AwsChain } from "./aws-chain.ts";
 import type { S3Access } from "./s3-access.ts";
-import { askChain } from "./s3-client.ts";
 import type { Credentials } from "./s3-credentials.ts";
 import { recallAuthorities } from "./s3-trust.ts";
 
@@ -14,6 +15,7 @@ export interface AwsSignerOptions {
   readonly region: string;
   readonly access: S3Access;
   readonly clock: Clock;
+  readonly watch?: CredentialWatch | undefined;
 }
 
 /** SHA-256 and its HMAC, with the interface that the SDK requires. */
@@ -41,18 +43,14 @@ export class AwsSigner {
   readonly #clock: Clock;
 
   /** Throws the Trouble "tls-bad-certificate" if the file in `AWS_CA_BUNDLE` cannot be used. */
-  constructor({ service, region, access, clock }: AwsSignerOptions) {
+  constructor({ service, region, access, clock, watch }: AwsSignerOptions) {
     this.authorities = recallAuthorities(access);
-    const ask = askChain(undefined, access, ({ expiration }) => expiration === undefined || expiration.getTime() > clock.wallMs());
-    this.#credentials = new RenewedCredentials(ask, clock);
+    this.#credentials = new RenewedCredentials(new AwsChain(undefined, access), clock, { watch });
     this.#signer = new SignatureV4({ service, region, credentials: this.#credentials.provide, sha256: Sha256 });
     this.#clock = clock;
   }
 
-  /**
-   * Returns all headers of the signed request. It may wait for the AWS credential chain without a time limit, and rejects if the chain
-   * fails.
-   */
+  /** Returns all headers of the signed request. Rejects with a SourceError if there are no credentials. */
   async sign({ url, method, headers, body }: Pick<HttpRequest, "url" | "method" | "headers" | "body">): Promise<Record<string, string>> {
     const { protocol, hostname, host, pathname: path, searchParams } = new URL(url);
     const request = { method, protocol, hostname, path, query: Object.fromEntries(searchParams), headers: { ...headers, host }, body };

@@ -9,6 +9,8 @@ export interface S3Access {
   /** The trusted certificate authorities as PEM, if `AWS_CA_BUNDLE` is set. */
   authorities?: string | undefined;
   credentials?: Credentials;
+  /** The name of the source in the AWS default chain that has given `credentials`. */
+  source?: string;
   /** The AWS profile to use. It overrides `AWS_PROFILE` and any access keys in the environment. */
   readonly profile?: string | undefined;
   /** The region from the AWS default chain. It is not looked up again. */

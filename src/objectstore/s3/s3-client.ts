@@ -7,7 +7,6 @@
  */
 import { createHash } from "node:crypto";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
-import { defaultProvider } from "@aws-sdk/credential-provider-node";
 import type { AnswerFacts } from "../http/store-calls.ts";
 import type { S3Access } from "./s3-access.ts";
 import type { Credentials } from "./s3-credentials.ts";
@@ -42,34 +41,6 @@ interface BuiltRequest {
   readonly method: string;
   readonly headers: Record<string, string>;
   readonly body?: string | Uint8Array;
-}
-
-/**
- * Returns a function that gets credentials: `given`, or else those of the AWS default chain. Each call runs the chain again. If the chain
- * fails, the previous credentials are used for as long as they are valid.
- */
-export function askChain(
-  given?: Credentials,
-  access: S3Access = {},
-  isValid = (_: Credentials) => true,
-): (context: unknown) => Promise<Credentials> {
-  if (given !== undefined) return () => Promise.resolve(given);
-  const ca = recallAuthorities(access);
-  // The SDK's STS client inherits the S3 client's HTTP handler, which trusts `ca`. The SSO clients do not, so they get such a handler here.
-  const trust = ca === undefined ? {} : { clientConfig: { requestHandler: new S3HttpHandler(ca) } };
-  const { profile } = access;
-  const init = { ignoreCache: true, ...trust };
-  return async (context) => {
-    try {
-      // A named profile is read directly, because the default chain would fall back to the machine's identity if the name is mistyped.
-      const provider =
-        profile === undefined ? defaultProvider(init) : (await import("@aws-sdk/credential-provider-ini")).fromIni({ ...init, profile });
-      access.credentials = await provider(context as Parameters<typeof provider>[0]);
-    } catch (error) {
-      if (access.credentials === undefined || !isValid(access.credentials)) throw error;
-    }
-    return access.credentials;
-  };
 }
 
 export interface ClientOptions {

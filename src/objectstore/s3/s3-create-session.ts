@@ -7,7 +7,7 @@ import { endingWith } from "../http/store-calls.ts";
 import { makeS3Client, type S3Place } from "./s3-client.ts";
 import { adviseOnConditions } from "./s3-conditions.ts";
 import type { Credentials } from "./s3-credentials.ts";
-import { areCredentialsRefused, classifyS3Error, isUnknownRequest } from "./s3-errors.ts";
+import { areCredentialsRefused, classifyS3Error, isDenied, isUnknownRequest } from "./s3-errors.ts";
 import type { Session } from "./s3-sessions.ts";
 
 const TIMEOUT_MS = 5_000;
@@ -35,12 +35,18 @@ export async function createSession({ place, description, credentials, clock }: 
       },
   });
   const timeout = new CallTimeout(clock, TIMEOUT_MS, undefined);
-  const { generation } = credentials;
+  let { generation } = credentials;
+  let awaitsSource = false;
+  const send = async () => {
+    awaitsSource = true;
+    await client.config.credentials();
+    awaitsSource = false;
+    ({ generation } = credentials);
+    return client.send(new CreateSessionCommand({ Bucket: place.bucket }), { abortSignal: timeout.signal });
+  };
+  const sendAgain = async (error: unknown) => (isDenied(error) && (await credentials.replace(generation)) ? send() : Promise.reject(error));
   try {
-    const answer = await endingWith(
-      timeout.signal,
-      client.send(new CreateSessionCommand({ Bucket: place.bucket }), { abortSignal: timeout.signal }),
-    );
+    const answer = await endingWith(timeout.signal, send().catch(sendAgain));
     const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = answer.Credentials ?? {};
     if (AccessKeyId === undefined || SecretAccessKey === undefined || SessionToken === undefined) return undefined;
     const lifetimeMs = Expiration === undefined ? DOCUMENTED_LIFETIME_MS : Expiration.getTime() - (serverMs ?? clock.wallMs());
@@ -51,7 +57,7 @@ export async function createSession({ place, description, credentials, clock }: 
     const context = { store: description, operation: "CreateSession", key: "", region: place.region };
     const trouble = classifyS3Error({
       ...context,
-      error,
+      error: timeout.expired && awaitsSource ? credentials.describeSilence() : error,
       credentialsWorked: credentials.hasWorked,
       sent: true,
       timedOut: timeout.expired,

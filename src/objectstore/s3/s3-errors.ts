@@ -6,6 +6,7 @@
  */
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { SourceError } from "../http/credential-source.ts";
 import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS } from "../http/failures.ts";
 import {
   describeError,
@@ -41,7 +42,6 @@ const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, S
   ["SignatureDoesNotMatch", "store-access-denied"],
   // versitygw's word for an unknown access key, with status 404.
   ["XAdminUserNotFound", "store-access-denied"],
-  ["CredentialsProviderError", "store-no-credentials"],
   ["BadDigest", "store-checksum-mismatch"],
   ["XAmzContentChecksumMismatch", "store-checksum-mismatch"],
   ["XAmzContentSHA256Mismatch", "store-checksum-mismatch"],
@@ -84,6 +84,7 @@ const CREDENTIALS_REFUSED: ReadonlySet<string> = new Set([
 export function classifyS3Error(failure: S3Failure): unknown {
   const { error } = failure;
   if (error instanceof Trouble) return error;
+  if (error instanceof SourceError) return error.toTrouble(failure, failure.credentialsWorked === true);
   const isCreate = failure.operation === "createOnce";
   if (failure.timedOut || failure.aborted) {
     const code = classifyEnded(failure);
@@ -94,13 +95,6 @@ export function classifyS3Error(failure: S3Failure): unknown {
   // status.
   const status = isServiceAnswer(error) ? statusOf(error) : undefined;
   if (name === "Error" && /Region is missing/.test(describeError(error))) return make("store-wrong-region", failure);
-  // If the container credentials endpoint fails, the SDK drops the reason and retries with a client that has no TLS. That causes this
-  // message.
-  if (/Protocol "https:" not supported/.test(describeError(error))) {
-    const said = "the endpoint in AWS_CONTAINER_CREDENTIALS_FULL_URI gave no credentials";
-    const remedy = "Check that it is up. If a private certificate authority has signed its certificate, set NODE_EXTRA_CA_CERTS.";
-    return make("store-unavailable", failure, { said, remedy });
-  }
   const known = CODE_BY_S3_NAME.get(name);
   const cause = status !== undefined && (status < 500 || status === 501 || status === 507) ? tryFindS3Cause(toSaid(error)) : undefined;
   if (failure.credentialsWorked === true && areCredentialsRefused(error))
@@ -195,6 +189,11 @@ export function areCredentialsRefused(error: unknown): boolean {
   return error instanceof Error && CREDENTIALS_REFUSED.has(error.name);
 }
 
+/** Returns whether the request was denied with status 403, and so was not applied. S3 responds like that to a revoked session too. */
+export function isDenied(error: unknown): boolean {
+  return isServiceAnswer(error) && statusOf(error) === 403 && CODE_BY_S3_NAME.get((error as Error).name) !== "store-clock-skew";
+}
+
 /** Returns whether the error may mean that the S3 Express session has expired. That can also appear as a plain AccessDenied. */
 export function isSessionRefused(error: unknown): boolean {
   return areCredentialsRefused(error) || statusOf(error) === 403;
@@ -236,14 +235,9 @@ function make(code: StoreTroubleCode, failure: S3Failure, more: { readonly said?
   return s3Trouble(code, { store, operation, key, detail, cause: error, remedy });
 }
 
-const REMEDIES: Partial<Record<StoreTroubleCode, string>> = {
-  "store-no-credentials":
-    "Give them as the AWS default chain takes them: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, or an instance role.",
-};
-
 /** Creates a store Trouble whose remedy names the credentials and permissions of AWS. */
 export function s3Trouble(code: StoreTroubleCode, context: StoreTroubleContext): Trouble {
-  const remedy = context.remedy ?? (code === "store-access-denied" ? adviseOnDenial(context) : REMEDIES[code]);
+  const remedy = context.remedy ?? (code === "store-access-denied" ? adviseOnDenial(context) : undefined);
   return storeTrouble(code, { ...context, remedy });
 }
 

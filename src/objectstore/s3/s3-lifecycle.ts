@@ -9,8 +9,9 @@ import type { Clock } from "../../base/clock.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { endingWith } from "../http/store-calls.ts";
 import type { LifecycleRule, RuleReader } from "../kinds/store-kind.ts";
+import { AwsChain } from "./aws-chain.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
-import { askChain, makeS3Client } from "./s3-client.ts";
+import { makeS3Client } from "./s3-client.ts";
 import type { Credentials } from "./s3-credentials.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -51,7 +52,7 @@ export class S3RuleReader implements RuleReader {
   }
 
   async #ask<T>(send: (client: S3Client, signal: AbortSignal) => Promise<T>): Promise<T> {
-    const client = makeS3Client(this.#bucket, askChain(this.#credentials));
+    const client = makeS3Client(this.#bucket, (context) => new AwsChain(this.#credentials).ask(context));
     const timeout = new CallTimeout(this.#clock, TIMEOUT_MS, undefined);
     try {
       return await endingWith(timeout.signal, send(client, timeout.signal));

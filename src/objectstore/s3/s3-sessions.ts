@@ -41,6 +41,10 @@ export class S3Sessions {
     this.#clock = clock;
   }
 
+  get areSupported(): boolean {
+    return !this.#isUnsupported;
+  }
+
   /** Returns the session's credentials, or undefined if the server does not support sessions. Rejects if no session can be created. */
   async provide(): Promise<Credentials | undefined> {
     const [held, nowMs] = [this.#held, this.#clock.monotonicMs()];

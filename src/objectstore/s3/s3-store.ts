@@ -30,10 +30,11 @@ import { findObjectSize, type StoreCallsOptions } from "../http/store-calls.ts";
 import { assertKey, MAX_LIST_PAGE } from "../keys.ts";
 import type { FolderPage, KeptObject, ObjectInfo, ObjectTail, PutResult } from "../object-store.ts";
 import { storeTrouble } from "../troubles.ts";
+import { AwsChain } from "./aws-chain.ts";
 import { type DirectRead, S3Direct, type S3DirectOptions } from "./direct/s3-direct.ts";
 import { isDirectoryBucket } from "./s3-bucket.ts";
 import { S3Checksums } from "./s3-checksums.ts";
-import { askChain, type ClientOptions, makeS3Client, type S3Place } from "./s3-client.ts";
+import { type ClientOptions, makeS3Client, type S3Place } from "./s3-client.ts";
 import { adviseOnConditions } from "./s3-conditions.ts";
 import { createSession } from "./s3-create-session.ts";
 import type { Credentials } from "./s3-credentials.ts";
@@ -42,6 +43,7 @@ import {
   areCredentialsRefused,
   classifyKeyError,
   classifyS3Error,
+  isDenied,
   isMissingObject,
   isPreconditionFailed,
   isRangeUnsatisfiable,
@@ -105,9 +107,8 @@ export class S3Store extends ServerStore<S3Call> {
     this.#checksums = new S3Checksums(isMd5, options.crc32c);
     this.checksum = this.#checksums.kind;
     const getSkewMs = (): number => this.clockSkewMs ?? 0;
-    const isValid = ({ expiration }: Credentials): boolean =>
-      expiration === undefined || expiration.getTime() > options.clock.wallMs() + getSkewMs();
-    this.#credentials = new RenewedCredentials(askChain(options.credentials, options.access, isValid), options.clock, getSkewMs);
+    const source = new AwsChain(options.credentials, options.access);
+    this.#credentials = new RenewedCredentials(source, options.clock, { getSkewMs, watch: options.credentialWatch });
     const request = { place: options, description: this.description, credentials: this.#credentials, clock: options.clock };
     this.#sessions = isDirectoryBucket(options.bucket) ? new S3Sessions(() => createSession(request), options.clock) : undefined;
     const clientOptions: ClientOptions = { sessions: this.#sessions, onSent, isMd5 };
@@ -117,6 +118,10 @@ export class S3Store extends ServerStore<S3Call> {
     const parts = { ...clientOptions, credentials: this.#credentials, clock: options.clock, wantsSpare: () => this.warmth.isHeld };
     const { isDirect = false, onDeclined } = options;
     this.#direct = isDirect ? new S3Direct({ ...place, ...parts, bulk, getProgress, onDeclined }) : undefined;
+  }
+
+  get credentialSource(): string | undefined {
+    return this.#credentials.description;
   }
 
   async delete(keys: readonly string[], options?: CallOptions): Promise<readonly KeptObject[]> {
@@ -135,7 +140,7 @@ export class S3Store extends ServerStore<S3Call> {
   }
 
   protected warmUp(): Promise<unknown> {
-    return Promise.all([this.#sessions?.provide(), this.#direct?.warmUp(WARM_EVERY_MS)]);
+    return Promise.all([this.#client.config.credentials(), this.#sessions?.provide(), this.#direct?.warmUp(WARM_EVERY_MS)]);
   }
 
   protected readonly isThrottled = isTooManyRequests;
@@ -293,20 +298,45 @@ export class S3Store extends ServerStore<S3Call> {
     });
   }
 
-  /** Runs one store call, and converts its failure to a Trouble. It also records whether the server has accepted the credentials. */
+  /**
+   * Runs one store call, and converts its failure to a Trouble. It also records whether the server has accepted the credentials. A denied
+   * request was not applied, so it is sent once more if there are newer credentials or a new session.
+   */
   protected async run<T>(operation: string, key: string, options: CallOptions, act: (call: S3Call) => Promise<T>): Promise<T> {
     const credentials = this.#credentials;
     let { generation } = credentials;
     let call: S3Call | undefined;
-    const begin = (signal: AbortSignal): Promise<T> => {
+    let awaitsSource = false;
+    const begin = async (signal: AbortSignal): Promise<T> => {
+      if (this.#sessions === undefined && credentials.tryGetFresh() === undefined) {
+        awaitsSource = true;
+        await this.#client.config.credentials();
+        // If the call has ended during the wait, it was reported as not applied.
+        signal.throwIfAborted();
+        awaitsSource = false;
+      }
       ({ generation } = credentials);
       call = { key, signal };
-      return act(call);
+      try {
+        return await act(call);
+      } catch (error) {
+        if (!isDenied(error) || !(this.#sessions?.areSupported === true || (await credentials.replace(generation)))) throw error;
+        signal.throwIfAborted();
+        ({ generation } = credentials);
+        return act(call);
+      }
     };
     const answer = await this.calls.run(operation, key, options, begin, (failure) => {
-      if (areCredentialsRefused(failure.error)) credentials.noteRefused(generation);
+      const error = failure.timedOut && awaitsSource ? credentials.describeSilence() : failure.error;
+      if (areCredentialsRefused(error)) credentials.noteRefused(generation);
       const { region } = this.#options;
-      const trouble = classifyS3Error({ ...failure, region, isMd5: this.#checksums.isMd5, credentialsWorked: credentials.hasWorked });
+      const trouble = classifyS3Error({
+        ...failure,
+        error,
+        region,
+        isMd5: this.#checksums.isMd5,
+        credentialsWorked: credentials.hasWorked,
+      });
       // A Trouble from elsewhere, such as that of a denied session, has its remedy already.
       if (trouble === failure.error && call?.isDirect !== true) return trouble;
       return call?.isDirect === true ? adviseOnDirectFailure(trouble) : adviseOnConditions(trouble, operation, this.#options);

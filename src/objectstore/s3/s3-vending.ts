@@ -9,11 +9,14 @@ import type { Clock } from "../../base/clock.ts";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { escapeControls, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
+import { SourceError } from "../http/credential-source.ts";
+import { RenewedCredentials } from "../http/renewed-credentials.ts";
 import { endingWith } from "../http/store-calls.ts";
 import type { VendedCredentials, VendRequest } from "../kinds/store-kind.ts";
-import { describeError } from "../troubles.ts";
+import { describeError, getGeneralRemedy } from "../troubles.ts";
+import { AwsChain } from "./aws-chain.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
-import { askChain, type S3Place } from "./s3-client.ts";
+import type { S3Place } from "./s3-client.ts";
 import { S3HttpHandler } from "./s3-http.ts";
 import { recallAuthorities } from "./s3-trust.ts";
 
@@ -33,7 +36,7 @@ export async function vendS3Credentials(
   const region = place.region ?? (place.endpoint === undefined ? access.region : "us-east-1");
   const client = new STSClient({
     maxAttempts: 2,
-    credentials: askChain(undefined, access),
+    credentials: new RenewedCredentials(new AwsChain(undefined, access), clock).provide,
     requestHandler: new S3HttpHandler(recallAuthorities(access)),
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(region === undefined ? {} : { region }),
@@ -67,7 +70,10 @@ export async function vendS3Credentials(
     throw new Trouble({
       code: "table-credentials-unavailable",
       message: `STS gave no credentials for the role ${role}: ${said}`,
-      remedy: "Check table.credentials.role, and allow the broker sts:AssumeRole in that role's trust policy.",
+      remedy:
+        error instanceof SourceError
+          ? (error.remedy ?? getGeneralRemedy(error.code))
+          : "Check table.credentials.role, and allow the broker sts:AssumeRole in that role's trust policy.",
       retryable: true,
     });
   } finally {

@@ -7,9 +7,12 @@ import { readProcessEnvironment } from "../../../base/system/process-environment
 import { keepTrouble, messageOf, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import type { OutsideCatalogConfig } from "../../../config/tables/table-config.ts";
+import type { CredentialWatch } from "../../../objectstore/credential-watch.ts";
+import { SourceError } from "../../../objectstore/http/credential-source.ts";
 import type { StorePlace } from "../../../objectstore/kinds/store-kind.ts";
 import type { AwsSigner } from "../../../objectstore/s3/aws-signer.ts";
 import type { S3Access } from "../../../objectstore/s3/s3-access.ts";
+import { getGeneralRemedy } from "../../../objectstore/troubles.ts";
 import {
   catalogTrouble,
   isUnavailable,
@@ -26,6 +29,7 @@ export interface LoginParts extends WebParts {
   /** The object store that the setting `table.store` names. */
   readonly store: StorePlace;
   readonly s3Access?: S3Access | undefined;
+  readonly credentialWatch?: CredentialWatch | undefined;
   readonly clock: Clock;
 }
 
@@ -169,12 +173,14 @@ class AwsLogin implements Login {
     const signer = this.#signer ?? (await this.#load());
     try {
       const headers = await withDeadline(this.#parts.clock, REQUEST_TIMEOUT_MS, signer.sign(request));
-      if (headers === undefined) throw new Error("the AWS default chain does not respond");
+      if (headers === undefined) throw new SourceError("timeout", "the AWS default chain does not respond");
       return { ...request, headers, secrets: [headers["x-amz-security-token"] ?? ""], ca: signer.authorities };
     } catch (error) {
       if (error instanceof Trouble) throw error;
       const message = `the broker has no credentials for the catalog: ${quote(messageOf(error), [])}`;
-      throw catalogTrouble("login-refused", message, "Give them as the AWS default chain takes them.");
+      if (!(error instanceof SourceError)) throw catalogTrouble("login-refused", message, this.remedy);
+      const isRefused = error.fault === "missing" || error.fault === "denied";
+      throw catalogTrouble(isRefused ? "login-refused" : "unavailable", message, error.remedy ?? getGeneralRemedy(error.code));
     }
   }
 
@@ -189,7 +195,7 @@ class AwsLogin implements Login {
     const { service, region } = findSigningScope(this.#parts);
     if (region === undefined) throw catalogTrouble("login-refused", "the region of the catalog is not known", "Set AWS_REGION.");
     const { AwsSigner } = await import("../../../objectstore/s3/aws-signer.ts");
-    this.#signer ??= new AwsSigner({ service, region, access, clock });
+    this.#signer ??= new AwsSigner({ service, region, access, clock, watch: this.#parts.credentialWatch });
     return this.#signer;
   }
 }

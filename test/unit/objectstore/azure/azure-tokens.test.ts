@@ -27,5 +27,10 @@ test("a token service that is busy or down is waited for, and one that refuses t
   const unset = ["IDENTITY_ENDPOINT", "MSI_ENDPOINT", "IMDS_ENDPOINT", "AZURE_FEDERATED_TOKEN_FILE"].map((name) => [name, ""]);
   const environment = { ...Object.fromEntries(unset), AZURE_POD_IDENTITY_AUTHORITY_HOST: origin };
   const { stdout } = await runTool([process.execPath, "-e", program], { environment });
-  expect(stdout.trim().split("\n")).toEqual(["store-unreachable", "store-unreachable", "store-unreachable", "store-no-credentials"]);
+  expect(stdout.trim().split("\n")).toEqual([
+    "store-credentials-unavailable",
+    "store-credentials-unavailable",
+    "store-credentials-unreachable",
+    "store-no-credentials",
+  ]);
 });

@@ -202,7 +202,7 @@ test("a start ends for credentials that are wrong, and waits for a token service
   tokens.intercept = () => new Response("", { status: 404 });
   await expect(open().get("a")).rejects.toMatchObject({ code: "store-no-credentials", retryable: false });
   tokens.intercept = () => new Response("", { status: 503 });
-  await expect(open().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-unreachable", retryable: true });
+  await expect(open().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-credentials-unavailable", retryable: true });
   expect(server.requests).toEqual([]);
 });
 

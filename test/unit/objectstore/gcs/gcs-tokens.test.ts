@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { askToken, findTokenSource } from "../../../../src/objectstore/gcs/gcs-tokens.ts";
 import { vendGcsCredentials } from "../../../../src/objectstore/gcs/gcs-vending.ts";
-import type { TokenError } from "../../../../src/objectstore/gcs/token-requests.ts";
+import type { SourceError } from "../../../../src/objectstore/http/credential-source.ts";
 import { GoogleTokens } from "../../../support/clouds/google-tokens.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 
@@ -21,7 +21,7 @@ const ask = (path: string, last = {}) => askToken({ kind: "file", path }, clock,
 const failureOf = (path: string) =>
   ask(path).then(
     () => expect.unreachable(),
-    (error: TokenError) => error,
+    (error: SourceError) => error,
   );
 
 test("the sources come in Google's order, and an emulator gets only those that are named", () => {
@@ -44,7 +44,10 @@ test.each([...TYPES])("a file of the type %s gives a token with its lifetime", a
 
 test.each([...TYPES])("Google's library does not retry a failed token request for credentials of type %s", async (type) => {
   tokens.intercept = () => new Response("busy", { status: 503 });
-  expect(await failureOf(tokens.writeFile(type))).toMatchObject({ isPassing: true, message: expect.stringContaining("returned 503 busy") });
+  expect(await failureOf(tokens.writeFile(type))).toMatchObject({
+    fault: "unavailable",
+    message: expect.stringContaining("returned 503 busy"),
+  });
   expect(tokens.requests.length).toBe(1);
 });
 
@@ -63,7 +66,7 @@ test("a rotated key is used at once, and the last one while the file is half wri
 
 test("a refusal names the cause and the remedy, and no secret that the service repeats", async () => {
   const failure = await failureOf(tokens.writeFile("authorized_user", { refresh_token: "1//hush", client_secret: "hush-of-client" }));
-  expect([failure.isPassing, failure.cause]).toEqual([false, undefined]);
+  expect([failure.fault, failure.cause]).toEqual(["denied", undefined]);
   expect(`${failure.message} ${failure.remedy}`).toMatch(/^(?!.*hush).*invalid_grant: Refused .*application-default login/);
 });
 
@@ -78,8 +81,8 @@ test("a file that cannot be used is named with the cause, and nothing is sent", 
     [() => tokens.writeFile("external_account", { credential_source: { executable: { command: "/bin/false" } } }), "kind executable"],
   ];
   for (const [write, cause] of cases) {
-    const { message, isPassing } = await failureOf(write());
-    expect([message, isPassing, message.includes("hush")]).toEqual([expect.stringContaining(cause), false, false]);
+    const { message, fault } = await failureOf(write());
+    expect([message, fault, message.includes("hush")]).toEqual([expect.stringContaining(cause), "missing", false]);
   }
   expect(tokens.requests).toEqual([]);
 });

@@ -45,6 +45,7 @@ function open(changed: Partial<Dialect<Token>> = {}, options: Partial<HttpStoreO
     remedies: { "store-access-denied": "Ask for a toy role." },
     hasSuffixRanges: false,
     checksum: makeCrc32cChecksum(tableCrc32c),
+    describeSource: () => "the toy service",
     askCredentials: async () => ({ token: `secret-token-${++tokens}` }),
     authorize: (request, { token }) => ({ ...request, url: `${request.url}${request.url.includes("?") ? "&" : "?"}sig=${token}` }),
     toWrite: (key, checksum, isCreate) => to("PUT", key, { "x-sum": checksum, ...(isCreate ? { "if-none-match": "*" } : {}) }),
@@ -116,7 +117,6 @@ test.each([
   [502, "BadToken", "store-outcome-unknown"],
   [408, "Other", "store-outcome-unknown"],
   [503, "Other", "store-unavailable"],
-  [403, "Other", "store-access-denied"],
   [307, "Other", "store-redirected"],
 ])("a create that gets %d %s is %s, and is sent once", async (status, said, code) => {
   answerWith(refusal(status, said, "", { location: `${server.endpoint}/bucket/p/b` }));
@@ -128,7 +128,7 @@ test("a create without an answer is unknown only if it was sent", async () => {
   server.intercept = () => void giveUp.abort();
   expect(await codeOf(store.createOnce("a", BYTES, { signal: giveUp.signal }))).toBe("store-outcome-unknown");
   const waiting = open({ askCredentials: () => new Promise(() => {}) });
-  expect(await codeOf(waiting.createOnce("a", BYTES, { deadlineMs: 1 }))).toBe("store-timeout");
+  expect(await codeOf(waiting.createOnce("a", BYTES, { deadlineMs: 1 }))).toBe("store-credentials-timeout");
   const without = open({ askCredentials: () => Promise.reject(new Error("no file")) });
   expect(await codeOf(without.createOnce("a", BYTES))).toBe("store-no-credentials");
 });
@@ -209,14 +209,14 @@ test("no call waits for a renewal while the token is valid", async () => {
   const token = { token: "first", expiration: new Date(Date.now() + 200_000) };
   store = open({ askCredentials: () => (++questions === 1 ? Promise.resolve(token) : new Promise(() => {})) }, { clock: later });
   await store.put("a", BYTES);
-  aheadMs = 3_000;
+  aheadMs = 100_000;
   expect({ create: await store.createOnce("b", BYTES), questions }).toEqual({ create: { outcome: "created" }, questions: 2 });
 });
 
 test("a store that is kept warm renews its token while it is idle, until it is closed", async () => {
   const idle = new ManualClock();
   const askedMs: number[] = [];
-  const askCredentials = async () => ({ token: `${askedMs.push(idle.monotonicMs())}`, expiration: new Date(idle.wallMs() + 312_000) });
+  const askCredentials = async () => ({ token: `${askedMs.push(idle.monotonicMs())}`, expiration: new Date(idle.wallMs() + 60_000) });
   store = open({ askCredentials }, { clock: idle });
   store.keepWarm();
   for (let left = 4; left > 0; left--) await idle.settle().then(() => idle.advance(5_000));
@@ -248,10 +248,20 @@ test("refused credentials are renewed once, and then reported as expired", async
   expect(await codeOf(neverWorked.get("a"))).toBe("store-access-denied");
 });
 
+test("after a 403, a create is sent once more with new credentials, and a lasting denial keeps its remedy", async () => {
+  await store.put("a", BYTES);
+  server.intercept = ({ query }) => (query.get("sig") === "secret-token-1" ? refusal(403, "Denied") : undefined);
+  expect(await store.createOnce("b", BYTES)).toEqual({ outcome: "created" });
+  server.intercept = () => refusal(403, "Denied");
+  listMethods();
+  expect(await troubleOf(store.createOnce("c", BYTES))).toMatchObject({ code: "store-access-denied", remedy: "Ask for a toy role." });
+  expect(listMethods()).toEqual(["PUT"]);
+});
+
 test("no error contains a URL's query or a credential", async () => {
   const location = `${server.endpoint}/b?sig=other-signature`;
   answerWith(
-    refusal(403, "Denied", "token secret-token-1 at /a?sv=1&sig=other-signature"),
+    refusal(400, "Denied", "token secret-token-1 at /a?sv=1&sig=other-signature"),
     new Response("", { status: 302, headers: { location } }),
   );
   const [port] = await getFreePorts(1);

@@ -4,6 +4,8 @@ import { RenewedCredentials } from "../../../../src/objectstore/http/renewed-cre
 import type { Credentials } from "../../../../src/objectstore/s3/s3-credentials.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
+const toSource = (ask: () => Promise<Credentials>) => ({ id: "toy", describe: () => "the toy service", ask });
+
 function newWorld() {
   const clock = new ManualClock();
   const world = {
@@ -12,11 +14,14 @@ function newWorld() {
     next: key("a") as Credentials | Error,
     credentials: undefined as unknown as RenewedCredentials<Credentials>,
   };
-  world.credentials = new RenewedCredentials(async () => {
-    world.asked++;
-    if (world.next instanceof Error) throw world.next;
-    return world.next;
-  }, clock);
+  world.credentials = new RenewedCredentials(
+    toSource(async () => {
+      world.asked++;
+      if (world.next instanceof Error) throw world.next;
+      return world.next;
+    }),
+    clock,
+  );
   return world;
 }
 
@@ -67,7 +72,7 @@ test("a refusal of those before the present ones asks nobody", async () => {
   expect(world.asked).toBe(2);
 });
 
-test("five minutes before their end others are asked for; when that fails, the old ones are used to their end", async () => {
+test("after half of their time others are asked for; when that fails, the old ones are used until the server rejects them", async () => {
   const world = newWorld();
   const { credentials, clock } = world;
   world.next = key("a", new Date(clock.wallMs() + 600_000));
@@ -80,6 +85,8 @@ test("five minutes before their end others are asked for; when that fails, the o
   expect((await credentials.provide()).accessKeyId).toBe("a");
   expect(world.asked).toBe(2);
   await clock.advance(299_500);
+  expect((await credentials.provide()).accessKeyId).toBe("a");
+  credentials.noteRefused(credentials.generation);
   await expect(credentials.provide()).rejects.toThrow("the endpoint is away");
   world.next = key("b", new Date(clock.wallMs() + 600_000));
   await clock.advance(2_000);
@@ -91,7 +98,7 @@ async function holdFor(lifetimeMs: number, skewMs = 0) {
   const clock = new ManualClock();
   const questions: PromiseWithResolvers<Credentials>[] = [];
   const ask = (): Promise<Credentials> => questions[questions.push(Promise.withResolvers()) - 1]!.promise;
-  const credentials = new RenewedCredentials(ask, clock, () => skewMs);
+  const credentials = new RenewedCredentials(toSource(ask), clock, { getSkewMs: () => skewMs });
   const first = credentials.provide();
   questions[0]!.resolve(key("a", new Date(clock.wallMs() + skewMs + lifetimeMs)));
   await first;
@@ -124,6 +131,7 @@ test("a renewal that hangs holds up no request while the held credentials are va
 test("requests without valid credentials get the first answer, also of a later question", async () => {
   const { clock, questions, credentials, provideWithin } = await holdFor(600_000);
   await clock.advance(600_000);
+  credentials.noteRefused(credentials.generation);
   const waiting = credentials.provide();
   await clock.advance(10_000);
   expect(await provideWithin(1)).toBe("still waiting");
@@ -142,4 +150,41 @@ test("credentials expire by the server's clock", async () => {
   const { clock, questions, provideWithin } = await holdFor(3_600_000, -8 * 86_400_000);
   await clock.advance(60_000);
   expect([await provideWithin(1), questions.length]).toEqual(["a", 1]);
+});
+
+test("a policy that denies all credentials causes few requests to the source", async () => {
+  const world = newWorld();
+  await world.credentials.provide();
+  for (let denials = 0; denials < 600; denials++) {
+    world.next = key(`key${denials}`);
+    await world.credentials.replace(world.credentials.generation);
+    await world.clock.advance(100);
+  }
+  // The first request is followed by renewals after 0, 2, 6, 14, 30 and 46 s.
+  expect(world.asked).toBe(7);
+});
+
+test.each([
+  ["fails", () => new Error("down"), 34],
+  ["returns the same credentials of one minute", (nowMs: number) => key("a", new Date(nowMs + 60_000)), 12],
+  ["returns expired credentials", (nowMs: number) => key("a", new Date(nowMs - 1)), 31],
+])("a source that %s is not asked for each request", async (_, answer, most) => {
+  const world = newWorld();
+  world.next = answer(world.clock.wallMs());
+  for (let requests = 0; requests < 600; requests++) {
+    await world.credentials.provide().catch(() => {});
+    await world.clock.advance(100);
+  }
+  expect(world.asked).toBeLessThanOrEqual(most);
+});
+
+test("the wait for a silent source ends with an error that names it", async () => {
+  const clock = new ManualClock();
+  const credentials = new RenewedCredentials(
+    toSource(() => new Promise(() => {})),
+    clock,
+  );
+  const failure = credentials.provide().catch((error: unknown) => error);
+  for (let left = 8; left > 0; left--) await clock.advance(2_000);
+  expect(await failure).toMatchObject({ code: "store-credentials-timeout", message: "no response from the toy service" });
 });

@@ -81,11 +81,17 @@ test("refused keys are renewed once, with the pod's present token", async () => 
 
 test("a service that is down may be asked again, and a refusal does not repeat the pod's token", async () => {
   writeFileSync(sts.environment.ALIBABA_CLOUD_OIDC_TOKEN_FILE!, "another-token");
-  const refusal = { code: "store-no-credentials", message: expect.stringContaining("InvalidParameter.OIDCToken: [hidden] is not valid") };
+  const refusal = {
+    code: "store-credentials-denied",
+    message: expect.stringContaining("InvalidParameter.OIDCToken: [hidden] is not valid"),
+  };
   await expect(open(sts.environment).get("a")).rejects.toMatchObject(refusal);
   for (const answer of [new Response("", { status: 500 }), Response.json({ Code: "Throttling.User" }, { status: 400 })]) {
     sts.intercept = () => answer;
-    await expect(open(sts.environment).createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-unavailable", retryable: true });
+    await expect(open(sts.environment).createOnce("a", BYTES)).rejects.toMatchObject({
+      code: "store-credentials-unavailable",
+      retryable: true,
+    });
   }
   sts.intercept = () => Response.json({ Credentials: { ...sts.issue(), Expiration: "never" } });
   await expect(open(sts.environment).get("a")).rejects.toThrow("has no credentials");

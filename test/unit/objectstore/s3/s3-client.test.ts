@@ -2,7 +2,7 @@
 /** The AWS SDK asks for credentials with its own HTTP client, whose timeouts depend on the runtime's `node:http`. */
 import { expect, test } from "bun:test";
 import { descriptorOf } from "../../../../src/base/socket-connection.ts";
-import { askChain } from "../../../../src/objectstore/s3/s3-client.ts";
+import { AwsChain } from "../../../../src/objectstore/s3/aws-chain.ts";
 import { attachFilter, countDrops } from "../../../../src/server/libc.ts";
 import { setVariables } from "../../../support/variables.ts";
 
@@ -21,7 +21,7 @@ test("the search for credentials ends if their endpoint never accepts the connec
     AWS_ACCESS_KEY_ID: "",
   });
   // Without the SDK's timeout, the kernel gives each connection up only after two minutes, and this test does not end in time.
-  const outcome = await askChain()(undefined).catch(String);
-  expect(outcome).toContain("Could not load credentials");
+  const outcome = await new AwsChain().ask(undefined).catch(String);
+  expect(outcome).toContain("AWS_CONTAINER_CREDENTIALS_FULL_URI gave no credentials: TimeoutError");
   expect(countDrops(descriptorOf(listener))).toBeGreaterThan(0);
 }, 60_000);
