@@ -76,7 +76,7 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
   // With short ids, ten times the limit would take 40 million requests.
   "transactional-ids": { kind: "transactional_ids", step: (connection, name) => takeTransactionalId(connection, name.padEnd(4_000, "x")) },
   offsets: { kind: "offsets", step: (connection, name) => commitOffsets(connection, name, WIDE.partitions) },
-  "groups-with-one-offset": { kind: "total", step: (connection, name) => commitOffsets(connection, name, 1) },
+  "groups-with-one-offset": { kind: "groups", step: (connection, name) => commitOffsets(connection, name, 1) },
   "classic-groups": {
     kind: "groups",
     async step(connection, groupId) {
