@@ -1,3 +1,4 @@
+/** Producer entries for checkpoints that tests build. */
 import { NO_OFFSET, type ProducerSnapshot } from "../../../src/partition/producer-state.ts";
 
 /** A checkpoint's entry of a producer without batches or a transaction. */
