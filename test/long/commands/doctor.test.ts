@@ -78,6 +78,11 @@ describe("weir doctor", () => {
     lifecycle = () => refusal(403, "AccessDenied");
   });
 
+  take("the source of the credentials is named, with the end of their key", async () => {
+    const detail = expect.stringMatching(/^AWS_ACCESS_KEY_ID, with the access key \.\.\..{1,4}$/);
+    expect(await examine("credential source")).toMatchObject({ row: { verdict: "ok", detail } });
+  });
+
   // The Date header has a resolution of a second.
   take(
     "a clock is fine within two seconds, a warning within a minute, and fails beyond",

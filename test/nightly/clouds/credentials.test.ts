@@ -8,7 +8,7 @@ import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 testIf(hasWeir, weirMissing)(
   "no record is lost while STS fails, hangs and revokes its sessions, and each broker names the cause",
   async () => {
-    const options = { minutes: 0, rate: 50, usesZoneBuckets: true, longestWaitMs: Number.POSITIVE_INFINITY };
+    const options = { minutes: 0, rate: 50, longestWaitMs: Number.POSITIVE_INFINITY };
     expect(await runCredentialFaults({ ...options, say() {} })).toEqual([]);
   },
 );
