@@ -1,13 +1,13 @@
 /**
- * The file of `audit.log`: lines are appended, and the file is opened for each, so that it may be renamed or removed at any time
- * (logrotate). Brokers of one machine may share it. What cannot be written is not lost: it goes to the ordinary log.
+ * Appends lines to the file that the setting `audit.log` names. The file is opened again for each line, so logrotate may rename or remove
+ * it at any time. Brokers on one machine may share the file. A line that cannot be written goes to the ordinary log instead.
  */
 import { appendFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { explainSandbox } from "../base/system/unit-sandbox.ts";
 import { codeOf, mayBeLate, messageOf, mistake } from "../base/trouble.ts";
 
-/** The file's mode lets only its owner and its group read it. */
+/** The permissions of the audit log file. Only the file's owner and its Unix group can read it. */
 const MODE = 0o640;
 
 export interface AuditFileOptions {

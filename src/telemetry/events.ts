@@ -548,7 +548,7 @@ export const EVENTS = {
   "topic.grow-failed": "Partitions could not be added to a topic.",
 } as const satisfies Readonly<Record<string, string>>;
 
-/** What code may log. The logger adds the older names itself. */
+/** The event names that code may log. The former names of renamed events are excluded, because the logger adds those lines itself. */
 export type EventName = Exclude<keyof typeof EVENTS, OlderEventName>;
 
 /** The events about denied operations and administrative changes. `audit.log` takes them out of the ordinary log. */

@@ -1,6 +1,6 @@
 /**
- * The series of one histogram, as prom-client's registry reads them. The library's own histogram looks up its labels and buckets by name
- * at each observation, which took 7 % of the CPU time of a small Produce request.
+ * Implements a histogram metric with all its series, in the form that prom-client's registry reads. It replaces prom-client's own
+ * histogram, which looks up its labels and buckets by name at each observation. That took 7 % of the CPU time of a small Produce request.
  */
 import type { MetricObjectWithValues, MetricType, MetricValueWithName } from "prom-client";
 import { assert } from "../base/assert.ts";
@@ -37,7 +37,7 @@ export class HistogramFamily {
   readonly #bounds: readonly number[];
   readonly #series = new Map<string, HistogramSeries>();
 
-  /** `bounds` ascend. */
+  /** `bounds` are the upper bounds of the buckets, in ascending order. */
   constructor(name: string, help: string, bounds: readonly number[]) {
     this.name = name;
     this.#help = help;
@@ -53,7 +53,10 @@ export class HistogramFamily {
     return { name: this.name, help: this.#help, type: "histogram" as unknown as MetricType, aggregator: "sum", values, collect: () => {} };
   }
 
-  /** A series with labels appears with its first observation. Most of the 80 APIs are never used. */
+  /**
+   * Returns the samples of one series. A series with labels is left out until its first observation. For example, most of the 80 Kafka APIs
+   * are never used, and their series would be empty.
+   */
   #listSamples({ labels, counts, sum }: HistogramSeries): Sample[] {
     let count = 0;
     const buckets = Array.from(counts, (inBucket, bucket) => {

@@ -59,7 +59,9 @@ export class LiveLogLevel {
     this.#apply(previous, "logger.level", this.#requesters.length === 1 ? this.#requesters[0] : undefined);
   }
 
-  /** Until the result is disposed, a change of the setting is attributed to this client. */
+  /**
+   * Announces that a client is about to change `logger.level`. Until the result is disposed, the log line about a change names this client.
+   */
   expectChange(requester: Requester): Disposable {
     this.#requesters.push(requester);
     return { [Symbol.dispose]: () => void this.#requesters.splice(this.#requesters.indexOf(requester), 1) };

@@ -12,7 +12,7 @@ export interface LogRateLimit {
   readonly lines: number;
   readonly windowMs: number;
   readonly isBySubject: boolean;
-  /** The most kinds of log lines that are counted separately in one window. All others share one count. */
+  /** The most subjects or messages of one event that are counted separately in one window. All further ones share one count. */
   readonly maxKinds: number;
 }
 
@@ -20,7 +20,10 @@ const HOUR_MS = 3_600_000;
 const USUAL: LogRateLimit = { lines: 5, windowMs: 10_000, isBySubject: false, maxKinds: 1_000 };
 /** The limit for events that keep recurring. A failed request is retried, and a busy topic loses old records in each pass of retention. */
 const ONCE_AN_HOUR: LogRateLimit = { lines: 1, windowMs: HOUR_MS, isBySubject: true, maxKinds: 100 };
-/** Clients cannot invent partitions, and operators need the name of each. */
+/**
+ * The limit for failures of a partition. It counts more subjects separately, because operators need the name of each partition, and clients
+ * cannot invent partitions.
+ */
 const EACH_PARTITION: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
 /** The limit for events where each line has new information, but a client can cause them at will. */
 const OFTEN_AN_HOUR: LogRateLimit = { ...ONCE_AN_HOUR, lines: 20 };
@@ -29,7 +32,8 @@ const OFTEN_AN_HOUR: LogRateLimit = { ...ONCE_AN_HOUR, lines: 20 };
 const OFTEN_EACH_PARTITION: LogRateLimit = { ...OFTEN_AN_HOUR, maxKinds: 1_000 };
 
 /**
- * The limit for events that unauthenticated clients can cause at will. An operator who looks for the cause wants to see the next attempt.
+ * The limit for events that unauthenticated clients can cause at will. The window is only a minute, because an operator who looks for the
+ * cause wants to see the client's next attempt.
  */
 const ONCE_A_MINUTE: LogRateLimit = { ...ONCE_AN_HOUR, windowMs: 60_000 };
 
@@ -86,7 +90,10 @@ const CLIENTS_CHANGES: readonly EventName[] = [
   "transaction.timed-out",
 ];
 
-/** The limit for denials. An audit needs each principal, and a denied client keeps retrying. */
+/**
+ * The limit for ACL denials. It counts many subjects separately, because an audit needs each principal. One line an hour is enough for
+ * each, because a denied client keeps retrying.
+ */
 const REFUSED: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
 /** The limit for administrative actions, each of which should be logged. It only guards against a runaway program. */
 const ADMINISTRATION: LogRateLimit = { lines: 1_000, windowMs: 60_000, isBySubject: true, maxKinds: 1_000 };
@@ -114,8 +121,8 @@ const RATE_LIMITS: ReadonlyMap<string, LogRateLimit> = new Map([
 ]);
 
 /**
- * A client that was disconnected before it sent a client id counts like one that could not log in. It may be using TLS on a listener
- * without TLS.
+ * Returns whether the line is about a client that was disconnected before it sent a client id. Such a client may be using TLS on a
+ * plaintext listener. The line has the same rate limit as a failed login.
  */
 const isStranger = (event: string, { client }: LogFields): boolean => event === "connection.closed-by-broker" && client === null;
 
@@ -143,7 +150,7 @@ const SUBJECT_FIELDS = [
 /** The maximum length of a subject field's value. Clients choose these values, and some may be 32 KiB long. */
 const SUBJECT_VALUE_MAX = 256;
 
-/** The host stands for a client that has not named itself. */
+/** Returns the fields that say what a log line is about. If the line has no client id, the client's host identifies the client. */
 export function subjectOf(fields: LogFields): LogFields {
   const subject: Record<string, string> = {};
   for (const name of SUBJECT_FIELDS) {

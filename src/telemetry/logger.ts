@@ -19,15 +19,15 @@ export interface LoggerOptions {
   readonly format: "text" | "json";
   /** The fields that every line has, before its own. */
   readonly commonFields?: LogFields;
-  /** Gets whole lines with their newline. */
+  /** Writes one whole log line, which includes its newline. */
   readonly write: (line: string, level: LogLevel) => void;
-  /** The same for the events of `AUDIT_EVENTS`; without it they go to `write` too. */
+  /** Writes one line of an event in `AUDIT_EVENTS`. If it is absent, those lines go to `write` too. */
   readonly writeAudit?: ((line: string, level: LogLevel) => void) | undefined;
   /** Gets the parts of each line that is written, except those of the audit log. */
   readonly onLine?: (time: string, level: LogLevel, event: string, message: string, fields: LogFields) => void;
 }
 
-/** Lines of one event that count as the same, in one window. */
+/** Counts the lines of one event that have the same subject or message, during one window of the rate limit. */
 interface Repetition {
   written: number;
   suppressed: number;
@@ -36,7 +36,7 @@ interface Repetition {
   readonly subject: LogFields;
 }
 
-/** The shared kind of all lines beyond the rate limit's `maxKinds`. */
+/** The key under which lines are counted together, once an event has reached the rate limit's `maxKinds` of subjects or messages. */
 const OTHERS = "";
 
 export class StructuredLogger implements Logger {
@@ -74,7 +74,7 @@ export class StructuredLogger implements Logger {
     this.#log("error", event, message, fields);
   }
 
-  /** Writes the counts that are held back; called when the process ends. */
+  /** Writes the counts of suppressed lines now, without waiting for their windows to end. It is called when the process ends. */
   flush(): void {
     for (const [event, kinds] of this.#repetitions) for (const kind of [...kinds.keys()]) this.#endWindow(event, kind);
   }
@@ -147,7 +147,9 @@ function renderValue(value: string | number | boolean | null): string {
   return /^[^\s"=\\]+$/.test(value) && escapeControls(value) === value ? value : JSON.stringify(value);
 }
 
-/** Clients choose parts of messages (client ids): no control character of theirs reaches a terminal or splits a line. */
+/**
+ * Escapes control characters, so that none reaches a terminal or splits a log line. Clients choose parts of messages, such as client ids.
+ */
 function escapeControls(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what must not get through.
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);

@@ -6,7 +6,7 @@ import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Metrics } from "./telemetry.ts";
 
 export interface LoopBusyOptions extends PeriodicOptions {
-  /** As `Processor` of `machine/processor.ts`. */
+  /** Reads the total time in which the event loop's thread has run or waited for a core. See `Processor` in `machine/processor.ts`. */
   readonly processor: { readBusyMs(): number };
   readonly metrics: Metrics;
 }
@@ -17,7 +17,7 @@ const KEPT_SAMPLES = 3;
 export class LoopBusy {
   readonly #options: LoopBusyOptions;
   readonly #tasks: PeriodicTasks;
-  /** The oldest comes first. */
+  /** The latest readings of the busy time, oldest first. */
   readonly #samples: { readonly atMs: number; readonly busyMs: number }[] = [];
 
   constructor(options: LoopBusyOptions) {

@@ -1,8 +1,8 @@
 /**
- * Measures the pauses of the event loop: how late a timer is that repeats while the loop has work. A long pause is logged with the work
- * that took the largest part of it. An idle broker runs no timer.
+ * Measures the pauses of the event loop. While the loop has work, a timer repeats, and its delay is the pause. A long pause is logged with
+ * the name of the work that took the largest part of it. An idle broker runs no timer.
  *
- * A garbage collection counts for the work that it interrupts.
+ * The time of a garbage collection is attributed to the work that it interrupts.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Histogram, Logger, Metrics } from "./telemetry.ts";
@@ -19,8 +19,8 @@ const SAMPLE_MS = 5;
 const BUCKETS_SECONDS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5];
 const DEBUG_FROM_MS = 5;
 /**
- * The CPU time from which a pause is logged at the level info. A pause that uses no CPU is caused by the machine, and only its length
- * matters.
+ * A pause that has used at least this much CPU time is logged at the level info. A pause that uses no CPU is caused by the machine, and
+ * only its length matters.
  */
 const LOGGED_FROM_MS = 100;
 
@@ -47,7 +47,7 @@ export class LoopPauses {
     );
   }
 
-  /** For `listenToWork`. */
+  /** Records that the event loop begins the named piece of work, and starts the timer if none runs. Register it with `listenToWork`. */
   readonly noteWork = (work: string): void => {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#dueMs === undefined) this.#setTimer(nowMs, this.#options.readCpuMs());

@@ -36,7 +36,7 @@ export function declareProcessMetrics(
 
 function readOpenDescriptors(): number {
   try {
-    // One of them is the folder that is being read.
+    // The listing itself holds one descriptor for the folder, which is not counted.
     return readdirSync("/proc/self/fd").length - 1;
   } catch {
     return Number.NaN;

@@ -11,7 +11,10 @@ import { HistogramFamily } from "./histogram-family.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, FamilyReader, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
 
-/** The library's index would also load its push gateway, with the runtime's modules for HTTP, TLS and zlib. */
+/**
+ * The classes of prom-client are loaded one by one. Its index module would also load its push gateway, and with it the runtime's modules
+ * for HTTP, TLS and zlib.
+ */
 const library: Pick<typeof client, "Counter" | "Gauge" | "Registry"> = {
   Counter: require("prom-client/lib/counter"),
   Gauge: require("prom-client/lib/gauge"),
@@ -29,20 +32,23 @@ interface Samples {
   readonly values: readonly unknown[];
 }
 
-/** The library's type declarations lack this method. */
+/** prom-client's registry, with a method that its type declarations lack. */
 type Registry = client.Registry & { getMetricsAsString(metric: { get(): Samples }): Promise<string> };
 
 const SAMPLES_AT_ONCE = 64;
 
-/** For a sample without `sharedLabels`, the library adds an entry to a WeakMap, which slows the garbage collector. */
+/**
+ * The empty `sharedLabels` of each sample. For a sample without that field, prom-client adds an entry to a WeakMap, which slows the garbage
+ * collector.
+ */
 const NO_LABELS: Labels = {};
 
 /** The maximum number of series of one metric. Labels come from fixed sets, so more would be a bug. */
 const SERIES_MAX = 2000;
 
 /**
- * A counter that adds to a plain number until it is read. The library looks up its labels at each increment, and batches are counted one by
- * one.
+ * A counter that adds to a plain number, and passes the sum to prom-client only at a scrape. prom-client looks up the labels at each
+ * increment, which is too slow for counters that rise with every record batch.
  */
 class GatheringCounter implements Counter {
   readonly #series: client.Counter.Internal;
@@ -72,12 +78,12 @@ export class PrometheusMetrics implements Metrics {
 
   readonly contentType = this.#registry.contentType;
 
-  /** The exposition text (Prometheus 0.0.4). Without `slices` it is made at once. */
+  /** Renders all metrics in Prometheus's text format 0.0.4. With `slices`, it yields to the event loop from time to time. */
   async render(slices?: TimeSlices): Promise<string> {
     return (await this.renderParts(slices)).join("");
   }
 
-  /** The same text in parts, one for each metric. It can have 20 MB, and then joining it takes long. */
+  /** Renders the text of `render` in parts, one for each metric. The whole text can reach 20 MB, and joining that much takes long. */
   async renderParts(slices?: TimeSlices): Promise<string[]> {
     for (const counter of this.#counters.values()) counter.flush();
     const texts = new Map<string, string>();

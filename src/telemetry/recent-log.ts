@@ -8,7 +8,9 @@ import type { LogFields } from "./telemetry.ts";
 
 export type RecentLine = Readonly<Record<string, string | number | boolean | null | readonly string[]>>;
 
-/** Warnings and errors have a ring of their own, so that routine lines do not push them out. */
+/**
+ * The number of lines in each of two ring buffers. Warnings and errors have their own buffer, so that routine lines do not push them out.
+ */
 export const RECENT_LINES = 250;
 
 const NAME_CHARACTERS = 255;
@@ -16,11 +18,16 @@ const NAME_FIELDS: ReadonlySet<string> = new Set(
   `api client clusterId commit feature group link listener objectKey peer principal remote table tenant topic topicId transactionalId version
   walId zone`.split(/\s+/),
 );
-/** Some events have a sentence in one of these. Only a single word in lower case, or one of Kafka's errors, is kept. */
+/**
+ * The log fields that usually hold a code. Some events put a sentence there instead. So a value is kept only if it is one lower-case word,
+ * such as `no-receiver`, or the name of a Kafka error.
+ */
 const CODE_FIELDS: ReadonlySet<string> = new Set("by cause code event fault kind mark operation outcome reason rule state work".split(" "));
 const CODE = /^[a-z]{1,20}(?:[.-][a-z]{1,20}){0,5}$/;
 const KAFKA_ERROR = /^[A-Z]{2,20}(?:_[A-Z]{2,20}){1,7}$/;
-/** `key` is an object's key in some events, and a list of settings in others. */
+/**
+ * Matches a list of setting names. The log field `key` is kept only if it matches, because in other events it holds an object store key.
+ */
 const SETTING_NAMES = /^(?:[a-z]{1,20}(?:\.[a-z]{1,20}){1,7}(?:, |$)){1,10}$/;
 const FRAME = /^ {4}at (?:async |new )?[\w$#.<> ]{0,100}\(?[\w$./:@-]{1,200}:\d+:\d+\)?$/gm;
 const FRAMES_MAX = 12;
@@ -53,7 +60,8 @@ function pickHarmless(message: string, fields: LogFields): RecentLine {
   const signs = findFailureSigns(message);
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined) continue;
-    // `log.repeated` has a field `event`, and `feature.updated` has `level`.
+    // A field must not overwrite the line's own event, level or time. For example, `log.repeated` has a field `event`, and
+    // `feature.updated` has a field `level`.
     const shownName = name === "event" || name === "level" || name === "time" ? `${name}Field` : name;
     if (typeof value !== "string" || isHarmless(name, value)) kept[shownName] = value;
     else if (name !== "remedy") signs.push(...findFailureSigns(value));

@@ -1,4 +1,4 @@
-/** Structured log and metrics as the modules see them. A metric is declared beside the code it measures. */
+/** The interfaces through which all modules write structured logs and metrics. A metric is declared beside the code that it measures. */
 
 import type { TimeSlices } from "../base/time-slices.ts";
 import type { EventName } from "./events.ts";
@@ -8,12 +8,12 @@ export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 export interface Logger {
-  /** `event` is a name from `events.ts`. No payloads, no secrets. */
+  /** Logs one line. `event` is a name from `events.ts`. The message and the fields must not contain record contents or secrets. */
   info(event: EventName, message: string, fields?: LogFields): void;
   warn(event: EventName, message: string, fields?: LogFields): void;
   error(event: EventName, message: string, fields?: LogFields): void;
   debug(event: EventName, message: string, fields?: LogFields): void;
-  /** The lowest level that is written. Both members are absent in a logger without a level. */
+  /** The lowest level that is written. `level` and `setLevel` are both absent in a logger that does not filter by level. */
   readonly level?: LogLevel;
   setLevel?(level: LogLevel): void;
 }
@@ -25,7 +25,7 @@ export interface Gauge {
   set(value: number): void;
 }
 export interface Histogram {
-  /** In the unit that the metric's name ends with (seconds, bytes). */
+  /** Records one value, in the unit that the metric's name ends with, such as seconds or bytes. */
   observe(value: number): void;
   /** The observations in each bucket, not cumulative. The last is for values above all bounds. The field is absent if they are not kept. */
   readonly counts?: ArrayLike<number>;
@@ -43,18 +43,18 @@ export interface ObservedFamily {
   readonly type: "counter" | "gauge";
   readonly help: string;
   readonly labelNames: readonly string[];
-  /** A scrape may pause between two of them. */
+  /** The metric's series. A scrape may yield to the event loop between two series, so other code can run during the iteration. */
   readonly series: Iterable<Series>;
 }
 
-/** With `slices`, long work yields to the event loop. */
+/** Returns metrics for a scrape. If `slices` is given, a reader that takes long uses it to yield to the event loop. */
 export type FamilyReader = (slices: TimeSlices | undefined) => Iterable<ObservedFamily> | Promise<Iterable<ObservedFamily>>;
 
 /** Names follow Prometheus conventions ("weir_wal_write_seconds"). Labels come from fixed sets, except those of `observedSeries`. */
 export interface Metrics {
   counter(name: string, help: string, labels?: Readonly<Record<string, string>>): Counter;
   gauge(name: string, help: string, labels?: Readonly<Record<string, string>>): Gauge;
-  /** Read when scraped. */
+  /** Declares a gauge whose value `read` returns at each scrape. */
   observedGauge(name: string, help: string, read: () => number, labels?: Readonly<Record<string, string>>): void;
   /**
    * Declares series that appear and disappear with their subjects, and are read at each scrape. `read` must limit their number. They are

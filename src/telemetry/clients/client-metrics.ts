@@ -13,20 +13,22 @@ import { ClientSeries, ClientSeriesTable } from "./client-series.ts";
 import { type ClientMetric, readOtlpMetrics } from "./otlp.ts";
 import type { ClientAttribute, ClientMetricsSubscription } from "./subscription.ts";
 
-/** Who sends a request. */
+/** The client that has sent a telemetry request. */
 export interface MetricsClient {
   readonly clientId: string | null;
   readonly connection: {
     readonly principal: string;
     readonly host: string;
-    /** "127.0.0.1:51234" */
+    /** The client's address and port, such as "127.0.0.1:51234". */
     readonly remoteAddress: string;
     readonly clientSoftwareName: string;
     readonly clientSoftwareVersion: string;
   };
 }
 
-/** All subscriptions. The token is another object when they have changed. */
+/**
+ * Provides all client metrics subscriptions. `getToken` returns a different object after they have changed, so callers can cache the list.
+ */
 export interface SubscriptionSource {
   getToken(): object;
   list(): readonly ClientMetricsSubscription[];
@@ -37,7 +39,7 @@ export interface ClientMetricsOptions {
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly subscriptions: SubscriptionSource;
-  /** The limit for one push, compressed or not. */
+  /** The maximum size of one push. It applies both before and after decompression. */
   readonly maxBytes: number;
   /** Throws when the bytes are damaged, or hold more than `maxBytes`. */
   readonly decompress: (codec: number, bytes: Uint8Array, maxBytes: number) => Uint8Array;
@@ -63,7 +65,7 @@ export type PushOutcome = "taken" | "too-early" | "terminated" | "unknown-subscr
 
 interface Instance {
   requested: RequestedMetrics;
-  /** The subscriptions that `requested` is made from. */
+  /** The result of `SubscriptionSource.getToken` when `requested` was computed. Another token means that `requested` is out of date. */
   token: object;
   readonly series: ClientSeries;
   askedMs: number;
@@ -131,7 +133,8 @@ export class ClientMetrics {
     const { clock, maxBytes, decompress } = this.#options;
     if (instance.isTerminating) return "terminated";
     const nowMs = clock.monotonicMs();
-    // The first push comes after a part of the interval, so that clients do not push all at once.
+    // The first push after a subscription request is never too early. Clients send it after only a part of the interval, so that they do
+    // not all push at once.
     if (instance.askedMs > instance.pushedMs || nowMs - instance.pushedMs >= instance.requested.intervalMs) instance.pushedMs = nowMs;
     else if (!isTerminating) return "too-early";
     if (subscriptionId !== instance.requested.subscriptionId) return "unknown-subscription";
@@ -170,7 +173,10 @@ export class ClientMetrics {
     return instance;
   }
 
-  /** Expires the clients that have been silent longest. One with a shorter interval may stay until it reaches the front of the map. */
+  /**
+   * Removes expired clients, starting with the one that has been silent longest, and evicts clients at MAX_INSTANCES. It stops at the first
+   * client that may stay. So an expired client with a shorter push interval remains until it reaches the front of the map.
+   */
   #expire(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [key, { expiresMs, series }] of this.#instances) {

@@ -1,11 +1,12 @@
 /**
- * What clients have pushed, as /metrics shows it: `weir_client_NAME`, one series for each metric and client. Clients choose the names, so
- * all of them together are bounded, and what a client adds as attributes is not shown.
+ * Stores the metrics that clients have pushed, and shows them in /metrics as `weir_client_NAME`, with one series for each metric and
+ * client. Clients choose the metric names, so the total number of series is limited. The attributes that a client adds to a metric are not
+ * shown.
  */
 import type { Counter, Metrics, ObservedFamily, Series } from "../telemetry.ts";
 import type { ClientMetric } from "./otlp.ts";
 
-/** The limit for all clients together. Each series adds some microseconds to a scrape. */
+/** The maximum number of series for all clients together. Each series adds some microseconds to a scrape. */
 const SERIES_MAX = 5_000;
 const MAX_NAME_CHARACTERS = 200;
 const MAX_LABEL_CHARACTERS = 200;
@@ -46,7 +47,7 @@ export class ClientSeriesTable {
       const name = nameSeries(given, type);
       const known = client.values.get(name);
       const total = isDelta ? (known?.value ?? 0) + value : value;
-      // A counter that falls or is no number would make /metrics fail.
+      // A negative or non-finite value of a counter would make /metrics fail, so it is omitted.
       const isUsable = (type === "gauge" || (value >= 0 && total < Number.POSITIVE_INFINITY)) && name.length <= MAX_NAME_CHARACTERS;
       if (isUsable && known?.type === type) known.value = total;
       else if (isUsable && known === undefined && this.#size < SERIES_MAX) {

@@ -16,7 +16,7 @@ import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 export interface ClientMetric {
   readonly name: string;
   readonly type: "counter" | "gauge";
-  /** A counter's value is what has been added since the last push. */
+  /** True if `value` is the increase of a counter since the last push, and not its total. */
   readonly isDelta: boolean;
   /** With several data points, the sum for counters and the maximum for gauges. */
   value: number;
@@ -29,7 +29,7 @@ const NO_VALUE_FLAG = 1;
 
 type ReadField = (field: number, wireType: WireType, reader: BinaryReader) => boolean;
 
-/** Throws whatever the library does when the bytes are no such message. */
+/** Decodes the gauges and sums of one push. If the bytes are not a valid `MetricsData` message, it throws the protobuf library's error. */
 export function readOtlpMetrics(bytes: Uint8Array): readonly ClientMetric[] {
   const metrics = new Map<string, ClientMetric>();
   readMessages(bytes, 1, (resource) =>
@@ -89,7 +89,10 @@ function readPoint(bytes: Uint8Array): number | undefined {
   return (flags & NO_VALUE_FLAG) === 0 ? value : undefined;
 }
 
-/** Java clients push gauges that they do not know yet as NaN. */
+/**
+ * Combines two data points of a metric into the sum for a counter, or the maximum for a gauge. A number wins over NaN, which Java clients
+ * push for a gauge that has no value yet.
+ */
 function combine(type: ClientMetric["type"], left: number, right: number): number {
   if (type === "counter") return left + right;
   return Number.isNaN(left) || right > left ? right : left;
@@ -104,7 +107,7 @@ function readFields(bytes: Uint8Array, read: ReadField): void {
   }
 }
 
-/** Every message in the field `wanted`. */
+/** Calls `read` with each embedded message that has the protobuf field number `wanted`. */
 function readMessages(bytes: Uint8Array, wanted: number, read: (message: Uint8Array) => void): void {
   readFields(bytes, (field, wireType, reader) => {
     if (field !== wanted || wireType !== WireType.LengthDelimited) return false;

@@ -1,4 +1,7 @@
-/** A subscription to metrics of clients. `config/client-metrics-settings.ts` reads it from its settings. */
+/**
+ * A client metrics subscription (KIP-714), which says which clients push which metrics. `config/client-metrics-settings.ts` builds it from
+ * the subscription's settings.
+ */
 import type { LinearPattern } from "../../base/linear-pattern.ts";
 
 /** The attributes by which a subscription can select clients. */
@@ -16,6 +19,6 @@ export interface ClientMetricsSubscription {
   /** The prefixes of the metric names. "*" means all metrics. */
   readonly metrics: readonly string[];
   readonly intervalMs: number;
-  /** Each must match its whole attribute. */
+  /** The patterns that select clients. Each pattern must match the whole value of its client attribute. */
   readonly match: readonly (readonly [ClientAttribute, LinearPattern])[];
 }
