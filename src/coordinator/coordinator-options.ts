@@ -23,7 +23,10 @@ export interface CoordinatorOptions {
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** A log above this size is rewritten if its state is much smaller. The default is REWRITE_ABOVE_BYTES. */
+  /**
+   * The size above which a coordinator compacts a partition of its internal topic, provided that the partition's current state is much
+   * smaller (`log-rewrite.ts`). The default is REWRITE_ABOVE_BYTES.
+   */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
 }

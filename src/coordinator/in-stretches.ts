@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../base/clock.ts";
 
-/** How long a loop over the state, or a load, runs before it yields to the event loop. */
+/** How long `inStretches` runs a loop before it yields to the event loop. */
 export const STRETCH_MS = 5;
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Reads a coordinator's log once, from its start to the end that it had when it was opened. A short read is retried, and never mistaken for
- * the end (case M18). Records that cannot be read are not treated as absent. The load reports the problem, and waits until they can be
- * read.
+ * Loads a partition of a coordinator's internal topic. It reads the log once, from its start to the end offset that it had when the load
+ * began. A read that ends early is retried, and never mistaken for the end of the log (case M18). Records that cannot be read are not
+ * treated as absent. The load reports the problem, and waits until they can be read.
  */
 import { longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -12,11 +12,14 @@ import { DecodeError } from "../protocol/codec-error.ts";
 import { inStretches } from "./in-stretches.ts";
 import type { ShardLog } from "./shard-log.ts";
 
-/** Small batches are replayed together in pieces of about this size. Each replay has a fixed cost, as high as that of a small batch. */
+/**
+ * Small batches are replayed together in pieces of about this size, because each call of `replay` has a fixed cost. That cost is as high as
+ * the cost of replaying a small batch.
+ */
 const PIECE_BYTES = 16 * 1024;
 /**
- * The backoff of a load. A log whose end is not readable yet is polled at the first interval. After errors the interval grows, because
- * damage does not go away.
+ * The backoff for repeating a read of the log. A read that returned nothing is repeated after `firstPauseMs`. After errors the pause grows,
+ * because damaged records stay damaged.
  */
 const RETRIES = { firstPauseMs: 100, maxPauseMs: 5000 } as const;
 
@@ -41,11 +44,11 @@ export interface LoadOptions {
 export interface RangeOptions extends Omit<LoadOptions, "replay"> {
   readonly fromOffset: number;
   readonly endOffset: number;
-  /** Works like `replay`, but receives all batches of one read. */
+  /** Receives all batches of one read. The records below `fromOffset` have already been processed. It may throw a DecodeError. */
   take(bytes: Uint8Array, fromOffset: number): Promise<void>;
 }
 
-/** Returns the end offset. It returns early if the shard is closed. */
+/** Replays the whole log, and returns its end offset. It returns early if `isClosed` returns true. */
 export function loadToEnd(options: LoadOptions): Promise<number> {
   const { log, clock, replay, isClosed } = options;
   const take = (bytes: Uint8Array, fromOffset: number): Promise<void> => {
@@ -58,7 +61,10 @@ export function loadToEnd(options: LoadOptions): Promise<number> {
   return readRange({ ...options, fromOffset: log.log.logStartOffset, endOffset: log.log.logEndOffset, take });
 }
 
-/** Returns the offset after the last record that was read. It returns early if the shard is closed. */
+/**
+ * Passes the batches from `fromOffset` to `endOffset` to `take`, and retries failed reads. Returns the offset after the last record that
+ * was read. It returns early if `isClosed` returns true.
+ */
 export async function readRange({
   log,
   clock,

@@ -27,7 +27,7 @@ export interface StateRecord {
   readonly value: Uint8Array | null;
 }
 
-/** A shard's state as the records that a replay of its log would need. */
+/** The in-memory state of one partition of an internal topic, expressed as the records from which a load would rebuild that state. */
 export interface StateRecords<Item extends StateRecord> {
   /** Estimates the total size of the records. It must be cheap. */
   estimateBytes(): number;
@@ -36,7 +36,7 @@ export interface StateRecords<Item extends StateRecord> {
    * the log.
    */
   records(): Iterator<Item, void>;
-  /** Returns undefined if a record is larger than the topic allows. */
+  /** Packs the records into batches. Returns undefined if a record is larger than the topic's `max.message.bytes`. */
   build(records: readonly Item[]): readonly CheckedBatch[] | undefined;
 }
 
@@ -46,11 +46,11 @@ export interface LogRewritesOptions {
   readonly metadata: Pick<ClusterMetadata, "advanceLogStarts">;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** The default is REWRITE_ABOVE_BYTES. */
+  /** The log size from which a log may be rewritten. The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   /**
-   * Finds the objects of a log. It is set if other brokers may have to load the logs. A short log is then rewritten too if it is spread
-   * over many objects.
+   * Lists the ranges of segment objects that hold a log. It is set if other brokers may have to load the logs. A short log is then
+   * rewritten too if it is spread over many objects, because that makes a load slow.
    */
   readonly movingRanges?: Pick<CommittedRangesPort, "getRanges"> | undefined;
   /** While this returns true, a log is rewritten only because of its size, and not because of its number of objects. */
@@ -60,17 +60,18 @@ export interface LogRewritesOptions {
 /** The default size from which a log is rewritten. A smaller log loads in a fraction of a second. */
 export const REWRITE_ABOVE_BYTES = 16 * 1024 * 1024;
 /**
- * The number of objects from which a short log is rewritten. A load needs two requests for each object, however little of the log it holds.
+ * A log below the size threshold is still rewritten if it is spread over at least this many segment objects. A load needs two object store
+ * requests for each object, however little of the log the object holds.
  */
 const REWRITE_FROM_OBJECTS = 12;
 /**
- * A log is rewritten when it reaches this multiple of the size of its state. So a rewrite adds one byte for every two that were appended,
- * and a load reads at most three times the state.
+ * A log is rewritten when it reaches this multiple of the size of its state. For example, with 10 MB of state the log is rewritten at 30
+ * MB. So a rewrite adds one byte for every two that were appended, and a load reads at most three times the state.
  */
 const MOST_TIMES_STATE = 3;
 /**
- * The most bytes that a rewrite appends in one step, which takes about a millisecond. A slice is also at most 1 / SLICES_PER_LOG of the
- * size threshold.
+ * The size of a slice, the records that a rewrite appends in one synchronous step. Such a step takes about a millisecond. A slice is also
+ * at most 1 / SLICES_PER_LOG of the log size from which logs are rewritten.
  */
 const SLICE_BYTES = 64 * 1024;
 const SLICES_PER_LOG = 8;
@@ -82,7 +83,7 @@ const MIN_PAUSE_MS = 1;
 const CHECK_INTERVAL_MS = 1_000;
 /** The deadline of one request to the controller to advance the log start. */
 const ADVANCE_DEADLINE_MS = 60_000;
-/** The size is checked again after the log has grown by an eighth of the threshold. */
+/** How often the need for a rewrite is checked while a log grows by the size threshold. With a threshold of 16 MiB, that is every 2 MiB. */
 const CHECKS_PER_GROWTH = 8;
 
 /** The settings, metrics and lock that all rewrites of one coordinator share. */
@@ -128,7 +129,7 @@ interface Progress {
   bytes: number;
 }
 
-/** Rewrites the log of one shard. */
+/** Compacts one partition of an internal topic, by appending its whole state again and then advancing the log start offset. */
 export class LogRewrite<Item extends StateRecord> {
   readonly #shared: LogRewrites;
   readonly #log: ShardLog;
@@ -137,9 +138,9 @@ export class LogRewrite<Item extends StateRecord> {
   #isLoaded = false;
   /** The log size at which the need for a rewrite is checked again. */
   #nextCheckBytes: number;
-  /** The committed end when the log's objects were last counted. */
+  /** The offset up to which the log was in segment objects when `#findScatteredBytes` last counted those objects. */
   #countedEnd = 0;
-  /** The bytes that the last rewrite wrote, divided by their estimate. */
+  /** The factor that corrects `estimateBytes`. It is the bytes that the last rewrite wrote, divided by the estimate for that rewrite. */
   #correction = 1;
 
   constructor(shared: LogRewrites, log: ShardLog, state: StateRecords<Item>) {
@@ -150,7 +151,7 @@ export class LogRewrite<Item extends StateRecord> {
     log.watchGrowth(() => this.#startIfDue());
   }
 
-  /** Call it when the whole state is in memory. */
+  /** Allows rewrites to start. Call it when the coordinator has loaded the partition's whole state into memory. */
   onLoaded(): void {
     this.#isLoaded = true;
     this.#startIfDue();
@@ -266,7 +267,10 @@ export class LogRewrite<Item extends StateRecord> {
     }
   }
 
-  /** Advances the log start to `offset`. Returns false if that was rejected, or if the shard was closed first. */
+  /**
+   * Waits until the log is in segment objects up to `writtenEnd`, and then advances the log start to `offset`. Returns false if the
+   * controller rejected that, or if the log was closed first.
+   */
   async #moveStart(offset: number, writtenEnd: number): Promise<boolean> {
     const { clock, metadata } = this.#shared.options;
     const { log } = this.#log;

@@ -12,7 +12,7 @@ export type MarkerResult =
   | "gone"
   /** The broker is not the partition's leader, or the partition is being opened or loaded. */
   | "not-owner"
-  /** The producer id has a newer epoch, so somebody else has already ended this transaction. */
+  /** The producer id has a newer epoch in the partition, so this transaction has already been ended. */
   | "stale-epoch"
   /** A coordinator with a newer epoch has written to the partition. */
   | "coordinator-fenced"

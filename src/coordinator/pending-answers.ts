@@ -1,6 +1,7 @@
 /**
- * A coordinator's responses that wait until a write is durable. Each ends with its value, with "not-coordinator" when the partition is
- * unloaded, or with "not-available" when the log is full for too long. The client then retries, and finds what became durable.
+ * Tracks a coordinator's responses that wait until a write is durable. Each response resolves with its value, with "not-coordinator" when
+ * the partition is unloaded, or with "not-available" after a timeout, for example because the WAL is full. After an error the client
+ * retries, and sees whatever has become durable.
  */
 import type { Timer, TimerQueue } from "./timer-queue.ts";
 
@@ -8,9 +9,9 @@ export type WaitFailure = "not-available" | "not-coordinator";
 
 export interface PendingAnswer<T> {
   readonly promise: Promise<T | WaitFailure>;
-  /** Only the first call has an effect. */
+  /** Completes the response. Only the first call has an effect. */
   readonly resolve: (value: T | WaitFailure) => void;
-  /** It is false once the response is settled, for example by its timeout. */
+  /** False once the response has been resolved, for example by its timeout. */
   readonly isOpen: boolean;
 }
 
@@ -22,7 +23,7 @@ interface QueuedAnswer extends Pick<PendingAnswer<never>, "resolve" | "isOpen"> 
 export class PendingAnswers {
   readonly #timers: TimerQueue;
   readonly #timeoutMs: number;
-  /** It is started while `#queue` is not empty, and is never due later than the first response. */
+  /** The timer that expires responses. It runs while `#queue` is not empty, and is never due later than the first response in the queue. */
   readonly #timer: Timer;
   /** The oldest open response, and all that were created after it. */
   readonly #queue: QueuedAnswer[] = [];

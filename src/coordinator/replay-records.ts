@@ -18,12 +18,12 @@ export interface ReplayOptions {
   /** Records below this offset are skipped. */
   readonly fromOffset: number;
   readonly decompress: Decompress;
-  /** It must leave the state unchanged if it throws a DecodeError. */
+  /** Applies one record to the coordinator's state. It must leave the state unchanged if it throws a DecodeError. */
   replay(record: DecodedRecord): void;
   readonly setAside: SetAside;
 }
 
-/** `bytes` holds the batch. */
+/** Calls `replay` for each record of `batch`, which lies in `bytes`. Unreadable records are reported to `setAside`. */
 export function replayRecords(bytes: Uint8Array, batch: StoredBatch, { fromOffset, decompress, replay, setAside }: ReplayOptions): void {
   const codec = batch.attributes & COMPRESSION_MASK;
   const expand =

@@ -20,7 +20,7 @@ import { LogSizes } from "./log-sizes.ts";
 interface WaitingBatch {
   readonly batch: CheckedBatch;
   readonly done: (() => void) | undefined;
-  /** Wall time. */
+  /** The wall-clock time at which the batch was passed to `append`. */
   readonly givenMs: number;
 }
 
@@ -36,22 +36,22 @@ export interface ShardLogOptions {
 
 /** The default number of appended bytes between two samples of the log's size. */
 const SIZE_STEP_BYTES = 64 * 1024;
-/** The number of batches that must have waited too long for room before the log counts as overdue. */
+/** The log counts as overdue once this many batches have waited too long for room in the WAL. See `isOverdue`. */
 export const MAX_OVERDUE_BATCHES = 100;
 
 export class ShardLog {
   readonly log: PartitionLog;
-  /** The sizes of what was read at the load and appended since. */
+  /** Tracks the log's size in bytes. It counts the batches that were read during the load, and those appended since. */
   readonly sizes: LogSizes;
   readonly #options: ShardLogOptions;
   readonly #waiting: WaitingBatch[] = [];
   readonly #closing = new AbortController();
   /** Each callback waits until `count` batches are durable. The lowest count comes first. */
   readonly #durableWaiters: { readonly count: number; readonly callback: () => void }[] = [];
-  /** It repeats `#closing.signal.aborted`, which takes two calls into the runtime. */
+  /** A copy of `#closing.signal.aborted`. Reading that property takes two calls into the runtime, so this field is cheaper. */
   #isClosed = false;
   #isReserving = false;
-  /** Resolves when the newest wait for room has ended. */
+  /** Resolves when the latest wait for room in the WAL has ended. */
   #reserved: Promise<void> = Promise.resolve();
   #onGrown: () => void = () => {};
   #givenCount = 0;
@@ -72,7 +72,7 @@ export class ShardLog {
     return this.#givenCount - this.#durableCount;
   }
 
-  /** True if MAX_OVERDUE_BATCHES have waited for room for `timeoutMs` or longer. */
+  /** Returns whether at least MAX_OVERDUE_BATCHES batches have waited for room in the WAL for `timeoutMs` or longer. */
   isOverdue(timeoutMs: number): boolean {
     const last = this.#waiting[MAX_OVERDUE_BATCHES - 1];
     return last !== undefined && this.#options.wallMs() - last.givenMs >= timeoutMs;
@@ -89,9 +89,9 @@ export class ShardLog {
   }
 
   /**
-   * Makes an append that may be rejected, and whose outcome the caller needs synchronously. `write` runs when no earlier batch waits for
-   * room, and there is room for this one. Returns undefined if the log is closed first. Rejects with a Trouble if there will never be room,
-   * or if storage has failed.
+   * Makes an append that the partition log may reject, and whose outcome the caller needs synchronously. `write` performs the append. It
+   * runs when no earlier batch waits for room in the WAL, and there is room for this one.
+   * Returns undefined if the log is closed first. Rejects with a Trouble if there will never be room, or if storage has failed.
    */
   async appendInTurn<Outcome>(sizeBytes: number, write: (reservation: Reservation) => Outcome): Promise<Outcome | undefined> {
     const { storage } = this.#options;
@@ -108,7 +108,8 @@ export class ShardLog {
           reservation.release();
         }
       }
-      // A small reservation may be granted at once while a large one waits. Asking for it again and again would block the event loop.
+      // If an earlier batch waits for room, wait for that batch. Storage may grant this small reservation at once while the larger one
+      // still waits, so asking for it in a loop would block the event loop.
       if (this.#isReserving) await this.#reserved;
       else (await storage.reserve(sizeBytes, 1, this.#closing.signal)).release();
     }

@@ -27,7 +27,7 @@ export type ShardError =
   | "not-coordinator"
   /** The partition is being loaded. */
   | "loading"
-  /** The broker is stopping, or the topic cannot be created now. */
+  /** The broker is stopping, or the internal topic cannot be created now. */
   | "not-available";
 
 export interface LogShard {
@@ -35,9 +35,9 @@ export interface LogShard {
   readonly state: ShardState;
   /** False if the shard's partition log has been closed. */
   readonly isServing: boolean;
-  /** Resolves when the shard is active or closed. It never rejects. */
+  /** Rebuilds the shard's state from its log. Resolves when the shard is active or closed. It never rejects. */
   load(): Promise<void>;
-  /** Waiting requests receive "not-coordinator". */
+  /** Stops serving the partition. Requests that still wait receive "not-coordinator". */
   close(): void;
 }
 
@@ -57,13 +57,13 @@ export interface ShardSetOptions<Shard extends LogShard> {
   onUnloaded(shard: Shard, reason: string, level: "info" | "warn"): void;
   onOpenFailed(partition: number, message: string): void;
   onTopicNotCreated(message: string): void;
-  /** A log above this size may be rewritten. The default is REWRITE_ABOVE_BYTES. */
+  /** The size above which a shard's log may be compacted (`log-rewrite.ts`). The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
 }
 
 /** The most partitions that are loaded at the same time. Each of them holds a load buffer. */
 const MAX_PARALLEL_LOADS = 4;
-/** The number of size samples in a log that is just long enough to be rewritten. */
+/** The number of samples that `LogSizes` keeps for a log of `rewriteAboveBytes`. It sets the precision of the size estimates. */
 const SIZE_STEPS = 16;
 
 export class ShardSet<Shard extends LogShard> {
@@ -127,14 +127,17 @@ export class ShardSet<Shard extends LogShard> {
     return metadata.image.getTopic(topicName);
   }
 
-  /** The active shard of a key, or why there is none. */
+  /** Returns the active shard for a group id, transactional id or other key, or the reason why there is none. */
   shardOf(key: string): Promise<Shard | ShardError> {
     const partition = this.partitionOf(key);
     if (partition === undefined) return Promise.resolve(this.#isClosed ? "not-available" : "not-coordinator");
     return this.shardAt(partition);
   }
 
-  /** Returns what `shardOf` would resolve with, if that is an open and active shard. It saves a frequent request the promises. */
+  /**
+   * The synchronous form of `shardOf`, which saves frequent requests the cost of promises. Returns undefined unless the key's shard is
+   * already open and active.
+   */
   tryShardOf(key: string): Shard | undefined {
     const { metadata, ownership, topicName } = this.#options;
     const topic = metadata.image.getTopic(topicName);
@@ -160,7 +163,10 @@ export class ShardSet<Shard extends LogShard> {
     return shard.state === "loading" ? "loading" : "not-coordinator";
   }
 
-  /** It takes only the topic id. A shard that kept the current view of the topic would keep all its object ranges in memory. */
+  /**
+   * Opens a partition's shard, or joins the attempt that is under way. It takes a topic id and not a `TopicView`, because a shard that held
+   * on to the view would keep the metadata of all the topic's segment objects in memory.
+   */
   #open(topicId: string, partition: number): Promise<Shard | ShardError> {
     return this.#opening.getOrInsertComputed(partition, () =>
       this.#openLog(topicId, partition).finally(() => this.#opening.delete(partition)),
@@ -233,7 +239,10 @@ export class ShardSet<Shard extends LogShard> {
     shard.close();
   }
 
-  /** The partition registry is notified first, so the logs of lost partitions are already closed. */
+  /**
+   * Unloads the shards of partitions that this broker no longer leads, and loads those that it has gained. The partition registry receives
+   * the change before this listener, so the logs of lost partitions are already closed.
+   */
   #onOwnershipChange({ gained, newLeaderEpoch }: OwnershipChange): void {
     if (this.#isClosed) return;
     for (const shard of [...this.#shards.values()]) if (!shard.isServing) this.#unload(shard, "its partition is no longer on this broker");

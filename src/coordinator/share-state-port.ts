@@ -23,16 +23,22 @@ export interface StateRange {
   readonly deliveryCount: number;
 }
 
-/** The start offset of a state whose owner has yet to apply `share.auto.offset.reset`. */
+/** The start offset of a share-partition whose leader has not yet chosen a start by `share.auto.offset.reset`. */
 export const NO_START = -1;
 
-/** The version changes when the group's offsets are altered, and when the group is created again. */
+/**
+ * The version of a share-partition's state. It changes when the group's offsets are altered, and when the group is deleted and created
+ * again.
+ */
 export interface StateVersion {
   readonly stateEpoch: number;
   readonly createdMs: number;
 }
 
-/** Identifies the partition leader that holds the in-flight records. A restart keeps the leader epoch, so the broker epoch counts too. */
+/**
+ * Identifies the partition leader that holds a share-partition's in-flight records. A restart of the broker does not change the leader
+ * epoch, so the broker epoch is needed too.
+ */
 export interface WindowHolder {
   readonly leaderEpoch: number;
   readonly brokerEpoch: number;
@@ -45,7 +51,7 @@ export interface StateChange {
   readonly ranges: readonly StateRange[];
 }
 
-/** An offset at or above the start offset that is in no range was never delivered. */
+/** The stored state of a share-partition. An offset at or above the start offset that is in none of the ranges was never delivered. */
 export interface ShareState extends StateChange, StateVersion {}
 
 export interface ShareSummary extends StateVersion {
@@ -56,7 +62,10 @@ export interface ShareSummary extends StateVersion {
 }
 
 export type ShareStateRefusal =
-  /** The shard is loading, moving or unreachable. The change may have been applied anyway, and is safe to retry. */
+  /**
+   * The partition of `__share_group_state` is loading, moving or unreachable. The change may have been applied anyway, and is safe to
+   * retry.
+   */
   | "not-now"
   /** The topic or the partition does not exist. */
   | "gone"
@@ -64,18 +73,21 @@ export type ShareStateRefusal =
   | "not-initialized"
   /** A newer leader of the partition has read the state. */
   | "holder-fenced"
-  /** The state has another version. */
+  /** The stored state has a different `StateVersion` than the request expects. */
   | "version-fenced";
 
 export interface ShareStatePort {
-  /** Replaces a state that has a lower state epoch. It changes nothing if the epoch is equal. */
+  /**
+   * Initializes a share-partition's state at `startOffset`. It replaces a stored state with a lower state epoch, and changes nothing if the
+   * epochs are equal.
+   */
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<"done" | ShareStateRefusal>;
-  /** Reads the state, and fences all earlier holders. */
+  /** Reads the state for the partition leader `holder`. It fences all earlier leaders, so that their writes are rejected. */
   read(key: SharePartitionKey, holder: WindowHolder): Promise<ShareState | ShareStateRefusal>;
   write(key: SharePartitionKey, holder: WindowHolder, version: StateVersion, change: StateChange): Promise<"done" | ShareStateRefusal>;
   /**
-   * The result is "done" even if there is no state. With `createdMs`, state that was created at another time stays, so a late call does no
-   * harm.
+   * Deletes a share-partition's state. The result is "done" even if there is no state. If `createdMs` is given, state that was created at
+   * another time is kept, so a delayed call cannot delete newer state.
    */
   delete(key: SharePartitionKey, createdMs?: number): Promise<"done" | ShareStateRefusal>;
   summarize(key: SharePartitionKey): Promise<ShareSummary | ShareStateRefusal>;
@@ -84,8 +96,8 @@ export interface ShareStatePort {
 /** The group coordinator's calls to the leaders of partitions, which may be on any broker. No call rejects. */
 export interface ShareOwnersPort {
   /**
-   * Makes the leader drop its in-flight records, after the state was replaced or deleted. Returns false if the leader was not reached. Its
-   * next write is then rejected.
+   * Makes the partition leader drop its in-flight records, after the share-partition's state was replaced or deleted. Returns false if the
+   * leader was not reached. That leader's next write of the state is then rejected.
    */
   dropWindow(key: SharePartitionKey): Promise<boolean>;
   /** Returns the high watermark, from which the lag is computed. It is undefined if the leader was not reached. */

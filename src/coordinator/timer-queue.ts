@@ -9,12 +9,12 @@ import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
 /**
- * Where a timer's due time comes from.
+ * Says how a coordinator has learned a timer's due time.
  *
- * - "own": an event at this coordinator.
- * - "load": a new timeout after a load, because the log does not say how much time was left.
- * - "move": the time that was left at the previous coordinator.
- * - "hearsay": a request that no coordinator has answered.
+ * - "own": from an event at this coordinator.
+ * - "load": the timer restarted with its full timeout after a load, because the log does not say how much time was left.
+ * - "move": the previous coordinator reported the time that was left.
+ * - "hearsay": from a request that no coordinator has answered.
  */
 export type TimerOrigin = "own" | "load" | "move" | "hearsay";
 
@@ -23,7 +23,7 @@ export class Timer {
   readonly #queue: TimerQueue;
   /** When the timer fires. The value is meaningless unless the timer is started. */
   dueMs = 0;
-  /** Each start sets it to "own". */
+  /** Where the due time comes from. Each call of `start` resets it to "own". */
   origin: TimerOrigin = "own";
   /** The time by which the heap orders this timer. It is never later than `dueMs`. */
   heapDueMs = 0;
@@ -114,7 +114,8 @@ export class TimerQueue {
     if (this.#isRunning) return;
     const first = this.#heap[0];
     const dueMs = first === undefined ? Number.POSITIVE_INFINITY : first.heapDueMs;
-    // The clock's timer may fire too early, and then finds nothing due. That is cheaper than setting a new one for each offset commit.
+    // Keep the clock's timer if it fires no later than needed. If it fires too early, it finds nothing due. That is cheaper than setting a
+    // new timer for each offset commit.
     if (dueMs >= this.#wakeMs) return;
     this.#wake?.cancel();
     this.#wakeMs = dueMs;
