@@ -90,7 +90,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
   readonly pending = new PendingOffsets();
   readonly kinds: GroupKinds;
   readonly memory: GroupMemory;
-  /** The offset at which the load ended, and its monotonic time. */
+  /** The offset up to which the partition was loaded, and the monotonic time at which the load ended. */
   loaded: { readonly endOffset: number; readonly atMs: number } | undefined;
   readonly #transactional: TransactionalCommits;
   readonly #groups = new Map<string, AnyGroup>();
@@ -102,7 +102,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
   readonly #rewrite: LogRewrite<GroupRecord>;
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
-  /** The deadlines of group states that are being written. */
+  /** The timers that limit how long a write of a classic group's record may take. */
   readonly #storeDeadlines = new Set<Timer>();
 
   constructor(options: ShardOptions, log: ShardLog) {
@@ -198,13 +198,14 @@ export class CoordinatorShard implements GroupHost, LogShard {
     });
     if (this.#isClosed()) return;
     this.#state = "active";
-    // The commits that were replayed from the log are not news.
+    // The replay has collected offset commits that moved an offset backwards. They are old, so the group's history must not report them.
     this.offsets.rewinds = [];
     for (const group of this.#groups.values()) {
       this.memory.update(group.groupId);
       if (group.kind !== "classic") continue;
       group.startSessions();
-      // In a rebalance all members can still commit their offsets. The last ones to rejoin are then rejected.
+      // An oversized group rebalances, so that all its members can still commit their offsets. The last members to rejoin are then
+      // rejected.
       if (group.roster.size > this.maxSize) group.rebalance("the group has more members than group.max.size");
       else if (this.#leaderless.has(group.groupId))
         group.rebalance("its partitions have not been assigned since it became a classic group");
@@ -293,7 +294,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return promise;
   }
 
-  /** `former` is an empty group of another type, which the new group replaces. */
+  /**
+   * Creates a classic group and writes its first record. `former` is an empty group of another type with the same id, which is replaced.
+   */
   #createClassic(groupId: string, former: AnyMemberGroup | undefined): ClassicGroup {
     const group = new ClassicGroup(groupId, this);
     const tombstones = former?.tombstones() ?? [];
@@ -319,8 +322,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   }
 
   /**
-   * The last member gets its response only when the empty group is durable. Otherwise a load could bring that member back. Any other leave
-   * starts a rebalance, which writes nothing.
+   * Handles LeaveGroup. The last member of a classic group gets its response only when the record of the empty group is durable. Otherwise
+   * the next coordinator could load that member again. Any other leave starts a rebalance, which writes nothing.
    */
   leave(groupId: string, identities: readonly LeavingMember[]): readonly LeaveResult[] | Promise<readonly LeaveResult[] | GroupError> {
     const group = this.#groups.get(groupId);
@@ -334,8 +337,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- offsets ---
 
   /**
-   * The result for an offset is undefined once it is durable. `isNewClient` says that the client understands "group-not-found"
-   * (OffsetCommit v9).
+   * Handles OffsetCommit. Resolves with one error for the whole request, or with a result for each offset, which is undefined if the offset
+   * is durable. `isNewClient` says that the client understands "group-not-found" (OffsetCommit v9).
    */
   commit(request: CommitRequest, isNewClient: boolean): Promise<GroupError | readonly (GroupError | undefined)[]> {
     const { groupId, generation } = request;
@@ -344,7 +347,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const error = known === undefined ? undefined : this.#findCommitError(known, request, { isTransactional: false, isNewClient });
     if (error !== undefined) return Promise.resolve(error);
     if (known?.kind === "classic" && (known.state === "Stable" || known.state === "PreparingRebalance")) known.keepAlive(request.memberId);
-    // The WAL stays full. This commit times out like those before it, but leaves no batch in memory.
+    // An earlier append has waited longer than the commit timeout, as when the WAL stays full. This offset commit is left to time out too.
+    // It is not appended, so that batches do not pile up in memory.
     if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
     const full = this.memory.admitOffsets(request);
     if (full !== undefined) return Promise.resolve(full);
@@ -384,7 +388,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
           maxBatchBytes(),
         );
     if (batches === undefined) return Promise.resolve("record-too-large");
-    // The group's own string is the key of its offsets, so their map compares no characters.
+    // The offsets are looked up by `group.groupId`, and not by the request's copy of the id. The map's key is that very string, so the
+    // lookup need not compare characters.
     const group = this.#getOrCreate(groupId);
     for (const at of accepted) applyOffset(this, group.groupId, at, toCommitted(at, nowMs, expireTimestampMs), undefined, false);
     if (this.offsets.rewinds?.length) this.history.noteRewinds(this.offsets.rewinds.splice(0), findMember(group, memberId) ?? "other");
@@ -407,7 +412,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   /** Stores offsets that take effect when the producer's transaction commits. The result for an offset is undefined once it is durable. */
   commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const answer = this.#answers.create<TransactionalCommitResult>();
-    // The commit rejects if the log is closed or storage has failed. The shard closes in both cases.
+    // The promise of `commit` rejects if the log is closed or storage has failed. The shard closes in both cases, so the client must find
+    // the new coordinator.
     this.#transactional
       .commit(request, answer, onApplied)
       .catch(() => answer.resolve("not-coordinator"))
@@ -415,7 +421,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return answer.promise;
   }
 
-  /** Rejects with a Trouble. */
+  /** Writes the marker that commits or aborts a transaction in this partition. Rejects with a Trouble if the write fails. */
   writeMarker(marker: TransactionMarker): Promise<MarkerResult> {
     return this.#transactional.writeMarker(marker);
   }
@@ -515,8 +521,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const isPending = (at: TopicPartition): boolean => {
       if (this.pending.has(groupId, at)) return true;
       if (linked === undefined) return false;
-      // A link writes only the offsets that change, and all offsets of a topic when the group switches over for that topic. The group may
-      // have been empty for longer than that, so the retention counts from the commit.
+      // The group is mirrored by a cluster link, which does not commit an offset again while it is unchanged. So an offset does not expire
+      // while the link copies the group's offsets for its topic. The link commits all offsets of a topic when the group switches over for
+      // that topic. The retention counts from that commit, because the group may have been empty here for much longer.
       const { topicId, commitTimestampMs } = this.offsets.get(groupId, at)!;
       return isFollowed(getGroupState(image(), linked, topicId)) || nowMs - commitTimestampMs < retentionMs;
     };
@@ -603,7 +610,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- what groups ask of their host ---
 
-  /** The delay is shorter for a group that a link has just moved here. Its members were held back, and all retry within HELD_JOIN_MS. */
+  /**
+   * Returns how long an empty group waits for more members before its first rebalance. The delay is shorter for a group that a cluster link
+   * has just moved to this cluster. Its members' joins were held back until now, and all retry within HELD_JOIN_MS.
+   */
   getInitialDelayMs({ groupId, generation }: GroupView): number {
     const { settings, image } = this.#options;
     const hasJustMoved = generation === 0 && LINKED_GROUPS.get(image(), groupId)?.state === "moved";
@@ -614,7 +624,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.#options.settings.maxSize;
   }
 
-  /** Returns the time for timestamps. */
+  /** Returns the wall-clock time for the timestamps of records and offset commits. */
   wallMs(): number {
     return this.#options.clock.latestWallMs();
   }

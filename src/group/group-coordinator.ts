@@ -69,7 +69,7 @@ import { type ShareOffset, StateCalls } from "./share/state-calls.ts";
 export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
   readonly random: Random;
   readonly clientState: Pick<ClientState, "budgets">;
-  /** Verifies a transaction before its offsets are accepted. */
+  /** Checks with the transaction coordinator that a transaction is open, before its offsets are accepted. */
   readonly gate: TransactionGate;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
@@ -102,19 +102,28 @@ export interface FetchedOffset {
 interface Entry {
   readonly use: GroupUse;
   readonly topics: UsedTopics;
-  /** What the request may add to the broker's memory. `isShared` says that the topics get share state. */
+  /**
+   * The member that the request may add, and the application that is charged for its memory. `isShared` is true for a share group, which
+   * also needs state for each partition of `topics`.
+   */
   readonly adds?: Pick<Joiner, "memberId" | "instanceId"> & { readonly owner: StateOwner | undefined; readonly isShared: boolean };
 }
 
-/** The shard of a request. It is a promise if the request must wait, or may be rejected. */
+/** The shard that serves a request. It is a promise if the request must wait, or may be rejected. */
 type Admission = CoordinatorShard | Promise<CoordinatorShard | GroupError>;
 
 export class GroupCoordinator {
-  /** Set once, when the broker is constructed. */
+  /**
+   * Holds back requests for groups that may still be active on the source of a cluster link. It is set once, when the broker is
+   * constructed.
+   */
   gate: GroupGate | undefined;
-  /** Returns what `lag/lag-sampler.ts` last saw of another broker's partition. It is set once, like `gate`. */
+  /**
+   * Returns the start and end offsets that the lag sampler last read for a partition on another broker. It is set once, when the broker is
+   * constructed.
+   */
   getSampled: GetSampled | undefined;
-  /** It is set once, like `gate`. */
+  /** Is called after a group was deleted. It is set once, when the broker is constructed. */
   onGroupDeleted: ((groupId: string) => void) | undefined;
   readonly history: GroupHistory;
   readonly #options: GroupCoordinatorOptions;
@@ -192,7 +201,7 @@ export class GroupCoordinator {
     );
   }
 
-  // --- whose group ---
+  // --- finding a group's coordinator ---
 
   /** Returns the node id of the group's coordinator. It creates __consumer_offsets if that does not exist yet. */
   findCoordinator(groupId: string): Promise<number | GroupError> {
@@ -204,7 +213,10 @@ export class GroupCoordinator {
     return this.#shards.partitionOf(groupId);
   }
 
-  /** Returns the shard for a request that changes the group. Such a request must pass the gate first. */
+  /**
+   * Returns the shard for a request that changes the group. If a cluster link mirrors the group, `gate` may first delay or reject the
+   * request.
+   */
   #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Admission {
     const held = this.gate?.tryHold(groupId, use, listTopics);
     return held === undefined
@@ -212,7 +224,10 @@ export class GroupCoordinator {
       : held.then<CoordinatorShard | GroupError>((error) => error ?? this.#shards.shardOf(groupId));
   }
 
-  /** Runs `work` on the group's shard without passing the gate. The gate uses it for its own reads and writes. */
+  /**
+   * Runs `work` on the group's shard, without the check for cluster links (`gate`). That check uses this method for its own reads and
+   * writes.
+   */
   async withShard<Answer>(groupId: string, work: (shard: CoordinatorShard) => Answer | Promise<Answer>): Promise<Answer | GroupError> {
     const shard = await this.#shards.shardOf(groupId);
     return shard instanceof CoordinatorShard ? work(shard) : shard;
@@ -257,8 +272,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * A classic group is one record, with the subscriptions of all its members. The default limit for producers' batches would keep 40 members
-   * with 400 topics from forming a group. So a group may have 4 MiB, unless the topic has a limit of its own.
+   * Returns the size limit of a group's record. A classic group is one record, with the subscriptions of all its members. The default limit
+   * for producers' batches would keep 40 members with 400 topics from forming a group. So the record may have 4 MiB, unless
+   * __consumer_offsets has its own `max.message.bytes`.
    */
   #readMaxGroupBytes(): number {
     const { metadata, config } = this.#options;
@@ -290,7 +306,10 @@ export class GroupCoordinator {
     });
   }
 
-  /** Nothing here waits for a log, so no shard can delay the others or the next check. */
+  /**
+   * Removes the expired offsets of all shards. It does not wait for the tombstones to be durable, so a slow shard delays neither the others
+   * nor the next check.
+   */
   async #expireOffsets(): Promise<void> {
     const slices = new TimeSlices(this.#options.clock, "the expiry of offsets");
     for (const shard of [...this.#shards.all()]) if (shard.state === "active") await shard.expire(slices);
@@ -301,12 +320,15 @@ export class GroupCoordinator {
     return !this.#moves.staleMembers.isEmpty;
   }
 
-  /** Resolves when the new coordinators know the sessions and leaves that this broker has for them, or after `withinMs`. */
+  /**
+   * Resolves when this broker has sent the members' sessions and leaves to the new coordinators of the groups that have moved away, or
+   * after `withinMs`.
+   */
   whenMovesTold(withinMs: number): Promise<void> {
     return this.#moves.whenDelivered(withinMs);
   }
 
-  /** Waiting requests are told to find another coordinator. Later requests are rejected. */
+  /** Stops the coordinator. Waiting requests are told to find another coordinator. Later requests are rejected. */
   close(): void {
     if (this.#shards.isClosed) return;
     this.#tasks.close();
@@ -315,8 +337,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Runs a request on a group of one of the types in `group-kinds.ts`. A request that joins the group or changes its offsets must pass
-   * `entry`.
+   * Runs a request on a consumer, share or streams group. If the request joins the group or changes its offsets, the caller must provide
+   * `entry`, for the checks of cluster links and of memory limits.
    */
   async ask<Answer>(groupId: string, request: (kinds: GroupKinds) => Answer | Promise<Answer>, entry?: Entry): Promise<Answer | Refusal> {
     const shard = await (entry === undefined ? this.#shards.shardOf(groupId) : this.#admit(groupId, entry.use, () => entry.topics));
@@ -352,7 +374,9 @@ export class GroupCoordinator {
     return randomUuid(this.#options.random);
   }
 
-  /** Handles a heartbeat of the consumer protocol (KIP-848). `onApplied` is as for `commit`. */
+  /**
+   * Handles a heartbeat of the consumer protocol (KIP-848). `onApplied` is called once the group has changed, before the change is durable.
+   */
   heartbeatConsumer(request: ConsumerHeartbeat, onApplied?: () => void, owner?: StateOwner): Promise<HeartbeatAnswer | Refusal> {
     const { memberEpoch, pattern = "", topics = [] } = request;
     const used = pattern === "" ? topics : "any";
@@ -420,11 +444,11 @@ export class GroupCoordinator {
   // --- offsets ---
 
   /**
-   * The result for an offset is undefined once it is durable. `isNewClient` says that the client understands "group-not-found"
-   * (OffsetCommit v9).
+   * Handles OffsetCommit. The result for an offset is undefined if the offset is durable. `isNewClient` says that the client understands
+   * "group-not-found" (OffsetCommit v9).
    *
-   * `onApplied` is called when the commit has its place in the log's order, or is rejected. Before that it may wait for a link or for the
-   * log to open, and a later commit could overtake it.
+   * `onApplied` is called when the offsets have been appended to the log, or rejected. Before that the request may wait for a cluster link
+   * or for the log to open, and a later request could overtake it.
    */
   async commit(
     request: CommitRequest,
@@ -509,7 +533,7 @@ export class GroupCoordinator {
     return group.kind === "classic" ? describeGroup(group) : "other-type";
   }
 
-  /** Works for any share group, wherever its coordinator is. Results are in the order of `partitions`. */
+  /** Reads a share group's start offsets and lags, whichever broker coordinates the group. Results are in the order of `partitions`. */
   async readShareOffsets(groupId: string, partitions: readonly SharePartition[]): Promise<(ShareOffset | "no-start" | "not-now")[]> {
     const calls = new StateCalls({ ...this.#options, patienceMs: this.#settings.commitTimeoutMs, isClosed: () => this.#shards.isClosed });
     return (await calls.readOffsets(groupId, partitions)).map((each, index) => {

@@ -5,8 +5,9 @@ import type { GroupError } from "./group-types.ts";
 export const HELD_JOIN_MS = 1_000;
 
 /**
- * How a request uses a group. "join" is JoinGroup, and "heartbeat" is the first heartbeat of the newer protocols. "member" means that a
- * member fetches or commits offsets, or changes its subscription. It may have got another topic since it joined.
+ * How a request uses a group. "join" is JoinGroup, and "heartbeat" is the first heartbeat in a consumer, share or streams group. "member"
+ * means that an existing member fetches or commits offsets, or changes its subscription. Such a request is checked too, because the member
+ * may have been assigned another topic since it joined.
  */
 export type GroupUse = "join" | "heartbeat" | "member" | "commit" | "administration";
 

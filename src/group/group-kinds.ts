@@ -7,7 +7,9 @@ import type { ShardOptions } from "./shard-options.ts";
 import { ShareGroups } from "./share/shard-share-groups.ts";
 import { StreamsGroups } from "./streams/shard-streams-groups.ts";
 
-/** It is called once for each shard. */
+/**
+ * Creates the handlers of consumer, share and streams groups. It is called once for each partition of __consumer_offsets that is opened.
+ */
 export function serveKinds(options: ShardOptions & ConsumerGroupsOptions) {
   return {
     consumer: new ConsumerGroups(options),

@@ -19,14 +19,14 @@ import type { PendingOffsets } from "./offsets/pending-offsets.ts";
 const KINDS = ["groups", "members", "offsets", "share_state"] as const;
 type Kind = (typeof KINDS)[number];
 
-/** The items and the bytes of each of `KINDS`. */
+/** Two numbers for each entry of `KINDS`, in that order: the count of items, and their bytes. */
 type Size = readonly number[];
 const NOTHING: Size = KINDS.flatMap(() => [0, 0]);
 
 interface Account {
   owner: StateOwner;
   size: Size;
-  /** The size that the group had when it got its owner. */
+  /** The size that the group had before an application became its owner. That application is not charged for this part. */
   unowned: Size;
 }
 
@@ -56,7 +56,10 @@ export class GroupMemory {
     this.#sources = sources;
   }
 
-  /** A member that the group has already is always admitted. Call `update` when the request has ended. */
+  /**
+   * Returns an error if the memory budgets have no room for the joining member, or for its share state. An existing member needs no room
+   * for itself. Call `update` when the request has ended.
+   */
   admitMember({ groupId, memberId, instanceId, shared }: Joiner, owner: StateOwner = UNKNOWN_OWNER): FullError | undefined {
     const group = this.#sources.groups.get(groupId);
     const isNew = memberId !== undefined && (group === undefined || !hasMember(group, memberId, instanceId));
@@ -68,7 +71,10 @@ export class GroupMemory {
     return this.#admit(groupId, owner, { members: isNew ? MEMBER_BYTES : 0, share_state: states * SHARE_STATE_BYTES });
   }
 
-  /** A commit that only replaces offsets is always admitted. Call `update` when the request has ended. */
+  /**
+   * Returns an error if the memory budgets have no room for the new offsets of an OffsetCommit. A request that only replaces offsets is
+   * always admitted. Call `update` when the request has ended.
+   */
   admitOffsets({ groupId, offsets, owner = UNKNOWN_OWNER }: Pick<CommitRequest, "groupId" | "offsets" | "owner">): FullError | undefined {
     let bytes = 0;
     for (const at of offsets) if (this.#sources.offsets.get(groupId, at) === undefined) bytes += OFFSET_BYTES;
@@ -87,7 +93,10 @@ export class GroupMemory {
     return undefined;
   }
 
-  /** Call it after a group has changed, or was deleted. Its cost does not depend on the size of the group. */
+  /**
+   * Charges the group's current size to the memory budgets. Call it after a group has changed, or was deleted. Its CPU time does not depend
+   * on the size of the group.
+   */
   update(groupId: string): void {
     if (this.#isClosed) return;
     const group = this.#sources.groups.get(groupId);
@@ -114,7 +123,7 @@ export class GroupMemory {
     const isClassic = group.kind === "classic";
     const members = group.size + (isClassic ? group.pendingJoinCount : 0);
     const [committed, open] = [offsets.getSummary(groupId), pending.countOf(groupId)];
-    // The sampler has its own limit for groups without members.
+    // The lag sampler's memory is charged only for a group with members. The sampler has its own limit for groups without members.
     const watchedBytes = members > 0 ? estimateWatchedBytes(group, committed) : 0;
     // The stored record of a classic group repeats the subscriptions, and has the assignments.
     const storedBytes = isClassic && members > 0 ? (stored.get(groupId)?.length ?? 0) : 0;
@@ -142,6 +151,6 @@ export class GroupMemory {
 
 function hasMember(group: AnyGroup, memberId: string, instanceId: string | undefined): boolean {
   if (group.kind !== "classic") return (group.getMember(memberId) ?? group.getStaticMember(instanceId)) !== undefined;
-  // The group rejects a member id that it has not given out.
+  // A join with a member id adds no member, because a classic group rejects ids that it has not assigned.
   return memberId !== "" || (instanceId !== undefined && group.roster.staticMemberId(instanceId) !== undefined);
 }

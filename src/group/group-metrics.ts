@@ -41,7 +41,7 @@ const GROUP_GAUGES: readonly (readonly [type: GroupType, name: string, what: str
   ["streams", "weir_streams_groups", "Streams groups", ["Empty", "NotReady", "Assigning", "Reconciling", "Stable"]],
 ];
 
-/** Without `hasLags`, `api/exporter/` exposes the lags of partitions. */
+/** Declares the coordinator's metrics. If `hasLags` is false, the lag of each partition is left out, because `api/exporter/` exposes it. */
 export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts, hasLags = true): GroupMetrics {
   for (const [type, name, what, states] of GROUP_GAUGES) {
     for (const state of states)

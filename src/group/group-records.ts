@@ -109,7 +109,10 @@ function groupKey(group: string): Uint8Array {
 /** An upper bound for the size of a record besides its key and value. */
 export const RECORD_HEADROOM_BYTES = 64;
 
-/** This header marks a restated offset (`group-state-records.ts`), and has no value. Kafka's tools ignore headers. */
+/**
+ * This record header marks a committed offset that a log rewrite has repeated while a transaction had a newer, pending offset for the
+ * partition (`group-state-records.ts`). The header has no value. Kafka's tools ignore headers.
+ */
 const RESTATED_HEADER = "weir.restated";
 const RESTATED: readonly RecordHeader[] = [{ key: RESTATED_HEADER, value: null }];
 const NO_HEADERS: readonly RecordHeader[] = [];

@@ -2,22 +2,28 @@
 import type { GroupType } from "./group-types.ts";
 
 export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 1_200, consumer: 2_400, share: 2_000, streams: 2_400 };
-/** A classic group that has had members keeps this in addition: its stored record, and the emptied tables of its members. */
+/** The additional bytes of a classic group that has had members: its stored record, and the emptied maps of its members. */
 export const JOINED_GROUP_BYTES = 800;
-/** A member without its subscription and its assignment. */
+/** The bytes of one member, without its subscription and its assignment. */
 export const MEMBER_BYTES = 1_200;
 export const OFFSET_BYTES = 140;
-/** Each topic for which a group has offsets. */
+/** The bytes for each topic in which a group has committed offsets. */
 export const OFFSET_TOPIC_BYTES = 500;
 export const PENDING_OFFSET_BYTES = 700;
-/** One partition of a share group. Its state is charged at the group's coordinator, although it is spread over all brokers. */
+/**
+ * The bytes of a share group's state for one partition. They are charged at the group's coordinator, although the state is spread over all
+ * brokers.
+ */
 export const SHARE_STATE_BYTES = 750;
 
 const SLOT_BYTES = 8;
 const OBJECT_BYTES = 32;
 const MAP_BYTES = 256;
 
-/** Estimates plain data, such as a subscription. The value must not change afterwards, because it is measured again when it is removed. */
+/**
+ * Estimates the heap bytes of plain data, such as a subscription. The value must not change afterwards, because it is measured again when
+ * it is removed.
+ */
 export function estimateBytes(value: unknown): number {
   if (typeof value === "string") return OBJECT_BYTES + value.length;
   if (typeof value !== "object" || value === null) return 0;

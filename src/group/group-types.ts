@@ -5,7 +5,10 @@ import type { StateOwner } from "../flow/state/state-owners.ts";
 /** The broker's memory for this kind of state is full, and the group's application may add no more (`group-memory.ts`). */
 export type FullError = `${"groups" | "members" | "offsets" | "share_state"}-full`;
 
-/** The application that sends a request. A request without one is never rejected for memory. */
+/**
+ * A request with the application that sends it, which is charged for the memory that the request adds. A request without an owner is never
+ * rejected for lack of memory.
+ */
 export interface Owned {
   readonly owner?: StateOwner | undefined;
 }
@@ -76,7 +79,7 @@ export interface ClientZone {
 
 /** The details of a join that only the group's history uses. */
 export interface JoinOrigin {
-  /** The connection shows whether a process that has left has come back. */
+  /** Identifies the client's connection. A join on the connection of a member that has left shows that the same process has come back. */
   readonly connectionId?: number | undefined;
   /** The reason that the client has sent (KIP-800). */
   readonly reason?: string | undefined;
@@ -107,7 +110,7 @@ export interface JoinedMember {
 export interface JoinAnswer {
   readonly error?: GroupError;
   readonly memberId: string;
-  /** It is -1 if there is an error. */
+  /** The generation that the member has joined, or -1 if there is an error. */
   readonly generation: number;
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
@@ -201,7 +204,7 @@ export interface CommittedPartition extends TopicPartition {
 /** One offset of a commit. The client may send any int64. */
 export interface OffsetToCommit extends CommittedPartition {
   readonly offset: bigint;
-  /** It is -1 if the client has sent none. */
+  /** The leader epoch of the last consumed record, or -1 if the client has sent none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
@@ -223,9 +226,12 @@ export interface TransactionalCommitRequest extends MemberIdentity, Owned {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** The request itself adds the partition of the offsets to the transaction (TxnOffsetCommit v5, transaction.version 2). */
+  /**
+   * True if the request implicitly adds the group's partition of __consumer_offsets to the transaction (TxnOffsetCommit v5,
+   * transaction.version 2).
+   */
   readonly addsPartition: boolean;
-  /** If this is false, the transaction coordinator is not asked (`transaction.partition.verification.enable`). */
+  /** Whether to ask the transaction coordinator if the transaction is open (`transaction.partition.verification.enable`). */
   readonly isVerified: boolean;
   /** True if the client understands "group-not-found" (TxnOffsetCommit v6). */
   readonly isNewClient: boolean;
@@ -240,7 +246,7 @@ export interface CommittedOffset {
   readonly metadata: string;
   /** A wall-clock time. */
   readonly commitTimestampMs: number;
-  /** It is set only if the client has sent a retention time (OffsetCommit v2-4). */
+  /** The wall-clock time at which the offset expires. It is set only if the client has sent a retention time (OffsetCommit v2-4). */
   readonly expireTimestampMs: bigint | undefined;
 }
 

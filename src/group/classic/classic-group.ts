@@ -64,7 +64,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   readonly #syncTimer: Timer;
   /** True if a member has joined during the current delay of the initial rebalance, which is then extended. */
   #hasNewMember = false;
-  /** What is left of the initial rebalance delay. */
+  /** The time by which the first rebalance of an empty group may still be extended to wait for more members. */
   #remainingDelayMs = 0;
   #lastDelayMs = 0;
 
@@ -132,7 +132,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#subscribedTopics?.has(topic) ?? this.usesConsumerProtocol;
   }
 
-  // --- for its history ---
+  // --- what the rebalance history reads from the group ---
 
   get size(): number {
     return this.roster.size;
@@ -156,7 +156,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
 
   // --- join ---
 
-  /** `answer` is called exactly once, possibly much later. */
+  /** Handles a JoinGroup request. `answer` is called with the response exactly once, possibly much later. */
   join(request: JoinRequest, answer: (answer: JoinAnswer) => void): void {
     assert(this.#state !== "Dead", "a dead group is joined");
     const { memberId } = request;
@@ -238,8 +238,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const isUnchanged = hasSameProtocols(member, request.protocols);
     const keepsGeneration = isUnchanged && (this.#state === "CompletingRebalance" || (this.#state === "Stable" && !isLeader));
     if (keepsGeneration) {
-      // The member has lost its response, or only asks again, so the generation stays. If the leader of a stable group rejoins, it wants a
-      // rebalance instead.
+      // The member has lost its JoinGroup response, or repeats its request unchanged. So it gets the current generation, without a
+      // rebalance. The leader of a stable group is the exception, because it rejoins in order to start a rebalance.
       answer(this.#describeGeneration(member, isLeader && this.#state === "CompletingRebalance"));
       return;
     }
@@ -287,7 +287,10 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     } else this.#rebalanceOrComplete(`static member ${newId} replaces ${oldId}`);
   }
 
-  /** Stores the new member id without a rebalance, because nothing that the assignment depends on has changed. */
+  /**
+   * Stores the new member id of a restarted static member. The group does not rebalance, because nothing that the assignment depends on has
+   * changed.
+   */
   #keepGenerationFor(member: Member, old: Member, request: JoinRequest, formerLeader: string): void {
     this.#host.store(this, this.roster.copyAssignments(), (failure) => {
       if (failure !== undefined) {
@@ -438,7 +441,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       answer(this.#describeAssignment(member));
       return;
     }
-    // This replaces a SyncGroup that is still waiting, because its client has sent a new one.
+    // If an earlier SyncGroup of this member still waits, it is dropped without a response, because the client has sent a new one.
     member.answerSync = answer;
     if (this.roster.leaderId === member.memberId) this.#storeAssignment(request);
   }
@@ -529,7 +532,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     // A member that waits for a response cannot send heartbeats, so it does not expire. Only a first join has a time limit.
     const isExcused = !member.isNew && (member.answerJoin !== undefined || member.answerSync !== undefined);
     if (isExcused || this.roster.get(member.memberId) !== member) return;
-    // A new member sends no heartbeats while it waits, so its removal says nothing about it.
+    // A new member cannot send heartbeats while its first JoinGroup waits. So the group's history does not record a session timeout for it.
     if (member.isNew) this.#drop(member);
     else this.#remove(member, "session-timeout");
     this.#host.onMembersExpired(this, [member.memberId], "did not send a heartbeat in time");
@@ -575,7 +578,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       }
     }
     if (this.roster.has(memberId)) return undefined;
-    // Some clients send their instance id only in JoinGroup.
+    // The unknown member may be a fenced static member, because some clients send their instance id only in JoinGroup.
     this.#host.history.noteFenced(this.groupId, memberId);
     return "unknown-member";
   }
@@ -594,9 +597,12 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#state === "CompletingRebalance" && !isTransactional ? "rebalance-in-progress" : undefined;
   }
 
-  // --- life ---
+  // --- loading and ending the group ---
 
-  /** Starts the sessions after a load. Each member has one session timeout to show that it is alive. */
+  /**
+   * Starts the members' session timers after the coordinator has loaded the group. Each member has one session timeout to show that it is
+   * alive.
+   */
   startSessions(): void {
     for (const member of this.roster.all()) member.session.start(member.sessionTimeoutMs);
   }

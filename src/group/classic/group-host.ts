@@ -5,7 +5,7 @@ import type { GroupError, GroupState, MemberIdentity, MemberProtocol } from "../
 import type { GroupHistory } from "../history/group-history.ts";
 import type { GroupRoster } from "./group-roster.ts";
 
-/** A group as its host sees it. */
+/** The part of a classic group that its coordinator reads. */
 export interface GroupView {
   readonly groupId: string;
   readonly state: GroupState;
@@ -20,7 +20,9 @@ export interface GroupHost {
   readonly timers: TimerQueue;
   readonly history: GroupHistory;
   readonly maxSize: number;
-  /** Returns how long an empty group waits for more members. It waits again if one has joined meanwhile. */
+  /**
+   * Returns how long the first rebalance of an empty group waits for more members. The wait is repeated if a member has joined during it.
+   */
   getInitialDelayMs(group: GroupView): number;
   wallMs(): number;
   /** Returns a random UUID in the usual form with hyphens. */
@@ -46,7 +48,7 @@ export interface StoredGroup {
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
   readonly leaderId: string | undefined;
-  /** A wall-clock time. Old records do not have it. */
+  /** The wall-clock time of the group's last change of state. Old versions of the record do not have it. */
   readonly stateTimestampMs: number | undefined;
   readonly members: readonly StoredMember[];
 }

@@ -197,7 +197,7 @@ export class GroupRoster {
   }
 }
 
-/** The result is empty if the member does not support the protocol. */
+/** Returns the metadata that the member has sent for the protocol. It is empty if the member does not support the protocol. */
 export function metadataOf(member: Member, protocolName: string | undefined): Uint8Array {
   return member.protocols.find((protocol) => protocol.name === protocolName)?.metadata ?? NO_BYTES;
 }

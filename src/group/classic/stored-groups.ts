@@ -1,4 +1,7 @@
-/** Keeps the last stored record of each classic group, to compact the log with. The group in memory is ahead of it while members join. */
+/**
+ * Keeps the last written record of each classic group, so that compaction of __consumer_offsets can write it again. The group in memory
+ * cannot be used for that, because it has unwritten changes while members join.
+ */
 import { copyBytes } from "../../base/copy-bytes.ts";
 
 export class StoredGroups {

@@ -21,7 +21,10 @@ export function readGroupTopics({ protocolType, protocolName, roster }: GroupVie
   return topics;
 }
 
-/** Whether a consumer joins with other topics than before. Its metadata also changes with the partitions that it owns. */
+/**
+ * Whether a consumer rejoins with other topics than before. Comparing the metadata bytes would not do, because they also list the
+ * partitions that the consumer owns.
+ */
 export function hasOtherTopics(member: Member, protocols: readonly MemberProtocol[]): boolean {
   const listTopics = ([first]: readonly MemberProtocol[]): string[] => [...((first && readSubscribedTopics(first.metadata)) ?? [])].sort();
   return !isSameList(listTopics(member.protocols), listTopics(protocols));

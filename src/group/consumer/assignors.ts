@@ -65,7 +65,7 @@ export function assignRange(members: readonly AssignorMember[], counts: Partitio
   return localizeRange(members, assignments, counts, zones);
 }
 
-/** Static members come first, because their instance ids survive a restart. */
+/** Sorts static members before dynamic ones, and by instance id. That order survives a restart, which changes member ids. */
 function byInstanceThenMember(a: AssignorMember, b: AssignorMember): number {
   if (a.instanceId !== undefined && b.instanceId !== undefined) return compare(a.instanceId, b.instanceId);
   if (a.instanceId !== undefined) return -1;
@@ -143,7 +143,8 @@ function fillQuotas(
   }
   const least = Math.floor(total / holders.length);
   let extras = total % holders.length;
-  // A member with more than the minimum keeps one extra partition, as long as extras are left.
+  // The partitions may not divide evenly: 10 partitions for 4 members are 2 each and 2 extras. Members that already have more than the
+  // minimum get the extras first, one each.
   const keepsExtra = new Set<Holder>();
   for (const holder of holders) {
     if (holder.count <= least || extras === 0) continue;
@@ -175,8 +176,8 @@ function fillQuotas(
 }
 
 /**
- * Gives each free partition to the subscriber with the fewest. Topics with the fewest subscribers come first, because they leave the least
- * choice.
+ * Gives each unassigned partition to the subscriber that has the fewest partitions. Topics with the fewest subscribers are assigned first,
+ * because they leave the least choice.
  */
 function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, ReadonlySet<number>>, counts: PartitionCounts): void {
   const subscribers = subscribersOf(holders);
@@ -193,8 +194,8 @@ function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, Read
 }
 
 /**
- * Moves partitions to members that have at least two fewer, until no such move is left. The loop ends, because each move lowers the sum of
- * the squared counts.
+ * Moves partitions from one member to another that has at least two partitions fewer, until no such move is left. The loop ends, because
+ * each move lowers the sum of the squared partition counts.
  */
 function balance(holders: readonly Holder[]): void {
   const subscribers = subscribersOf(holders);
@@ -209,12 +210,15 @@ function balance(holders: readonly Holder[]): void {
 }
 
 /**
- * The most members that the chain searches of one assignment may visit. That takes some tens of milliseconds. A group of thousands of
- * members with different topics may end up less balanced.
+ * The most members that one assignment may visit while it searches for chains of members to pass partitions along (`moveAlongChains`). That
+ * takes some tens of milliseconds. A group of thousands of members with different topics may end up less balanced.
  */
 const MAX_CHAIN_CHECKS = 1_000_000;
 
-/** If a member cannot give a partition directly to one with two fewer, it may pass one along a chain of other members. */
+/**
+ * Balances members that share no topic, by passing partitions along a chain of other members. For example, A has 3 partitions, B has 2 and
+ * C has 1. A gives one to B, and B gives one of another topic to C. Returns whether a partition has moved.
+ */
 function moveAlongChains(
   holders: readonly Holder[],
   subscribers: ReadonlyMap<string, readonly Holder[]>,
@@ -289,7 +293,10 @@ function moveOne(topicId: string, subscribers: readonly Holder[]): boolean {
   return true;
 }
 
-/** Prefers a partition that moves anyway to one that the member had before. */
+/**
+ * Chooses the partition of the topic that the member gives away. It prefers one that the member did not have in the previous assignment,
+ * because that one changes its owner anyway.
+ */
 function choosePartition(holder: Holder, topicId: string): number {
   const before = new Set(holder.member.before.get(topicId));
   let chosen: number | undefined;

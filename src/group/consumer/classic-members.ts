@@ -21,7 +21,10 @@ export interface JoinPlan extends Plan<JoinAnswer> {
   readonly hasSubscriptionChanged: boolean;
 }
 
-/** `memberId` is that of the request, or a new one. `downgrades` says that this join converts the group to a classic group. */
+/**
+ * Returns the records to write and the response for a classic JoinGroup to a consumer-protocol group. `memberId` is the request's member
+ * id, or a new one. `downgrades` says that this join converts the group to a classic group.
+ */
 export function planJoin(
   group: ConsumerGroup,
   request: JoinRequest,
@@ -116,7 +119,8 @@ export function describeSync(member: ConsumerMember, { protocolType, protocolNam
 }
 
 /**
- * A classic member must rejoin if there is a new target, if it must revoke partitions, or if the partitions that it waits for are free now.
+ * Returns whether a classic member must rejoin. It must if there is a new target assignment, if it has partitions to revoke, or if the
+ * partitions that it waits for are free now.
  */
 export function hasToJoinAgain(group: ConsumerGroup, member: ConsumerMember, context: PlanContext): boolean {
   const { epoch, state } = member.progress;

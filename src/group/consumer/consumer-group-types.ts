@@ -23,7 +23,7 @@ export interface ClassicMembership {
 /** A member's subscription and client details (record ConsumerGroupMemberMetadata). */
 export interface MemberSubscription extends ClientIdentity {
   readonly instanceId: string | undefined;
-  /** The member's zone, unless its connection has one. */
+  /** The member's `client.rack`. It counts as the member's zone, unless a zone is known from the member's connection. */
   readonly rackId: string | undefined;
   readonly rebalanceTimeoutMs: number;
   /** The topic names, sorted and without duplicates. */
@@ -105,7 +105,7 @@ export interface ConsumerHeartbeat extends ClientIdentity, ClientZone, JoinOrigi
 export interface HeartbeatAnswer {
   readonly memberId: string;
   readonly memberEpoch: number;
-  /** It is 0 if the member leaves. */
+  /** The time until the member's next heartbeat. It is 0 if the member leaves. */
   readonly heartbeatIntervalMs: number;
   /** Undefined if the assignment has not changed. */
   readonly assignment: Assignment | undefined;
@@ -120,7 +120,7 @@ export interface ConsumerMemberDescription extends ClientIdentity {
   readonly epoch: number;
   readonly topics: readonly string[];
   readonly pattern: string;
-  /** It includes the partitions that the member has yet to revoke. */
+  /** The member's current partitions, including those that it has yet to revoke. */
   readonly assigned: Assignment;
   readonly target: Assignment;
   readonly isClassic: boolean;

@@ -162,7 +162,7 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
     for (const { name } of classic.protocols) count(this.#protocolCounts, name, change);
   }
 
-  // --- as tools see it ---
+  // --- ConsumerGroupDescribe ---
 
   describe(defaultAssignor: string): ConsumerGroupDescription {
     return {

@@ -119,7 +119,7 @@ function toAnswer({ assigned }: MemberProgress): Assignment {
   return new Map(Array.from(assigned, ([topicId, partitions]) => [topicId, [...partitions.keys()]]));
 }
 
-// --- who it is ---
+// --- identifying the member ---
 
 interface FoundMember {
   readonly before: ConsumerMember | undefined;
@@ -154,8 +154,8 @@ function findStatic(group: ConsumerGroup, request: ConsumerHeartbeat, instanceId
 }
 
 /**
- * The previous epoch is accepted if the member owns only partitions that are still assigned to it. The response with the new epoch was lost
- * then.
+ * Checks the member epoch of a heartbeat. The previous epoch is accepted too, if the member owns only partitions that are still assigned to
+ * it. Such a member has missed the response with the new epoch.
  */
 function findEpochError({ progress }: ConsumerMember, { memberEpoch, owned }: ConsumerHeartbeat): Refusal | undefined {
   if (memberEpoch === progress.epoch) return undefined;
@@ -164,7 +164,7 @@ function findEpochError({ progress }: ConsumerMember, { memberEpoch, owned }: Co
   return refuseEpoch("consumer", memberEpoch, progress.epoch);
 }
 
-// --- its subscription ---
+// --- the member's subscription ---
 
 function mergeSubscription(base: MemberSubscription | undefined, request: ConsumerHeartbeat): MemberSubscription {
   return {
@@ -205,7 +205,10 @@ function isSameClassic(a: MemberSubscription["classic"], b: MemberSubscription["
 
 // --- the group ---
 
-/** Runs the four steps that the file's header lists. `answer` has the member's new current assignment. */
+/**
+ * Creates or updates a member, raises the group epoch and computes a new target assignment if needed, and moves the member one step towards
+ * its target. `answer` has the member's new current assignment.
+ */
 export function planMember(group: ConsumerGroup, update: MemberUpdate, context: PlanContext): Plan<UpdatedMember> | Refusal {
   const { memberId, before, replaced, subscription, downgrades = false } = update;
   const base = before ?? replaced;
@@ -227,7 +230,8 @@ export function planMember(group: ConsumerGroup, update: MemberUpdate, context: 
   const nextAssignor = preferredAssignor(assignorCounts, (name) => !countsBefore.has(name)) ?? context.defaultAssignor;
   const isPatternKnown = subscription.pattern === "" || group.patterns().has(subscription.pattern);
   const isBumped = hasTopicsChanged || (hasPatternChanged && isPatternKnown) || assignor !== nextAssignor;
-  // A change in a pattern's topics raises the epoch separately, because Kafka resolves patterns after the heartbeat.
+  // If a regex subscription matches other topics than before, the group epoch rises once more. That mirrors Kafka, which resolves patterns
+  // in a separate step after the heartbeat.
   const bumps = Number(isBumped) + Number(patterns.haveTopicsChanged);
   let { epoch } = group;
   if (!downgrades && (bumps > 0 || group.isMetadataStale)) {
@@ -273,7 +277,10 @@ function hashOf(names: Iterable<string>, patterns: ReadonlyMap<string, ResolvedP
   return hashTopics(topics);
 }
 
-/** The set of names is built lazily, because a pattern may match thousands of topics and most heartbeats do not need it. */
+/**
+ * Returns a function that tells whether the member subscribes to a topic id. It builds the set of topic names lazily, because a pattern may
+ * match thousands of topics and most heartbeats do not need the set.
+ */
 function subscribedTo(
   { topics, pattern }: MemberSubscription,
   patterns: ReadonlyMap<string, ResolvedPattern>,
@@ -380,8 +387,8 @@ class SubscribedIds {
 // --- leaving ---
 
 /**
- * A static member keeps its partitions until its session expires. Their assignment epochs become 0, so that its successor may commit for
- * them in any epoch.
+ * Returns the record for a static member that leaves temporarily. The member keeps its partitions until its session expires. Their
+ * assignment epochs become 0, so that the member that replaces it may commit their offsets in any member epoch.
  */
 export function planStaticLeave({ memberId, progress }: ConsumerMember): GroupChange[] {
   const assigned = new Map(
@@ -408,7 +415,7 @@ export function planRemoval(group: ConsumerGroup, members: readonly ConsumerMemb
   const metadataHash = hashOf(topicCounts.keys(), resolved, context);
   const epoch = group.epoch + 1;
   changes.push({ kind: "group-epoch", value: { epoch, metadataHash } });
-  // No member is left whose heartbeat could compute the target.
+  // The group becomes empty, so no heartbeat will compute a target assignment. The target epoch is therefore raised here.
   if (members.length === group.size) changes.push({ kind: "target-epoch", value: { epoch, timestampMs: 0 } });
   return changes;
 }

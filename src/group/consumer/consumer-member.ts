@@ -17,7 +17,7 @@ export interface ReconciliationTarget {
   readonly assignment: Assignment;
   /** Returns true if nobody owns the partition, or if the member itself does. */
   isFree(topicId: string, partition: number): boolean;
-  /** Uses the member's current subscription. */
+  /** Returns whether the member's current subscription includes the topic. */
   isSubscribed(topicId: string): boolean;
   /** True if the member has just changed its subscription. The partitions of the dropped topics are then revoked at once. */
   readonly hasSubscriptionChanged: boolean;
@@ -25,7 +25,10 @@ export interface ReconciliationTarget {
   readonly owned: Assignment | undefined;
 }
 
-/** Returns the same object if nothing changes. */
+/**
+ * Moves a member one step towards its target assignment, and returns its new current assignment. Returns the same object if nothing
+ * changes.
+ */
 export function reconcile({ progress }: ConsumerMember, target: ReconciliationTarget): MemberProgress {
   switch (progress.state) {
     case "stable":
@@ -47,7 +50,7 @@ export function isReconciledTo({ progress }: ConsumerMember, targetEpoch: number
   return progress.state === "stable" && progress.epoch === targetEpoch;
 }
 
-/** A member that does not report its partitions may still own all that it had. */
+/** Returns whether the member still owns any of `partitions`. A member that has not reported its partitions is assumed to own them. */
 function stillOwns(partitions: OwnedPartitions, { owned }: ReconciliationTarget): boolean {
   return owned === undefined || overlaps(owned, partitions);
 }
@@ -110,7 +113,8 @@ function advance(
   const isSame =
     state === progress.state &&
     epoch === progress.epoch &&
-    // The member has confirmed its epoch, so a record must stop the previous epoch from being accepted.
+    // If the two epochs differ, the member has just confirmed its new epoch. That counts as a change, so that a record is written after
+    // which the previous epoch is rejected.
     progress.previousEpoch === progress.epoch &&
     isSameOwned(assigned, progress.assigned) &&
     isSameOwned(pendingRevocation, progress.pendingRevocation);

@@ -12,7 +12,7 @@ export function writeAssignment(assignment: Assignment, version: number, nameOf:
   return encodeAssignment(named, version);
 }
 
-/** Topics that are not known are left out. */
+/** Converts partitions by topic name to partitions by topic id. Unknown topics are left out. */
 export function toTopicIds(
   partitions: ReadonlyMap<string, readonly number[]>,
   getTopic: (name: string) => HashedTopic | undefined,

@@ -23,7 +23,7 @@ const MOST_AT_ONCE = 2_000;
 /** The most patterns whose matches are cached. Clients choose the patterns, so their number needs a limit. */
 const MOST_PATTERNS = 1_000;
 
-/** Sorted topic names, as they were when the watch was at `position`. */
+/** Sorted topic names, as they were when `TopicWatch` had counted `position` creations and deletions of topics. */
 interface Names {
   names: readonly string[];
   position: number;
@@ -51,7 +51,9 @@ export class PatternMatches {
     this.#watch = watch;
   }
 
-  /** Returns the topics that match now. It never yields, so call `prepare` first to keep it short. */
+  /**
+   * Returns the topics that match the pattern now. It blocks the event loop while it matches, so call `prepare` first to keep that short.
+   */
   find(pattern: string, prefix = ""): readonly string[] | InvalidPattern {
     const entry = this.#entryOf(pattern, prefix);
     if ("kind" in entry) return entry;
@@ -60,7 +62,10 @@ export class PatternMatches {
     return entry.matched?.names ?? [];
   }
 
-  /** Returns false if `find` would take long. The patterns are then matched in the background, one after the other. */
+  /**
+   * Returns false if `find` would block the event loop for long with these patterns. They are then matched in the background, one after the
+   * other.
+   */
   isReady(patterns: Iterable<string>, prefix = ""): boolean {
     const unready = this.#listUnready(patterns, prefix);
     for (const pattern of unready) void this.#enqueue(pattern, prefix, false);
@@ -74,7 +79,10 @@ export class PatternMatches {
     return this.#listUnready([pattern], prefix).length === 0 ? undefined : this.#enqueue(pattern, prefix, true);
   }
 
-  /** The result is empty if all patterns together need at most MOST_AT_ONCE names to be matched. */
+  /**
+   * Returns the patterns whose cached matches are out of date. Returns none if updating them all takes at most MOST_AT_ONCE topic names to
+   * match, which is quick enough to do at once.
+   */
   #listUnready(patterns: Iterable<string>, prefix: string): string[] {
     const unready: string[] = [];
     let names = 0;
@@ -157,7 +165,8 @@ export class PatternMatches {
   }
 
   /**
-   * Returns undefined if too many topics have changed for an update. Returns the same array if no matching topic was created or deleted.
+   * Applies the topics created and deleted since `position` to a list of matching names. Returns undefined if `position` is too old for
+   * that. Returns the same array if no matching topic was created or deleted.
    */
   *#update({ names, position }: Names, matches: (name: string) => boolean): Generator<void, readonly string[] | undefined> {
     const changes = this.#watch.changesSince(position);
@@ -187,7 +196,10 @@ function* filterInPieces(names: readonly string[], isTaken: (name: string) => bo
   return taken;
 }
 
-/** Sorts as Array.prototype.sort does. The last merge is the longest piece: some milliseconds for 100,000 names. */
+/**
+ * Sorts as Array.prototype.sort does, but yields between steps. The longest step is the last merge, which takes some milliseconds for
+ * 100,000 names.
+ */
 function* sortInPieces(names: string[]): Generator<void, string[]> {
   let runs: string[][] = [];
   for (let start = 0; start < names.length; start += PIECE) {

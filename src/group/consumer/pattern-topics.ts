@@ -18,7 +18,7 @@ import type { PatternMatches } from "./pattern-matches.ts";
 const REFRESH_AT_MOST_EVERY_MS = 10_000;
 
 export interface PatternContext extends PatternScope {
-  /** A wall-clock time. */
+  /** The current wall-clock time. */
   readonly nowMs: number;
   readonly patternRefreshIntervalMs: number;
   /** It increases when topics are created, deleted or get more partitions. */
@@ -30,7 +30,7 @@ export interface PatternContext extends PatternScope {
 interface PatternScope {
   /** The prefix of the group's tenant, or empty. */
   readonly namePrefix: string;
-  /** The topics that other tenants share with that tenant. */
+  /** Lists the topics that other tenants share with the group's tenant. */
   listSharedTopics(grants: Grants): readonly string[];
 }
 
@@ -50,7 +50,10 @@ export interface PatternUpdate {
   readonly haveTopicsChanged: boolean;
 }
 
-/** `counts` has the subscribed patterns, including the change that the current request makes. */
+/**
+ * Resolves the group's regex subscriptions that are new or due for a refresh, and drops unused ones. `counts` has the number of subscribers
+ * of each pattern, including the change that the current request makes.
+ */
 export function updatePatterns(
   group: ConsumerGroup,
   counts: ReadonlyMap<string, number>,
@@ -60,7 +63,7 @@ export function updatePatterns(
   if (counts.size === 0 && known.size === 0) return { changes: [], resolved: known, haveTopicsChanged: false };
   const changes: GroupChange[] = [];
   for (const pattern of known.keys()) if (!counts.has(pattern)) changes.push({ kind: "pattern", pattern, value: undefined });
-  // If a pattern is not ready, a later heartbeat does the refresh.
+  // If matching the patterns would block the event loop for long, it runs in the background, and a later heartbeat does the refresh.
   const isAllDue = isRefreshDue(group, context) && context.patterns.isReady(counts.keys(), context.namePrefix);
   const resolved = new Map<string, ResolvedPattern>();
   let haveTopicsChanged = false;
@@ -82,8 +85,9 @@ export function updatePatterns(
 }
 
 /**
- * Adds the matching topics that other tenants share. A pattern matches the name that the tenant's clients see, as it does in a classic
- * consumer. A topic that is only offered causes no rebalance, unless the pattern asks for it.
+ * Adds the matching topics that other tenants share with the group's tenant. A pattern matches the name that the tenant's clients see, as
+ * it does in a classic consumer. A topic whose share the tenant has not accepted is left out, and so causes no rebalance, unless the
+ * pattern explicitly asks for topics of other tenants.
  */
 function addShared(own: readonly string[], pattern: string, context: PatternContext): readonly string[] {
   const shared = context.listSharedTopics(asksForOtherTenants(pattern) ? "all" : "accepted");

@@ -47,7 +47,7 @@ import { eachAssigned } from "./topic-partitions.ts";
 export interface ConsumerGroupsOptions extends ShardGroupsOptions {
   /** The host of the groups that are converted to classic groups. */
   readonly classicHost: GroupHost;
-  /** The version increases when topics are created, deleted or get more partitions. */
+  /** Returns a version number that increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
   readonly patterns: PatternMatches;
 }
@@ -71,7 +71,10 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
 
   // --- heartbeats ---
 
-  /** `onApplied` is called when the group has been changed, and the response only waits for the log. */
+  /**
+   * Handles ConsumerGroupHeartbeat. `onApplied` is called once the group in memory has changed, and the response only waits for its records
+   * to be durable.
+   */
   async heartbeat(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { groupId, pattern = "" } = request;
     const isLeaving = request.memberEpoch < 0;
@@ -198,7 +201,10 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return "rebalance-in-progress";
   }
 
-  /** The member's rebalance timeout starts when it is first told to rejoin. */
+  /**
+   * Starts the timer that removes a classic member unless it rejoins within its rebalance timeout. A timer that already runs is not
+   * restarted.
+   */
   #awaitJoin(group: ConsumerGroup, { memberId, subscription }: ConsumerMember): void {
     const timers = group.timersOf(memberId);
     timers.join ??= this.options.timers.create(() => this.expireMember(group, memberId, "did not join again in time"));
@@ -229,8 +235,8 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   }
 
   /**
-   * Replaces the consumer group's records by the classic group's in one step. A group that must rebalance is written without a leader. That
-   * tells the next coordinator that the partitions of the leaving members are unassigned.
+   * Converts a consumer group to a classic group, and replaces its records in one write. If the group must rebalance, its record names no
+   * leader. That tells a coordinator which loads the record that the partitions of the leaving members are unassigned.
    */
   #downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>, rebalances: boolean): Promise<GroupError | undefined> {
     const { groups, wallMs, write, classicHost } = this.options;
@@ -276,7 +282,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return member.subscription.classic?.sessionTimeoutMs ?? this.setting(group.groupId, "consumer.session.timeout.ms");
   }
 
-  /** A member that must revoke partitions has its rebalance timeout to do so. */
+  /** If the member must revoke partitions, this starts the timer that removes it unless it does so within its rebalance timeout. */
   #startRebalance(group: ConsumerGroup, member: ConsumerMember): void {
     const { classic, rebalanceTimeoutMs } = member.subscription;
     this.awaitRevocation(

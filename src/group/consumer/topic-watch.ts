@@ -1,10 +1,10 @@
 /** Detects topics that are created, deleted or get more partitions, so that consumer groups recheck their subscriptions. */
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 
-/** How many created and deleted names are remembered. A caller that is further behind must scan all topics again. */
+/** How many creations and deletions of topics are remembered. A caller that has missed more must scan all topics again. */
 const MOST_CHANGES = 10_000;
 
-/** Only these fields are kept, because an old view would keep all the topic's old metadata in memory. */
+/** Only these fields of a topic are kept, because an outdated `TopicView` would keep all the topic's old metadata in memory. */
 type WatchedTopic = Pick<TopicView, "name" | "partitionCount">;
 
 export class TopicWatch {
@@ -22,7 +22,10 @@ export class TopicWatch {
     for (const topic of image.topics()) this.#keep(topic);
   }
 
-  /** The version increases with every change. It follows the slots of the metadata log, so it does not decrease across a restart. */
+  /**
+   * The version increases when topics are created, deleted or get more partitions. It is at least the number of the metadata log's slot
+   * with that change, so it does not decrease across a restart.
+   */
   get version(): number {
     return this.#version;
   }

@@ -7,21 +7,27 @@ const MEMBER_ID_REQUIRED = /^need to re-join with the given member-id|MemberIdRe
 const POLL_TIMEOUT = /poll timeout|max\.poll\.interval/i;
 
 /**
- * How much earlier than expected a poll timeout may follow the last commit. An automatic commit can come `auto.commit.interval.ms` after
- * the last poll, which is 5 s by default.
+ * A poll timeout is expected `max.poll.interval.ms` after the member's last offset commit. This is how much earlier it may come. An
+ * automatic commit can come `auto.commit.interval.ms` after the last poll, which is 5 s by default.
  */
 const EARLY_MS = 6_000;
 /**
- * How much later than expected a poll timeout may come. A member needs some seconds from its assignment to its first records, and then to
- * notice the timeout.
+ * How much later than `max.poll.interval.ms` after its last activity a member's poll timeout may come. A member needs some seconds from its
+ * assignment to its first records, and then to notice the timeout.
  */
 const LATE_MS = 10_000;
-/** The default time between two heartbeats of the consumer protocol. The classic protocol has less. */
+/** The default time between two heartbeats of the consumer protocol. The classic protocol's default is shorter. */
 const HEARTBEAT_MS = 5_000;
-/** A commit within this time before the member's departure is for the batch that took too long. */
+/**
+ * An offset commit within this time before a member's departure is taken to be for the batch that took too long to process. So the poll
+ * interval is measured from the commit before it.
+ */
 const FINAL_COMMIT_MS = 500;
 
-/** Returns null if the reason is empty, or is the one of every first join. */
+/**
+ * Returns the client's reason, truncated. Returns null if it is empty, or is the routine reason that the Java client sends with every first
+ * join.
+ */
 export function readReason(sent: string | undefined): string | null {
   const reason = cutText(sent ?? "", MAX_TEXT_CHARS);
   return reason === "" || MEMBER_ID_REQUIRED.test(reason) ? null : reason;
@@ -30,11 +36,12 @@ export function readReason(sent: string | undefined): string | null {
 export const namesPollTimeout = (reason: string | null): boolean => reason !== null && POLL_TIMEOUT.test(reason);
 
 /**
- * Whether a member that has gone fell silent about `max.poll.interval.ms` after its join, assignment or last commit. A much later end proves
- * nothing, because a consumer of a quiet topic polls without committing.
+ * Returns whether a member's departure looks like a poll timeout. It does if the member fell silent about `max.poll.interval.ms` after its
+ * join, assignment or last offset commit. A much later departure proves nothing, because a consumer that gets no records polls without
+ * committing.
  *
- * Most clients leave at that moment. A static member only stops its heartbeats. So does librdkafka in the consumer protocol, which then
- * leaves at its next poll, unless its session has ended before.
+ * At a poll timeout most clients leave the group. A static member only stops its heartbeats. So does librdkafka in the consumer protocol,
+ * which then leaves at its next poll, unless its session has ended before.
  */
 export function isAtPollTimeout(member: HistoryMember, hasLeft: boolean, nowMs: number): boolean {
   const { membership, rebalanceTimeoutMs, sessionTimeoutMs, session } = member;

@@ -25,9 +25,12 @@ import { OffsetLog } from "./offset-log.ts";
 import { RebalanceLog } from "./rebalance-log.ts";
 import { RecentEvents } from "./recent-events.ts";
 
-/** The most rebalances and departures that are kept, over all groups. The group that has been quiet for longest is evicted first. */
+/** The most rebalances and member departures that are kept, over all groups. The group whose last event is oldest is evicted first. */
 export const MAX_ENTRIES = 20_000;
-/** The most groups with offset events. They have their own limit, so that rebalances cannot evict them. */
+/**
+ * The most groups for which offset events, such as expired offsets, are kept. This limit is separate, so that rebalances cannot evict those
+ * events.
+ */
 const MAX_OFFSET_LOGS = 2_000;
 /** The most topics that one offset event names. */
 const MAX_TOPICS = 10;
@@ -51,15 +54,15 @@ export interface GroupHistoryOptions {
 
 export class GroupHistory {
   readonly #options: GroupHistoryOptions;
-  /** The logs by group id, in the order of their last change. */
+  /** The rebalance history of each group, by group id. The group that changed last comes last. */
   readonly #rebalances = new Map<string, RebalanceLog>();
   readonly #offsets = new BoundedMap<string, OffsetLog>(MAX_OFFSET_LOGS);
   readonly #rewinds: RecentEvents<RewindFields>;
   readonly #replacements: RecentEvents<ReplacementFields>;
   #entryCount = 0;
-  /** The wall-clock time of the last eviction. A group without a log may have had one until then. */
+  /** The wall-clock time at which a group's history was last evicted. A group without a history may have had events until then. */
   #evictedMs = 0;
-  /** Wall time minus monotonic time. Each measurement differs by up to 1 ms, so it is kept until the wall clock is set. */
+  /** Wall time minus monotonic time. Measurements of it differ by up to 1 ms, so the value is replaced only when the wall clock jumps. */
   #wallOffsetMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: GroupHistoryOptions) {
@@ -70,7 +73,10 @@ export class GroupHistory {
 
   // --- members ---
 
-  /** Records a new member. `rebalances` is false if the assignment stays, as when a static member returns. The group keeps the result. */
+  /**
+   * Records a new member. `rebalances` is false if the assignment stays, as when a static member returns. The caller must store the
+   * returned `Membership` with the member.
+   */
   noteJoin(group: HistoryGroup, member: HistoryMember, origin: JoinOrigin, rebalances = true): Membership {
     const { clock, logger } = this.#options;
     const trigger = { cause: "joined" as const, member: toMemberFields(member), reason: readReason(origin.reason) };
@@ -87,7 +93,7 @@ export class GroupHistory {
     return { joinedMs: nowMs, connectionId: origin.connectionId, assignedMs: nowMs, committedMs: undefined, formerCommitMs: undefined };
   }
 
-  /** Records that an existing member has rejoined. During a rebalance that is expected. */
+  /** Records that an existing member has rejoined. A rejoin during a rebalance is expected, and is not logged. */
   noteRejoin(group: HistoryGroup, member: HistoryMember, cause: "rejoined" | "subscription-changed", sentReason?: string): void {
     const { logger } = this.#options;
     const reason = readReason(sentReason);
@@ -96,7 +102,10 @@ export class GroupHistory {
     this.#change(group.groupId, (log) => log.noteRejoin(group, { cause, member: toMemberFields(member), reason }));
   }
 
-  /** Call it before the group removes the member. `rebalances` is false if a static member keeps its place. */
+  /**
+   * Records that a member leaves or is removed. Call it while the group still has the member. `rebalances` is false if a static member
+   * keeps its assignment.
+   */
   noteDeparture(group: HistoryGroup, member: HistoryMember, cause: RebalanceCause, sentReason?: string, rebalances = true): void {
     const { logger } = this.#options;
     const reason = readReason(sentReason);
@@ -132,7 +141,9 @@ export class GroupHistory {
     return this.#rebalances.get(groupId)?.isRebalancing === true;
   }
 
-  /** Call it when every member has its assignment, or the group is empty. `member` is any of the members. */
+  /**
+   * Records the end of a rebalance. Call it when every member has its assignment, or the group is empty. `member` is any of the members.
+   */
   noteSettled(group: HistoryGroup, member: HistoryMember | undefined): void {
     const log = this.#rebalances.get(group.groupId);
     if (log?.isRebalancing === true) log.end(group.size);
@@ -143,7 +154,7 @@ export class GroupHistory {
 
   // --- offsets ---
 
-  /** `lostTopics` are the topics of which the group has no offset left. */
+  /** Records and logs that committed offsets have expired. `lostTopics` are the topics for which the group has no offset left. */
   noteExpired(groupId: string, expired: readonly TopicPartition[], lostTopics: readonly string[], retention: RetentionFields): void {
     const { clock, logger } = this.#options;
     const topics = [...new Set(expired.map(({ topic }) => topic))].slice(0, MAX_TOPICS);
@@ -167,7 +178,7 @@ export class GroupHistory {
     if (log !== undefined) for (const { topic } of wanted) log.noteFetch(topic);
   }
 
-  /** Runs for every accepted commit, so it allocates nothing. */
+  /** Records an accepted offset commit. It runs for every commit, so it allocates nothing. */
   noteCommit(groupId: string, membership: Membership | undefined, offsets: readonly TopicPartition[]): void {
     const { clock } = this.#options;
     if (membership !== undefined) {
@@ -178,7 +189,7 @@ export class GroupHistory {
     if (log !== undefined) for (const { topic } of offsets) log.noteCommit(topic, clock.monotonicMs());
   }
 
-  /** Records the offsets that one commit or one transaction has set back. */
+  /** Records the committed offsets that one OffsetCommit or one transaction has moved backwards. */
   noteRewinds(rewinds: readonly Rewind[], by: (ClientIdentity & { readonly memberId: string }) | "transaction" | "other"): void {
     const who = typeof by === "string" ? { by, member: null } : { by: "member" as const, member: toMemberFields(by) };
     for (const [groupId, own] of Map.groupBy(rewinds, (each) => each.groupId)) {
@@ -190,7 +201,7 @@ export class GroupHistory {
 
   // --- reading ---
 
-  /** `loadedMs` is when this broker became the group's coordinator, by the monotonic clock. */
+  /** Returns a group's history. `loadedMs` is when this broker became the group's coordinator, by the monotonic clock. */
   read(groupId: string, loadedMs: number): GroupHistoryFields {
     const { clock } = this.#options;
     const log = this.#rebalances.get(groupId);
@@ -217,7 +228,7 @@ export class GroupHistory {
     return this.#rebalances.get(groupId)?.departures ?? [];
   }
 
-  /** Returns at most one finding about rebalances and one about offsets for each group. */
+  /** Returns the problems that the groups' histories show. Each group has at most one finding about rebalances, and one about offsets. */
   listFindings(): HistoryFindingFields[] {
     const nowMs = this.#options.clock.monotonicMs();
     return [
@@ -228,7 +239,7 @@ export class GroupHistory {
 
   // --- bounds ---
 
-  /** The groups of this partition of __consumer_offsets have another coordinator now. */
+  /** Drops the history of all groups in this partition of __consumer_offsets, because they have another coordinator now. */
   forgetPartition(partition: number): void {
     for (const [groupId, log] of this.#rebalances) if (log.partition === partition) this.#take(groupId);
     for (const [groupId, log] of this.#offsets) if (log.partition === partition) this.#offsets.delete(groupId);

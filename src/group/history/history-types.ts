@@ -6,14 +6,17 @@ import type { ClientIdentity } from "../group-types.ts";
 /** The longest text that the history keeps. The Java client truncates its reasons to this length too. */
 export const MAX_TEXT_CHARS = 255;
 
-/** The group keeps this with the member, so it needs no bound of its own. A member that was loaded from the log has none. */
+/**
+ * What the history knows about one current member. The group stores it with the member, so it needs no memory limit of its own. A member
+ * that was loaded from the log has none.
+ */
 export interface Membership {
   readonly joinedMs: number;
   readonly connectionId: number | undefined;
-  /** When its assignment last changed. */
+  /** When the member's assignment last changed. */
   assignedMs: number;
   committedMs: number | undefined;
-  /** The time of the commit before the last one. */
+  /** The time of the member's second-to-last offset commit. */
   formerCommitMs: number | undefined;
 }
 
@@ -23,7 +26,7 @@ export interface HistoryMember extends ClientIdentity {
   readonly sessionTimeoutMs: number;
   /** The session timer, which is due one session timeout after the last heartbeat. */
   readonly session?: { readonly dueMs: number } | undefined;
-  /** Consumers send their `max.poll.interval.ms`. It is undefined in a share group. */
+  /** The member's rebalance timeout, for which consumers send their `max.poll.interval.ms`. It is undefined in a share group. */
   readonly rebalanceTimeoutMs: number | undefined;
   readonly membership?: Membership | undefined;
 }
@@ -38,7 +41,7 @@ export interface HistoryGroup {
   readonly protocolType: string | undefined;
   readonly size: number;
   isSubscribedTo(topic: string): boolean;
-  /** Whether a member had joined before that time. */
+  /** Whether any current member joined before `timeMs`. */
   hasMemberBefore(timeMs: number): boolean;
   /** Returns a member that is alive, and that the rebalance waits for. */
   findAwaited(nowMs: number): AwaitedMember | undefined;
@@ -46,7 +49,10 @@ export interface HistoryGroup {
 
 /** Something that begins a rebalance, or that happens during one. */
 export interface Trigger {
-  /** A leave or a session timeout becomes a poll timeout when the member's return shows that. */
+  /**
+   * The cause can be corrected later. A leave or a session timeout becomes a poll timeout if the same process joins again and the timing
+   * fits.
+   */
   cause: RebalanceCause;
   readonly member: GroupMemberFields | null;
   readonly reason: string | null;
@@ -57,10 +63,10 @@ export interface MemberTrigger extends Trigger {
 }
 
 export interface Departure extends MemberTrigger {
-  /** For a member that was loaded from the log, this is when the group's history began. */
+  /** When the member joined. For a member that was loaded from the log, it is when the group's history began. */
   readonly joinedMs: number;
   readonly leftMs: number;
-  /** A few of the topics that the group then subscribed to, and had offsets for. */
+  /** Some of the topics that the group subscribed to, and had committed offsets for, when the member departed. */
   readonly topics: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** What one group has lost or skipped: its expired offsets, and the topics that it began at the end. */
+/**
+ * The offset events of one group: committed offsets that have expired, and topics that the group began to read at their end, skipping
+ * records.
+ */
 import type { GroupEventFields, GroupMemberFields, RetentionFields } from "../../protocol/lag/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 
@@ -13,7 +16,10 @@ export class OffsetLog {
   readonly partition: number | undefined;
   /** The oldest event comes first. */
   readonly events: OffsetEvent[] = [];
-  /** Topics whose offsets have all expired, and that the group has not used since. The value says whether a client has asked for them. */
+  /**
+   * The topics whose committed offsets have all expired, and that the group has not used since. The value says whether a client has since
+   * sent an OffsetFetch for the topic.
+   */
   #lost = new Map<string, boolean>();
   /** The monotonic time of the last expiry. */
   #expiredMs = 0;
@@ -41,7 +47,10 @@ export class OffsetLog {
     if (this.#lost.has(topic)) this.#lost.set(topic, true);
   }
 
-  /** A consumer that has kept running commits without asking first. It has lost nothing. */
+  /**
+   * Records an offset commit. If an OffsetFetch came first, a consumer has restarted without its expired offsets, which is reported. A
+   * consumer that has kept running commits without an OffsetFetch, and has lost nothing.
+   */
   noteCommit(topic: string, nowMs: number): void {
     if (this.#lost.get(topic) === true) this.#noteReturn([topic], null, nowMs);
     this.#lost.delete(topic);

@@ -34,16 +34,19 @@ interface Rebalance {
 }
 
 interface KeptDeparture extends Departure {
-  /** Undefined if a static member has left without causing a rebalance. */
+  /** The rebalance that the departure began or happened in. It is undefined if a static member has left without causing one. */
   rebalance: Rebalance | undefined;
-  /** A join on this connection is the return of the same process. So is a join with the same member id. */
+  /** The departed member's connection. A join on this connection, or with the same member id, means that the same process has returned. */
   readonly connectionId: number | undefined;
   /**
-   * Whether a return on that connection can show a poll timeout. KafkaJS has none. It loses its session, and returns on the same connection
-   * with another member id.
+   * Whether a new join on the departed member's connection can confirm a poll timeout. It cannot after the session timeout of a dynamic
+   * member, because KafkaJS has no poll timeout. It loses its session, and returns on the same connection with another member id.
    */
   readonly mayTimeOutHere: boolean;
-  /** What a later request of the same process would prove. */
+  /**
+   * What a later request of the departed process would prove: that it had a poll timeout, or that it still runs although another process
+   * has taken its instance id.
+   */
   suspicion: "poll-timeout" | "still-running" | undefined;
 }
 
@@ -66,7 +69,7 @@ export class RebalanceLog {
     this.#createdMs = clock.monotonicMs();
   }
 
-  /** The size that counts against the limit for all groups. The rules count as one entry. */
+  /** The number of entries that count against the history's limit for all groups. The state of `RebalanceRules` counts as one entry. */
   get entryCount(): number {
     return this.#rebalances.reduce((sum, { removed }) => sum + 1 + removed.length, 1 + this.#departures.length);
   }
@@ -103,7 +106,7 @@ export class RebalanceLog {
     this.begin(group, trigger);
   }
 
-  /** Returns the departure that this join has shown to be a poll timeout. */
+  /** Records a join. If it shows that an earlier departure of the same process was a poll timeout, that departure is returned. */
   noteArrival(memberId: string, connectionId: number | undefined): Departure | undefined {
     const nowMs = this.#clock.monotonicMs();
     const former = this.#departures.findLast(
@@ -174,7 +177,7 @@ export class RebalanceLog {
     const repeated = this.#rules.judge(group, nowMs);
     const awaited = repeated === undefined ? this.#rebalancing?.findAwaited(nowMs) : undefined;
     if (awaited === undefined) return repeated;
-    // The member's timer may have begun at another coordinator.
+    // The wait for the member may have begun at the previous coordinator. Only the time since this broker recorded the rebalance counts.
     const forMs = Math.round(Math.min(awaited.forMs, nowMs - this.#rebalances.at(-1)!.startMs));
     return forMs > LONG_WAIT_MS ? { kind: "waiting", group, member: toMemberFields(awaited.member), forMs } : undefined;
   }

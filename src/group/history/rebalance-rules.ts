@@ -14,18 +14,24 @@ const MINUTE_MS = 60_000;
 const TIMES = 3;
 /** The period in which three poll timeouts make a finding. With the default `max.poll.interval.ms`, they take more than 15 minutes. */
 const SLOW_WINDOW_MS = 30 * MINUTE_MS;
-/** The longest gap within a chain. Kubernetes waits up to five minutes before it restarts a process that keeps crashing. */
+/**
+ * The longest gap between two short-lived members that still count as one series. Kubernetes waits up to five minutes before it restarts a
+ * process that keeps crashing.
+ */
 const CHAIN_GAP_MS = 8 * MINUTE_MS;
 /** A membership counts as short if it lasts at most this time. */
 const SHORT_LIFE_MS = 2 * MINUTE_MS;
 const SHORT_VISIT_MS = MINUTE_MS;
-/** This number of short memberships within a minute is too high for a scheduled job. */
+/** If this many members join and leave again within a minute, that is reported. A scheduled job would not run so often. */
 const FREQUENT_VISITS = 9;
 /** A member is reported if it rejoins REJOIN_TIMES times, over at least REJOIN_SPAN_MS, with gaps of at most REJOIN_GAP_MS. */
 const REJOIN_GAP_MS = 20_000;
 const REJOIN_TIMES = 6;
 const REJOIN_SPAN_MS = 45_000;
-/** The minimum time for which a finding stays after its last event. It also stays for twice the usual interval between events. */
+/**
+ * The minimum time for which a finding is reported after its last event. If twice the recent interval between its events is longer, that
+ * applies.
+ */
 const KEPT_MS = 3 * MINUTE_MS;
 
 type Harm = NonNullable<Extract<HistoryFindingFields, { kind: "rebalances" }>["harm"]>;
@@ -37,7 +43,7 @@ interface Link {
 
 /** Events of one kind, none of them more than `gapMs` after the one before. */
 class Series {
-  /** The last events that do not overlap. */
+  /** The time spans of the last events, such as memberships. A span that overlaps the previous one is left out. */
   readonly links: Link[] = [];
   readonly firstMs: number;
   last: MemberTrigger;
@@ -63,7 +69,7 @@ class Series {
     if (this.links.push(link) > FREQUENT_VISITS) this.links.shift();
   }
 
-  /** Whether the last `count` links have all ended within `spanMs`. */
+  /** Whether the series has at least `count` non-overlapping events, and the last `count` have all ended within `spanMs`. */
   hasLinks(count: number, spanMs = Number.POSITIVE_INFINITY): boolean {
     const first = this.links.at(-count);
     return first !== undefined && this.lastMs - first.endMs <= spanMs;
@@ -75,7 +81,10 @@ class Series {
   }
 }
 
-/** The patterns, with the most informative one first. */
+/**
+ * The kinds of repeated rebalances that are detected. If several apply to a group, the first is reported, because it is the most
+ * informative.
+ */
 const PATTERNS: readonly RebalancePattern[] = ["slow", "fencing", "expiring", "leaving", "rejoining"];
 
 export class RebalanceRules {
@@ -88,17 +97,22 @@ export class RebalanceRules {
     this.#membersChangedMs = nowMs;
   }
 
-  /** `wasRemovedAlive` says that a member has lost its session on the connection of this join. */
+  /**
+   * Records a join. `wasRemovedAlive` says that the same process was removed earlier for a session timeout, although it was still running.
+   */
   noteJoin(wasRemovedAlive: boolean, nowMs: number): void {
     this.#membersChangedMs = this.#joinedMs = nowMs;
     if (wasRemovedAlive && this.#series.expiring !== undefined) this.#series.expiring.harm = "removed-alive";
   }
 
-  /** Call it while the group still has the member. `waitedMs` is the age of the group's rebalance. */
+  /**
+   * Records a member's departure. Call it while the group still has the member. `waitedMs` is the time since the current rebalance began.
+   */
   noteDeparture(group: HistoryGroup, member: HistoryMember, departure: Departure, waitedMs: number): void {
     const { cause, joinedMs, leftMs } = departure;
     const { membership, sessionTimeoutMs } = member;
-    // A member that has outlasted its session in the rebalance has sent heartbeats. Otherwise its process may have been killed.
+    // A rebalance timeout shows a slow member only if the rebalance took longer than the session timeout, because the member must then have
+    // sent heartbeats. Otherwise its process may have been killed.
     if (cause === "poll-timeout" || (cause === "rebalance-timeout" && waitedMs > sessionTimeoutMs)) this.noteSlow(departure, leftMs);
     else if (membership === undefined || cause === "replaced") return;
     else if (cause === "left") this.#noteLeave(group, departure);
@@ -110,7 +124,8 @@ export class RebalanceRules {
       const series = this.#add("expiring", departure, { startMs: joinedMs, endMs: heardMs }, leftMs, CHAIN_GAP_MS);
       if (!series.hasLinks(TIMES)) return;
       series.report();
-      // The workers of a job that ends without closing expire together, and delay nobody.
+      // The expiries do harm only if other members had to wait for them. If a batch job ends without closing its consumers, they all expire
+      // together, and nobody waits.
       const haveOthersWaited = this.#joinedMs > heardMs || group.hasMemberBefore(series.links.at(-TIMES)!.startMs);
       if (haveOthersWaited && group.protocolType !== "share") series.harm ??= "others-waited";
     }

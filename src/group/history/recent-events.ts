@@ -4,7 +4,7 @@ import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { TREND_STEP_MS, TREND_STEPS, Trend } from "../../base/rates/trend.ts";
 import type { RecentFields } from "../../protocol/lag/group-history.ts";
 
-/** The group whose last event is oldest makes room for a new one. */
+/** The most groups whose events are kept. The group whose last event is oldest is evicted for a new one. */
 export const MAX_GROUPS = 1_000;
 const MAX_LATEST = 5;
 

@@ -18,11 +18,12 @@ interface Unassigned {
 
 export class AssignmentChecks {
   findings: readonly GroupFindingFields[] = [];
-  /** The time is monotonic. */
+  /** The monotonic time since which some partitions have been unassigned. */
   #unassignedSinceMs: number | undefined;
 
   /**
-   * Call it only for a stable group. `isAssignedByClient` says that the group's leader computes the assignment, and not the coordinator.
+   * Updates `findings` with subscribed partitions that have long had no member. Call it only for a stable group. `isAssignedByClient` says
+   * that the group's leader computes the assignment, and not the coordinator.
    */
   judge(
     group: string,
@@ -37,7 +38,8 @@ export class AssignmentChecks {
     this.findings = [];
     if (unassigned === undefined || forMs < UNASSIGNED_MS) return;
     const { topic, partitions, subscriber } = unassigned;
-    // Some assignors assume that all members have the leader's topics.
+    // The finding also names a member that does not subscribe to the topic. That can be the cause, because some assignors assume that all
+    // members subscribe to the leader's topics.
     const other = consumers.find(({ topics }) => !topics.includes(topic));
     const clients = (other === undefined ? [subscriber] : [subscriber, other]).map(toClientFields);
     this.findings = [{ kind: "unassigned", group, clients, topic, partitions, forMs }];

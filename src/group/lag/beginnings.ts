@@ -1,13 +1,16 @@
-/** Finds out what a group does in partitions for which it had no offset when its members joined. It does no IO. All times are monotonic. */
+/**
+ * Finds out where a group began to read partitions for which it had no committed offset, and whether it then commits. It does no IO. All
+ * times are monotonic.
+ */
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { type GroupClientFields, type GroupFindingFields, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
 import type { Fetcher } from "./fetch-probes.ts";
 import type { Bounds } from "./partition-probes.ts";
 import { findRetry, RETRYING_MS } from "./stall.ts";
 
-/** A consumer that began at the end is reported for this long, unless it receives a record. */
+/** A consumer that began to read at the end of a topic, and so skipped records, is reported for this long, unless it receives a record. */
 const REPORTED_MS = 3_600_000;
-/** The members may have joined up to this long before the first sample. */
+/** The longest time by which a group's members may have joined before the lag sampler first saw them. */
 const SAMPLE_GAP_MS = 60_000;
 
 export interface ProbedPartition {
@@ -15,7 +18,7 @@ export interface ProbedPartition {
   readonly partition: number;
   readonly client: GroupClientFields;
   readonly fetchers: readonly Fetcher[];
-  /** The partition's offsets. They are read only if a fetcher has asked for the end. */
+  /** The partition's start and end offsets. They are read only if a consumer has asked for the end offset before its first fetch. */
   readonly bounds: Bounds | undefined;
 }
 
@@ -27,7 +30,7 @@ export interface Beginning {
   readonly forMs: number;
 }
 
-/** An instance exists while the group has members. */
+/** Tracks one group's partitions that had no committed offset. An instance exists while the group has members. */
 export class Beginnings {
   readonly #sinceMs: number;
   /** Since when members have received records while the group has no offset at all. */
@@ -38,9 +41,12 @@ export class Beginnings {
     this.#sinceMs = nowMs;
   }
 
-  /** `probed` has the partitions of one topic. Returns undefined if no member has fetched yet. */
+  /**
+   * Returns how many records the group skipped when it began to read a topic. `probed` has the partitions of that topic. Returns undefined
+   * if no member has fetched yet.
+   */
   find(probed: readonly ProbedPartition[], nowMs: number): Beginning | undefined {
-    // An older connection with the same client id belongs to another group.
+    // A connection that began to fetch before this group had members belongs to another group, even if its client id is the same.
     const maxAgeMs = nowMs - this.#sinceMs + SAMPLE_GAP_MS;
     const firsts = probed.flatMap(({ fetchers, bounds }) => {
       const own = fetchers.filter(({ ageMs }) => ageMs <= maxAgeMs);
@@ -59,9 +65,13 @@ export class Beginnings {
     return { skipped, isWaiting: isAtEnd && forMs < REPORTED_MS && all.every(({ offset, firstOffset }) => offset === firstOffset), forMs };
   }
 
-  /** `probed` has the partitions without a committed offset. `hasOffsets` says that the group has offsets for other partitions. */
+  /**
+   * Reports consumers that fetch the same records again and again, or that read without ever committing. `probed` has the partitions
+   * without a committed offset. `hasOffsets` says that the group has offsets for other partitions.
+   */
   judgeUncommitted(group: string, probed: readonly ProbedPartition[], hasOffsets: boolean, nowMs: number): GroupFindingFields[] {
-    // With several connections, a retry could be that of another group.
+    // Only partitions that one connection fetches are judged. Among several connections with the same client id, the one that retries could
+    // belong to another group.
     const retrying = probed.filter(({ fetchers }) => fetchers.length === 1 && findRetry(fetchers, -1) !== undefined);
     const reading = hasOffsets ? undefined : probed.find(({ fetchers }) => fetchers.length > 0 && fetchers.every(hasReceived));
     this.#retrySinceMs = retrying[0] && (this.#retrySinceMs ?? nowMs);

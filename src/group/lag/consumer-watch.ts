@@ -14,9 +14,12 @@ import type { Position, WatchedTopic } from "./position.ts";
 
 /** The interval between two checks of a group. It is a little less than three sampling rounds. */
 const CHECK_INTERVAL_MS = 28_000;
-/** For this long after a group gets members, it is checked in every round. So the offsets at which it began are reported soon. */
+/**
+ * For this long after a group gets members, it is checked in every sampling round. So the offsets at which it began to read are reported
+ * soon.
+ */
 const NEW_MS = 25_000;
-/** The most probes for one group in one round. */
+/** The most partitions of one group for which a sampling round asks the brokers where the members fetch. */
 export const GROUP_PROBES_MAX = 500;
 
 type Image = Pick<ImageView, "getTopic" | "getTopicById">;
@@ -27,7 +30,7 @@ export interface Probe {
   readonly consumer: Consumer;
   /** Undefined if the group has no committed offset for the partition. */
   readonly position: Position | undefined;
-  /** True while it is unknown where the group began in the topic. */
+  /** True until it is known at which offsets the group began to read the topic. */
   readonly isNew: boolean;
 }
 
@@ -56,7 +59,10 @@ export class ConsumerWatch {
     return [...this.#assignments.findings, ...this.#findings];
   }
 
-  /** Stalled partitions come first, and among them those that were probed longest ago. */
+  /**
+   * Returns the partitions for which to ask the brokers where the group's members fetch. Partitions whose committed offset has stalled come
+   * first, and among them those that were probed longest ago.
+   */
   plan(group: AnyGroup, topics: Topics, image: Image, nowMs: number): Probe[] {
     this.dueMs = nowMs - this.#sinceMs < NEW_MS ? nowMs : nowMs + CHECK_INTERVAL_MS;
     const consumers = listConsumers(group, image);
@@ -94,7 +100,10 @@ export class ConsumerWatch {
     return [...standing, ...others].slice(0, GROUP_PROBES_MAX);
   }
 
-  /** `onBeganAtEnd` is called once for a topic. */
+  /**
+   * Evaluates where the members fetch, and updates the findings. `onBeganAtEnd` is called once for each topic that the group began to read
+   * at its end, with the number of skipped records.
+   */
   note(results: readonly ProbeResult[], topics: Topics, nowMs: number, onBeganAtEnd: (topic: string, records: number) => void): void {
     const [fresh, uncommitted]: [ProbedPartition[], ProbedPartition[]] = [[], []];
     for (const { consumed, consumer, position, isNew, fetchers, bounds } of results) {

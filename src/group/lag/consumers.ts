@@ -20,7 +20,7 @@ export interface Consumer {
    * first process.
    */
   readonly mayHaveMoved?: boolean;
-  /** Consumers send their `max.poll.interval.ms`. */
+  /** The member's rebalance timeout, for which consumers send their `max.poll.interval.ms`. */
   readonly rebalanceTimeoutMs: number;
   readonly topics: readonly string[];
   /** The assigned partitions, by topic name. */
@@ -38,7 +38,10 @@ export function toClientFields({ clientId, clientHost }: Pick<Consumer, "clientI
   return { clientId: cutClientId(clientId), host: clientHost.replace(/^\//, "") };
 }
 
-/** The result is empty if one member's metadata cannot be decoded, because that member could have any partition. */
+/**
+ * Lists the members of a classic group. The result is empty if one member's metadata cannot be decoded, because that member could have any
+ * partition.
+ */
 function listClassic({ usesConsumerProtocol, protocolName, roster }: ClassicGroup): Consumer[] {
   if (!usesConsumerProtocol) return [];
   const consumers: Consumer[] = [];

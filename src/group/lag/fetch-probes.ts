@@ -25,7 +25,7 @@ export interface Fetcher {
   readonly firstOffset: number;
   /** The time since its first fetch. */
   readonly ageMs: number;
-  /** It has asked for the partition's end before its first fetch, as `auto.offset.reset=latest` does. */
+  /** True if the connection asked for the partition's end offset before its first fetch, as `auto.offset.reset=latest` does. */
   readonly hasAskedForEnd: boolean;
   /** Set if the connection has gone back to `offset`, which it has done `count` times in a row. */
   readonly rewind?: { readonly offset: number; readonly count: number; readonly idleMs: number };
@@ -46,7 +46,7 @@ export interface FetchProbesOptions {
   readonly fetchers: FetcherSource;
 }
 
-/** The most partitions in one request, and so in one round. */
+/** The most partitions in one request for fetch positions to another broker, and so in one round of the lag sampler. */
 export const FETCH_QUERIES_MAX = 2_000;
 /** The deadline of a request to another broker. */
 const PEER_DEADLINE_MS = 3_000;

@@ -14,12 +14,18 @@ export interface PlacedGroup {
   readonly group: AnyGroup;
 }
 
-/** These are above every timestamp in milliseconds. */
+/**
+ * What a group's rank gets for repeated offset commits, and for having members. Both exceed any timestamp in milliseconds, so they outweigh
+ * the time of the last commit.
+ */
 const [REPEATED, HAS_MEMBERS] = [2 ** 48, 2 ** 50];
 
 const RECENT_MS = 3_600_000;
 
-/** A higher rank comes first. All groups with members have the same. */
+/**
+ * Returns a group's priority for the lag metrics and the lag sampler. A higher rank comes first. All groups with members have the same
+ * rank.
+ */
 export function rankGroup({ shard, group }: PlacedGroup): number {
   if (group.size > 0) return HAS_MEMBERS;
   const { lastCommitMs, isRepeated } = shard.offsets.getSummary(group.groupId);
@@ -42,10 +48,12 @@ export function* listRunningFirst<Shard extends { groups(): Iterable<AnyGroup> }
 const WATCHED_GROUP_BYTES = 600;
 const WATCHED_TOPIC_BYTES = 1_000;
 const WATCHED_PARTITION_BYTES = 160;
-/** A round asks for the states of all share-partitions at once, and each open call takes this much. */
+/** The bytes of memory that one pending read of a share-partition's state takes. A sampling round reads all those states at once. */
 const SHARE_CALL_BYTES = 2_000;
 
-/** What the lag sampler and the console's history keep for a group. `offsets` is the summary of its committed offsets. */
+/**
+ * Estimates the bytes that the lag sampler and the console's history keep for a group. `offsets` is the summary of its committed offsets.
+ */
 export function estimateWatchedBytes(group: AnyGroup, offsets: { readonly size: number; readonly count: number }): number {
   const [topics, partitions] = group.kind === "share" ? [group.index.initialized.size, group.stateCount] : [offsets.size, offsets.count];
   return WATCHED_GROUP_BYTES + topics * WATCHED_TOPIC_BYTES + partitions * WATCHED_PARTITION_BYTES;
@@ -56,7 +64,7 @@ function estimate({ shard, group }: PlacedGroup): number {
   return estimateWatchedBytes(group, shard.offsets.getSummary(group.groupId)) + callBytes;
 }
 
-/** Keeps all groups with members, and as many others as fit into `idleBytes`. */
+/** Picks the groups whose lag is sampled: all groups with members, and as many others as fit into `idleBytes` of memory. */
 export async function pickWatched<Placed extends PlacedGroup>(
   all: readonly Placed[],
   idleBytes: number,

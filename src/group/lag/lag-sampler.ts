@@ -2,7 +2,8 @@
  * Measures the consumer lag of this coordinator's groups: all of them every 10 s, and some on request. It gets each partition's start and
  * end offsets from the leader, and then the first unread record where that is not known yet.
  *
- * Invariant: offsets are read after the bounds. Otherwise records that were deleted after a later commit would count as lost.
+ * Invariant: the committed offsets are read after the start and end offsets. Otherwise records that a group has read and committed in
+ * between, and that were then deleted, would count as lost.
  */
 
 import { collectInSlices, forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
@@ -39,7 +40,9 @@ const PAUSE_MS_PER_OFFSET = 5;
 const LONGEST_PAUSE_MS = 50_000;
 /** The deadline for reading the state of all share groups in one round. */
 const SHARE_STATE_MS = 3_000;
-/** The number of lags from which the listeners are called. So no call blocks the event loop with the lags of all groups. */
+/**
+ * A round passes its results to the listeners as soon as it has this many. So no call blocks the event loop with the lags of all groups.
+ */
 const LAGS_PER_CALL = 200;
 /** The share of the broker's memory for watching groups without members. The others are measured only on request. */
 const IDLE_MEMORY_SHARE = 1 / 48;
@@ -83,15 +86,15 @@ interface Planned {
 }
 
 export class LagSampler {
-  /** Is called when a group without members no longer fits into the rounds. It is set once. */
+  /** Is called when a group without members is no longer sampled, because the sampler's memory is full. It is set once. */
   onSkipped: ((groupId: string) => void) | undefined;
-  /** The pairs of group and topic that the last round has left out for that reason. */
+  /** The number of pairs of group and topic that the last round has left out, because the sampler's memory was full. */
   skippedCount = 0;
   readonly #options: LagSamplerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #probes: PartitionProbes;
   readonly #consumerRound: ConsumerRoundOptions;
-  /** The shards whose loaded offsets a round has seen. */
+  /** The partitions of __consumer_offsets that have been sampled at least once since they were loaded. */
   readonly #sampledShards = new WeakSet<LagShard>();
   readonly #listeners: LagListener[] = [];
   readonly #groups = new Map<string, WatchedGroup>();
@@ -124,7 +127,10 @@ export class LagSampler {
     this.#listeners.push(listener);
   }
 
-  /** The results of the last round. If metrics cannot show all, they are sorted already, which makes the sort of a scrape cheap. */
+  /**
+   * The lags of the last round. If they are more than the metrics can expose, they are already sorted by urgency, which makes the sort in a
+   * scrape cheap.
+   */
   get lags(): readonly TopicLag[] {
     return this.#lags;
   }
@@ -134,7 +140,7 @@ export class LagSampler {
     return this.#partitions.get(topicId)?.[partition];
   }
 
-  /** Reads the current bounds of partitions that have the same leader. A result is null if it is not known now. */
+  /** Reads the current start and end offsets of partitions that have the same leader. A result is null if it is not known now. */
   readBounds(owner: number, places: readonly Place[]): Promise<(Bounds | null)[]> {
     return this.#probes.readBounds(places, new Array(places.length).fill({ owner }));
   }
@@ -143,7 +149,10 @@ export class LagSampler {
     return [...this.#troubled].flatMap(({ groupId, findings }) => (this.#findSubject(groupId) === undefined ? [] : findings));
   }
 
-  /** Measures those of the groups that are coordinated here. With `isWatched`, no time is estimated if its record can be read. */
+  /**
+   * Measures the lag of those of the groups that this broker coordinates. With `isWatched`, the timestamp of the first unread record is
+   * read from the log where possible, and not estimated.
+   */
   async measure(groupIds: readonly string[], isWatched: boolean): Promise<readonly WatchedGroup[]> {
     const slices = new TimeSlices(this.#options.clock, LAG_WORK);
     const subjects = await collectInSlices(slices, groupIds, (groupId) => this.#findSubject(groupId));
@@ -196,7 +205,10 @@ export class LagSampler {
     return collectInSlices(slices, picked, ({ shard, group }) => this.#toSubject(shard, group));
   }
 
-  /** Rounds begin at multiples of SAMPLE_MS, so each step of a chart has one. */
+  /**
+   * Returns the pause until the next round. Rounds begin just after multiples of SAMPLE_MS on the wall clock, so that each time step of a
+   * chart has a sample.
+   */
   #findPauseMs(): number {
     let offsets = 0;
     for (const shard of this.#options.listShards()) offsets += shard.offsets.count;
@@ -303,7 +315,7 @@ export class LagSampler {
     return partition;
   }
 
-  /** A group is left out if a part of its state cannot be read now. */
+  /** Reads the start offsets of the share groups. A group is left out if a part of its state cannot be read now. */
   async #readShareOffsets(subjects: readonly Subject[]): Promise<ReadonlyMap<WatchedGroup, Offsets>> {
     const found = new Map<WatchedGroup, Offsets>();
     const calls = new StateCalls({ ...this.#options, patienceMs: 0, isClosed: () => this.#tasks.isClosed });
@@ -333,7 +345,10 @@ export class LagSampler {
     return found;
   }
 
-  /** Offsets of a topic that is gone or was created again have no position. Neither have negative ones, which clients read as none. */
+  /**
+   * Updates the group's position in each partition from its committed offsets. Offsets of a topic that was deleted or created again are
+   * ignored. So are negative offsets, which clients read as "no offset".
+   */
   #update(
     shard: LagShard,
     watched: WatchedGroup,
@@ -364,7 +379,8 @@ export class LagSampler {
           byPartition ??= new Map(entry.positions.map((known) => [known.partition, known]));
           position = byPartition.get(partition);
         }
-        // Kafka Streams deletes what it has read as soon as its transaction is decided, which can be before the marker arrives here.
+        // The committed offset is below the log start, but a transaction has a newer one pending, so no records count as lost. Kafka
+        // Streams deletes what it has read as soon as its transaction is decided, which can be before the marker arrives here.
         if (each.offset < partition.start && shard.pending.has(watched.groupId, { topic: name, partition: number })) {
           if (position !== undefined) positions.push(position);
           continue;

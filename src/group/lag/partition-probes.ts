@@ -54,7 +54,8 @@ const COLD_READS_MAX = 32;
 const PARALLEL_SEARCHES = 4;
 const SEARCH_MS = 1_500;
 /**
- * Within this number of offsets from the end, no estimate is made. They may all be markers, which an estimate would mistake for records.
+ * Within this number of offsets from a partition's end, the time of the first unread record is not estimated. Those offsets may all be
+ * transaction markers, which an estimate would mistake for records.
  */
 const NEAR_END = 8;
 /** The size of a batch with one transaction marker. */
@@ -110,7 +111,9 @@ export class PartitionProbes {
     return collectInSlices(new TimeSlices(this.#options.clock, LAG_WORK), places, (place) => this.#getBounds(place));
   }
 
-  /** A log that is not open ends where its objects end. */
+  /**
+   * Returns a partition's start, last stable and end offsets. If its log is not open, the end is that of the records in the object store.
+   */
   #getBounds([topicId, partition]: Place): Bounds | null {
     const log = this.#options.partitions.find(topicId, partition);
     const view = typeof log === "string" ? undefined : this.#options.metadata.image.getPartition(topicId, partition);
@@ -161,7 +164,7 @@ export class PartitionProbes {
     return mayBeNoRecord ? null : ["estimate", from, maxTimestampMs];
   }
 
-  /** Returns undefined if the search has made no progress. */
+  /** Reads the log to find the first unread record. Returns undefined if the search has made no progress. */
   async #read([topicId, partition, from, end]: Search, budget: { coldReads: number }): Promise<Unread | undefined> {
     const { partitions, decompress } = this.#options;
     const takeColdRead = (): boolean => --budget.coldReads >= 0;

@@ -13,31 +13,31 @@ export interface Loss {
   passedMs: number | undefined;
 }
 
-/** The positions of one group in one topic. */
+/** The committed offsets and lags of one group in the partitions of one topic. */
 export interface WatchedTopic {
   readonly topicId: string;
   /** The positions are not sorted. A map for each topic of each group would take more memory than the positions themselves. */
   positions: readonly Position[];
-  /** False until it is known whether new members had offsets here, or began at the end. */
+  /** False until it is known whether the group's new members resumed from committed offsets in this topic, or began to read at its end. */
   hasBegun: boolean;
 }
 
 export class Position {
   readonly partition: WatchedPartition;
   offset = -1;
-  /** The wall-clock time of the commit. It is undefined in a share group. */
+  /** The wall-clock time of the offset commit. It is undefined in a share group. */
   committedAtMs: number | undefined;
-  /** The number of finished offsets above `offset`. Only a share group has any. */
+  /** The number of records above `offset` that need no further delivery. Only a share group has any. */
   finishedCount = 0;
   /** True if the offset has changed since the previous measurement. */
   hasMoved = false;
-  /** How long the previous offset had been stalled. */
+  /** How long the committed offset had been stalled before it last moved. */
   waitedMs = 0;
   /** The age of the oldest unread record at the previous measurement. */
   formerLagMs = 0;
   /** Set while the offset does not move, although members could read the next record. */
   stall: Stall | undefined;
-  /** The monotonic time since which a record has waited for members that make no progress. */
+  /** The monotonic time since which a record has been readable while the group's members made no progress. */
   stuckSinceMs: number | undefined;
   loss: Loss | undefined;
   /** No unread record lies below this offset. Unless `#kind` is "none", it is the offset of the first unread record. */
@@ -46,7 +46,10 @@ export class Position {
   #arrivedMs = 0;
   /** The wall-clock time of the first commit of this offset. A commit that repeats the offset does not change it. */
   #firstCommittedAtMs: number | undefined;
-  /** The partition's last stable offset and compacted end when the record was found. The former is undefined if the record was stable. */
+  /**
+   * The partition's last stable offset, and the end of its compacted part, when the first unread record was found. If either changes, the
+   * record may have been aborted or compacted away. `#stableEnd` is undefined if the record was below the last stable offset.
+   */
   #stableEnd: number | undefined;
   #compactedEnd = 0;
 
@@ -54,7 +57,7 @@ export class Position {
     this.partition = partition;
   }
 
-  /** Undefined if the partition's end is not known. */
+  /** The lag in records. It is undefined if the partition's end is not known. */
   get lag(): number | undefined {
     const { start, end, gaps } = this.partition;
     if (end < 0) return undefined;
@@ -78,19 +81,25 @@ export class Position {
     return this.#kind !== "none" && !isSilent && !isBehindTransaction;
   }
 
-  /** `nowMs` is the wall-clock time. Returns undefined if the lag is not known. */
+  /** Returns how long the oldest unread record has waited, or undefined if that is not known. `nowMs` is the wall-clock time. */
   getLagMs(nowMs: number): number | undefined {
     if (this.#kind !== "none") return Math.max(0, nowMs - this.#arrivedMs);
     const { end, isSilent } = this.partition;
     return end >= 0 && !isSilent && this.#cursor >= end ? 0 : undefined;
   }
 
-  /** True if one record is left, and it already existed when the offset was committed. */
+  /**
+   * True if the lag is one record, and that record already existed when the offset was committed. The application then probably commits the
+   * offset of the last record that it has read, instead of the next one.
+   */
   get isLastRecordCommitted(): boolean {
     return this.lag === 1 && this.#kind === "exact" && (this.#firstCommittedAtMs ?? 0) >= this.#arrivedMs;
   }
 
-  /** Called after the partition's bounds were noted, with an offset that is not older than those. `nowMs` is monotonic. */
+  /**
+   * Records the group's committed offset, and detects records that were deleted unread. The offset must have been read after the
+   * partition's start and end offsets. `nowMs` is monotonic.
+   */
   update(offset: number, canLoseRecords: boolean, nowMs: number): void {
     this.hasMoved = offset !== this.offset && this.offset >= 0;
     if (offset !== this.offset) {
@@ -103,8 +112,8 @@ export class Position {
     }
     const { start, gaps } = this.partition;
     if (this.#cursor >= start) return;
-    // A consumer that has read everything commits the offset of the last marker. So the deletion of a single offset that was never examined
-    // proves no loss.
+    // A consumer that has read everything may have committed the offset of a final transaction marker. So if just one offset was deleted,
+    // and it is not known to have been a record, no loss is reported.
     const hadRecords = this.#kind !== "none" || countRecords(this.#cursor, start, gaps) > 1;
     if (this.loss !== undefined && this.loss.passedMs === undefined) this.loss.to = start;
     else if (hadRecords && canLoseRecords) this.loss = { from: offset, to: start, passedMs: undefined };
@@ -112,8 +121,8 @@ export class Position {
   }
 
   /**
-   * Returns undefined if no search is needed. An estimate is enough for a group that advances, and for one that retention pushes forward.
-   * The log is compacted below `compactedEnd`.
+   * Returns the query for the first unread record and its timestamp, or undefined if none is needed. An estimated timestamp is enough if
+   * the committed offset advances, or is below the log start. The log is compacted below `compactedEnd`.
    */
   planSearch(isWatched: boolean, compactedEnd: number): Search | undefined {
     const { place, start, stableEnd, end, isSilent } = this.partition;
@@ -128,7 +137,7 @@ export class Position {
     return [place[0], place[1], this.#cursor, end, isExact];
   }
 
-  /** `compactedEnd` is the value that was passed to `planSearch`. */
+  /** Stores the first unread record that a search has found. `compactedEnd` is the value that was passed to `planSearch`. */
   noteFound(search: Search, [kind, offset, timestampMs, stableEnd]: Unread, compactedEnd: number): void {
     if (search[2] !== this.#cursor || (kind === "estimate" && this.#kind === "exact")) return;
     this.#kind = kind;

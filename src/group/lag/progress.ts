@@ -8,19 +8,25 @@ import type { Departure } from "../history/history-types.ts";
 import type { Position } from "./position.ts";
 import { RETRYING_MS, Stall } from "./stall.ts";
 
-/** The habits of a group are known when its offsets have moved in this number of measurements. */
+/** The number of measurements in which a group's committed offsets must have moved, before its usual wait for a commit counts as known. */
 const HABIT_MOVES = 18;
-/** A group with habits commits promptly if no record has waited this long for a commit. */
+/** A group counts as committing promptly if its usual wait is known, and no record has waited this long for an offset commit. */
 const PROMPT_MS = 60_000;
-/** The longest wait counts as a habit for this long. So one outage does not hide the next for ever, and a weekly job keeps its habit. */
+/**
+ * How long a group's longest wait for an offset commit is remembered as normal. It expires, so that one outage does not hide later ones for
+ * ever. It is over a week, so that the pause of a weekly job stays normal.
+ */
 const HABIT_MS = 8 * 86_400_000;
-/** A stuck partition is reported only while the last probe of its fetches is at most this old. */
+/** A stuck partition is reported only if the brokers were asked within this time where its consumer fetches. */
 const PROBE_AGE_MS = 180_000;
 /** From this number of commits on, it is no coincidence that a group commits the last record's own offset instead of the next one. */
 const SHORT_COMMITS = 3;
-/** The time after which such commits are reported. */
+/** How long a group must have stayed one record behind, after SHORT_COMMITS such commits, before that is reported as "commits-too-low". */
 const SHORT_MS = 45_000;
-/** Restarts are reported when RESTARTS_MIN members have joined and left at one offset, and the stall has lasted RESTARTING_MS. */
+/**
+ * A crash loop is reported when RESTARTS_MIN members have joined and left while the committed offset did not move, and it has not moved for
+ * RESTARTING_MS.
+ */
 const RESTARTS_MIN = 3;
 const RESTARTING_MS = 60_000;
 /**
@@ -42,21 +48,24 @@ export interface Circumstances {
 }
 
 type Kind = "restarts" | "stuck" | "commits-too-low" | "not-committing";
-/** A topic gets only the first of these findings. */
+/** The kinds of findings about a stalled partition, by priority. A topic gets only the first that applies. */
 const KINDS: readonly Kind[] = ["restarts", "stuck", "commits-too-low", "not-committing"];
 
 export class Progress {
   /** When an offset was last seen to move. */
   #movedMs = Number.NEGATIVE_INFINITY;
   #moves = 0;
-  /** The longest stall that a commit has ended, and when that was. */
+  /** The longest time for which a committed offset stood still before it moved again, and when that wait ended. */
   #longestWaitMs = 0;
   #longestWaitAtMs = 0;
-  /** The age of the records that the latest commits have passed. A busy retry topic never stalls, but its records are as old as its delay. */
+  /**
+   * The age of the oldest record that the latest offset commits have covered. The offsets of a busy retry topic never stall, but its
+   * records are as old as its delay.
+   */
   #lastAgeMs = 0;
   #shortCommits = 0;
 
-  /** Call it after each measurement. */
+  /** Returns the most important finding about the topic's stalled partitions, if there is one. Call it after each measurement. */
   judge(positions: readonly Position[], circumstances: Circumstances): GroupFindingFields | undefined {
     let worst: { kind: Kind; position: Position; count: number } | undefined;
     for (const position of positions) {
@@ -147,7 +156,8 @@ export class Progress {
         return { kind: "rebalancing", ...found, clients: [{ clientId, host }], partitions, restarts: restarts.length, ...overdue };
       }
       case "stuck": {
-        // A member that goes on fetching may be a sink that commits by size. Unknown fetches prove nothing.
+        // The wait is reported as overdue only if the member is known to have stopped advancing. A member that keeps fetching may be a sink
+        // connector that commits only after a certain amount of data.
         const overdue = cause !== undefined && cause.kind !== "no-commit" && weigh(nowMs - position.stuckSinceMs!);
         return { kind, ...found, offset: retry?.offset ?? found.offset, partitions, ...(cause && { cause }), ...overdue };
       }
@@ -160,8 +170,8 @@ export class Progress {
 }
 
 /**
- * Returns the members that joined while the record waited, and left without a commit. A redeployment only replaces members that joined
- * earlier.
+ * Returns the members that joined and left again while the committed offset did not move, which indicates a crash loop. The members that a
+ * redeployment replaces do not count, because they joined before the stall.
  */
 function listRestarts({ sinceMs }: Stall, { group, topic, history, nowMs }: Circumstances): readonly Departure[] {
   const restarts: Departure[] = [];

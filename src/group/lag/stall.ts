@@ -13,11 +13,14 @@
 import type { GroupClientFields, StuckCause } from "../../protocol/lag/lag-report.ts";
 import type { Fetcher } from "./fetch-probes.ts";
 
-/** A consumer that waits at the end repeats its fetch within this time. */
+/** A consumer that waits at the end of a partition is expected to repeat its fetch within this time. */
 const FETCHING_MS = 60_000;
-/** The number of rewinds from which they count as retries. Rebalances also take a consumer back to its committed offset, but less often. */
+/**
+ * How often a consumer must seek back to the same offset before that counts as retrying a record. Rebalances also take a consumer back to
+ * its committed offset, but less often.
+ */
 const RETRIES_MIN = 5;
-/** Retries are reported when they have lasted this long. */
+/** A consumer that keeps seeking back to the same record is reported when that has lasted this long. */
 export const RETRYING_MS = 60_000;
 /** The longest pause between two retries. */
 const RETRY_PAUSE_MS = 120_000;
@@ -37,17 +40,17 @@ export function findRetry(fetchers: readonly Fetcher[], committed: number): Fetc
 
 export class Stall {
   readonly sinceMs: number;
-  /** When the member's fetches were last probed. */
+  /** When the brokers were last asked where the member fetches. */
   probedMs = Number.NEGATIVE_INFINITY;
   client: GroupClientFields | undefined;
-  /** The time that the member allows itself between two polls. It is 0 until a member has had the partition. */
+  /** The member's `max.poll.interval.ms`. It is 0 until a member has had the partition. */
   pollIntervalMs = 0;
   /** The highest offset that the member fetched at the last probe, or undefined if no fetch was seen. */
   fetchOffset: number | undefined;
   /** The member goes on fetching new records. */
   isFollowing = false;
   retry: Fetcher["rewind"];
-  /** The member has received the last record, and has committed that record's own offset. */
+  /** True if the member has received the last record, but has committed that record's offset instead of the next one. */
   isShort = false;
   #areFetchesKnown = false;
 
@@ -55,7 +58,7 @@ export class Stall {
     this.sinceMs = sinceMs;
   }
 
-  /** Undefined if the member's fetches are not known. */
+  /** Why the committed offset does not move, judged by the member's fetches. It is undefined if they are not known. */
   get cause(): StuckCause | undefined {
     const { retry, fetchOffset, isFollowing } = this;
     if (!this.#areFetchesKnown) return undefined;
@@ -64,7 +67,10 @@ export class Stall {
     return isFollowing ? { kind: "no-commit", fetchOffset } : { kind: "no-progress" };
   }
 
-  /** `fetchers` is null if they are not known. `end` is the partition's last stable offset, from before the probe. */
+  /**
+   * Records where the member fetches. `fetchers` is null if that is not known. `end` is the partition's last stable offset, read before the
+   * fetches were.
+   */
   note(client: GroupClientFields | undefined, fetchers: readonly Fetcher[] | null, committed: number, end: number, nowMs: number): void {
     this.probedMs = nowMs;
     this.client = client;

@@ -20,10 +20,13 @@ const FIRST_READ_BYTES = 1024;
 const LATER_READ_BYTES = 256 * 1024;
 /** The most reads of one search. A longer run of aborted records is searched in several calls. */
 const READS_MAX = 16;
-/** A batch is not decompressed if the timestamps of its records span at most this time. */
+/** If the timestamps in a batch span at most this time, the batch is not decompressed, and a timestamp from its header is used. */
 const SHORT_SPAN_MS = 1_000;
 
-/** `mayRead` is asked before each read. Rejects with a Trouble. */
+/**
+ * Searches the log for the first record from `fromOffset` on that a consumer would receive. The search stops if `mayRead` forbids the next
+ * read. Rejects with a Trouble.
+ */
 export async function findUnread(
   log: PartitionLog,
   fromOffset: number,
@@ -62,7 +65,8 @@ function findFirst(bytes: Uint8Array, batch: StoredBatch, fromOffset: number, de
     const record = findInBatch(bytes, batch, Number.NEGATIVE_INFINITY, fromOffset, decompress);
     return record && ["exact", record.offset, record.timestampMs];
   } catch {
-    // A link copies batches without opening them. One that cannot be decompressed is likely the very record that a group is stuck at.
+    // The batch cannot be decompressed, which is possible because a cluster link copies batches unchecked. It counts as an unread record,
+    // because it is likely the very batch that the group is stuck at.
     return ["exact", Math.max(baseOffset, fromOffset), maxTimestampMs];
   }
 }

@@ -23,9 +23,12 @@ export interface TopicLag {
 export const byUrgency = (left: TopicLag, right: TopicLag): number =>
   (right.rank ?? 0) - (left.rank ?? 0) || (right.lagMs ?? 0) - (left.lagMs ?? 0);
 
-/** A topic that no member reads counts as abandoned this long after the group's last commit. */
+/**
+ * A topic that no member reads counts as abandoned this long after the group's last offset commit. Records that are deleted unread are then
+ * no longer reported.
+ */
 const ABANDONED_MS = 86_400_000;
-/** A loss is reported for this long after the group has committed an offset beyond it. */
+/** Records that were deleted unread are reported for this long after the group has committed an offset beyond them. */
 const LOSS_KEPT_MS = 3_600_000;
 
 /** Returns the highest lag. It is undefined if there is none, or if all known lags are 0 and another one is unknown. */
@@ -38,10 +41,15 @@ export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number 
   return greatest < 0 || (greatest === 0 && hasUnknown) ? undefined : greatest;
 }
 
-/** Habits belong to a group in one topic, because a group often reads a topic promptly and its retry topic late. */
+/**
+ * How fast a group usually commits. It is learned for each topic separately, because a group often reads a topic promptly and its retry
+ * topic late.
+ */
 const habits = new WeakMap<WatchedTopic, Progress>();
 
-/** A topic gets its entry when the group first moves or lags there. */
+/**
+ * Returns the tracker of a group's progress in a topic. It is created when the group's offsets there first move, or a record first waits.
+ */
 function getProgress(watched: WatchedTopic): Progress | undefined {
   const isActive = watched.positions.some(({ hasMoved, next }) => hasMoved || next !== undefined);
   return isActive ? habits.getOrInsertComputed(watched, () => new Progress()) : habits.get(watched);
@@ -58,7 +66,10 @@ export class WatchedGroup {
     this.groupId = groupId;
   }
 
-  /** Appends to `sums`. A topic is left out while the end of one of its partitions is not known, or a lag of 0 could be outdated. */
+  /**
+   * Appends the group's lag in each topic to `sums`. A topic is left out while the end of one of its partitions is not known. It is also
+   * left out if its lag is 0 but a leader has not responded.
+   */
   sumTopics(wallMs: number, sums: TopicLag[], rank = 0): void {
     for (const [topic, { topicId, positions }] of this.topics) {
       let lag = 0;
@@ -72,7 +83,7 @@ export class WatchedGroup {
     }
   }
 
-  /** Call it after each measurement. `nowMs` is monotonic. */
+  /** Updates `findings`, the group's problems. Call it after each measurement. `nowMs` is monotonic. */
   judge(group: AnyGroup, history: DepartureSource, nowMs: number, wallMs: number): void {
     const isEmpty = group.state === "Empty";
     if (isEmpty) this.consumers = undefined;
@@ -86,7 +97,7 @@ export class WatchedGroup {
     for (const [topic, watched] of this.topics) {
       const { positions } = watched;
       watched.hasBegun ||= isEmpty;
-      // The start offset of a share group stands still while a record is delayed or locked.
+      // Share groups are not checked for stalls, because their start offset normally stands still while a record is delayed or locked.
       const progress = group.kind === "share" ? undefined : getProgress(watched);
       const found = progress?.judge(positions, { group: this.groupId, topic, isRead, history, nowMs, wallMs });
       if (found && !isExplained(found, findings)) findings.push(found);

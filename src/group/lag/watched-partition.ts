@@ -5,11 +5,11 @@
 import type { Bounds, Place } from "./partition-probes.ts";
 
 /**
- * A mark says that the partition had the end offset END at least from FIRST_MS to LAST_MS. It is stored as three numbers, which take half
- * the memory of an object.
+ * The layout of one entry of `#marks`, the history of end offsets. An entry says that the partition had the end offset END at least from
+ * FIRST_MS to LAST_MS. It is stored as three numbers, which take half the memory of an object.
  */
 const [END, FIRST_MS, LAST_MS, MARK_LENGTH] = [0, 1, 2, 3];
-/** The most marks that are kept for one partition. */
+/** The most past end offsets, each with its times, that are kept for one partition. */
 const MARKS_MAX = 8;
 
 export class WatchedPartition {
@@ -18,9 +18,12 @@ export class WatchedPartition {
   owner = -1;
   start = 0;
   stableEnd = 0;
-  /** It is -1 if the leader has never responded. */
+  /** The partition's end offset, or -1 if the leader has never responded. */
   end = -1;
-  /** The gaps are kept when the log start passes them, because the count of lost records must exclude them. */
+  /**
+   * The ranges of offsets that have no records. They are kept when the log start passes them, because the count of lost records must
+   * exclude them.
+   */
   gaps: Bounds[3];
   /** The number of the last measurement that has queried this partition. */
   askedIn = 0;
@@ -35,7 +38,10 @@ export class WatchedPartition {
     this.place = place;
   }
 
-  /** The bounds were true at some moment between `askedMs` and `nowMs`, which are wall times. Measurements can overlap. */
+  /**
+   * Records the start and end offsets that the leader has reported. They were true at some moment between `askedMs` and `nowMs`, which are
+   * wall times. Measurements can overlap, so a late result of an older one is ignored.
+   */
   note(bounds: Bounds | null, measurement: number, askedMs: number, nowMs: number): void {
     if (measurement < this.#answeredIn) return;
     this.isSilent = bounds === null;
@@ -71,7 +77,10 @@ export class WatchedPartition {
     return Math.max(timestampMs, earliestMs);
   }
 
-  /** Drops the mark that leaves the smallest gap for its age. The oldest and the newest stay. */
+  /**
+   * Drops one entry of the history of end offsets: the one whose removal leaves the smallest time gap relative to its age. The oldest and
+   * the newest stay.
+   */
   #thin(nowMs: number): void {
     const marks = this.#marks;
     let [best, bestShare] = [MARK_LENGTH, Number.POSITIVE_INFINITY];

@@ -17,7 +17,7 @@ import type { Change, CommonChange, GroupWords, Member } from "./member-types.ts
 export interface MemberTimers {
   session?: Timer;
   sessionTimeoutMs?: number;
-  /** Set if the member has joined since the load. A leave that another broker forwards is then outdated. */
+  /** Set if the member has joined since this coordinator loaded the group. A leave that another broker forwards for it is then outdated. */
   hasJoinedHere?: true;
   /** The deadline for revoking partitions. A member that misses it is fenced. */
   rebalance?: Timer;
@@ -30,7 +30,7 @@ export interface MemberTimers {
 /** The epoch of a new group and of its target. A first member without topics changes neither. */
 export const FIRST_EPOCH = 1;
 
-/** The placeholders for records that have not been applied. */
+/** The default values that a group or member has until its record of that kind is applied. */
 export type Blanks<W extends GroupWords> = Pick<W, "subscription" | "target" | "progress" | "epoch">;
 
 export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup {
@@ -40,9 +40,9 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
   readonly groupId: string;
   readonly timers = new Map<string, MemberTimers>();
   readonly zones = new GroupZones();
-  /** True if the topics may have changed since the hash was computed. */
+  /** True if the subscribed topics may have changed since `metadataHash` was computed. */
   isMetadataStale = true;
-  /** True from the start of a rebalance at this coordinator until the group is settled. */
+  /** True from the start of a rebalance at this coordinator until every member has its assignment. */
   isRebalancing = false;
   readonly #blanks: Blanks<W>;
   readonly #members = new Map<string, Member<W>>();
@@ -60,16 +60,21 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     this.#epochRecord = blanks.epoch;
   }
 
-  // --- what each type says ---
+  // --- what each group type implements ---
 
   /** The state is "Empty" if the group has no members. */
   abstract get state(): string;
   abstract encode(change: Change<W>): GroupRecord;
   /** While this is true, the group's offsets of the topic can neither be deleted nor expire. */
   abstract isSubscribedTo(topic: string): boolean;
-  /** Returns an error for the whole request. `offsets` are those that are not rejected individually. */
+  /**
+   * Checks whether the committer may commit these offsets, and returns an error for the whole request. `offsets` are those that are not
+   * rejected individually.
+   */
   abstract findCommitError(committer: Committer, kind: CommitKind, offsets: Iterable<CommittedPartition>): GroupError | undefined;
-  /** `fetcher` is undefined if the client does not identify itself as a member. */
+  /**
+   * Returns an error if the client may not fetch the group's offsets. `fetcher` is undefined if it does not identify itself as a member.
+   */
   abstract findFetchError(fetcher: OffsetFetcher | undefined): GroupError | undefined;
   protected abstract applyOwn(change: W["own"]): void;
   /** Yields the records that only this group type has. Each is built from the state at the moment when it is requested. */
@@ -138,7 +143,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return this.#targets;
   }
 
-  // --- for its history ---
+  // --- what the rebalance history reads from the group ---
 
   /** True if every member has its assignment. */
   get isSettled(): boolean {

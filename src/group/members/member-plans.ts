@@ -40,8 +40,8 @@ export function refuseEpoch(kind: string, memberEpoch: number, knownEpoch: numbe
 }
 
 /**
- * A new target is due if the last one is old enough, or has a timestamp in the future. That comes from a clock that was ahead: another
- * broker's, or this one's before it was set back.
+ * Returns whether a new target assignment may be computed. It may if the last one is at least `assignmentIntervalMs` old, or has a
+ * timestamp in the future. Such a timestamp comes from a clock that was ahead: another broker's, or this one's before it was set back.
  */
 export function isTargetDue(
   { targetTimestampMs }: { readonly targetTimestampMs: number },

@@ -8,7 +8,7 @@ export interface GroupEpoch {
 
 export interface TargetEpoch {
   readonly epoch: number;
-  /** A wall-clock time. */
+  /** The wall-clock time at which the target assignment was computed. */
   readonly timestampMs: number;
 }
 
@@ -71,7 +71,7 @@ export interface LeavingHeartbeat {
   readonly memberId: string;
   readonly memberEpoch: number;
   readonly instanceId?: string | undefined;
-  /** Only a member of a streams group sets it. */
+  /** True if the member asks the whole Kafka Streams application to shut down. */
   readonly asksForShutdown?: boolean;
 }
 

@@ -28,7 +28,7 @@ import { mayReplace } from "./replacements.ts";
 export interface KnownGroup {
   readonly kind: GroupType;
   readonly state: string;
-  /** Waiting requests receive `error`. */
+  /** Ends the group, because it is deleted or replaced, or its coordinator has moved. Waiting requests receive `error`. */
   end(error: GroupError): void;
 }
 
@@ -66,13 +66,13 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     this.options = options;
   }
 
-  // --- what each type says ---
+  // --- what each group type implements ---
 
   protected abstract create(groupId: string): G;
   /** Returns undefined if the record belongs to another group type. Throws DecodeError if it is not in Kafka's format. */
   protected abstract decode(type: number, key: Uint8Array, value: Uint8Array | null): Decoded<W> | undefined;
   protected abstract sessionTimeoutMs(group: G, member: Member<W>): number;
-  /** `why` completes the log message "members ...". */
+  /** Removes members from the group. `why` completes the log message "members ...", as in "members left". */
   protected abstract remove(group: G, members: readonly Member<W>[], why: string): Promise<GroupError | undefined>;
   /** Returns the targets that the assignor would compute now. */
   protected abstract proposeTargets(group: G, zones: Zones): ReadonlyMap<string, W["target"]>;
@@ -81,7 +81,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   // --- load ---
 
-  /** Returns false if the record belongs to another group type. */
+  /** Decodes and applies one record while the partition is loaded. Returns false if the record belongs to another group type. */
   replayRecord(type: number, key: Uint8Array, value: Uint8Array | null): boolean {
     const decoded = this.decode(type, key, value);
     if (decoded?.change !== undefined) this.replay(decoded.groupId, decoded.change);
@@ -144,7 +144,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     return this.getGroup(groupId) ?? refuse("group-not-found", `Group ${groupId} is not a ${this.kind} group.`);
   }
 
-  /** A new group is registered only by its first `commit`. */
+  /**
+   * Finds the group, or creates it if the member joins. A new group is added to the map of groups only when `commit` writes its first
+   * records.
+   */
   protected findOrCreate(groupId: string, joins: boolean): FoundGroup<G> | Refusal {
     const known = this.options.groups.get(groupId);
     if (known === undefined) {
@@ -156,7 +159,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     return isRefusal(group) ? group : { group, records: [] };
   }
 
-  /** The response is sent when all that it reports is durable. */
+  /** Describes a group. It resolves only when the state that it reports is durable. */
   protected async describeGroup<Description>(groupId: string, describe: (group: G) => Description): Promise<Description | Refusal> {
     const group = this.findGroup(groupId);
     if (isRefusal(group)) return group;
@@ -167,7 +170,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   // --- changes ---
 
-  /** Writes `records` and then `changes`, and applies them. Resolves when they are durable, or with why they may not be. */
+  /**
+   * Writes `records` and then `changes` to __consumer_offsets, and applies the changes to the group. Resolves with undefined when they are
+   * durable, or with an error if they may not be.
+   */
   protected commit(
     group: G,
     changes: readonly Change<W>[],
@@ -205,7 +211,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   /**
-   * Call it before a heartbeat is planned. It raises the group epoch if the assignor can give more members the partitions of their zone.
+   * Raises the group epoch, which starts a rebalance, if the assignor could give more members partitions in their own availability zone.
+   * Call it before a heartbeat is planned.
    */
   protected reviewZones(group: G): void {
     const { logger, metrics, wallMs, image } = this.options;
@@ -226,7 +233,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     };
     const gain = group.zones.review({ members, targetEpoch, isTargetOld, listTargets, propose }, readOwnerZones(image()), nowMs);
     if (gain === undefined) return;
-    // The heartbeat's answer waits for this record, and reports its failure.
+    // The write is not awaited here. The heartbeat's response waits for this record, and reports its failure.
     void this.commit(group, [{ kind: "group-epoch", value: { ...group.epochRecord, epoch: group.epoch + 1 } }], [], () => {
       metrics.zoneRebalances.add(1);
       const message = "the group is rebalanced, so that more members consume from their own availability zone";
@@ -239,7 +246,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   // --- history ---
 
-  /** Call it before the records of a heartbeat or a JoinGroup are applied. */
+  /**
+   * Records in the group's history that a new process takes the instance id of an active static member. Call it before the records of a
+   * heartbeat or a JoinGroup are applied.
+   */
   protected noteReplacement(group: G, memberId: string, instanceId: string | undefined): void {
     const old = group.getStaticMember(instanceId);
     if (old === undefined || old.memberId === memberId || old.progress.epoch < 0) return;
@@ -247,7 +257,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     this.options.history.noteReplacement(group.groupId, instanceId!);
   }
 
-  /** Call it after those records are applied. `before` is the member's previous state. */
+  /**
+   * Records in the group's history the join or rebalance that a heartbeat or a JoinGroup has caused. Call it after the request's records
+   * are applied. `before` is the member's previous state.
+   */
   protected noteChanges(group: G, memberId: string, before: Member<W> | undefined, epochBefore: number, origin?: JoinOrigin): void {
     const member = group.getMember(memberId);
     const rebalances = group.epoch !== epochBefore;
@@ -268,7 +281,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
       history.noteRejoin(group, this.#describeMember(group, member), hasOtherTopics ? "subscription-changed" : "rejoined", origin?.reason);
   }
 
-  /** Call it before the member is removed. `rebalances` is false if a static member keeps its place. */
+  /**
+   * Records in the group's history that a member leaves or is removed. Call it while the group still has the member. `rebalances` is false
+   * if a static member keeps its assignment.
+   */
   protected noteDeparture(group: G, member: Member<W>, cause: RebalanceCause, reason?: string, rebalances = true): void {
     const { history } = this.options;
     if (member.progress.epoch >= 0) history.noteDeparture(group, this.#describeMember(group, member), cause, reason, rebalances);
@@ -282,7 +298,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     const [member] = group.members();
     history.noteSettled(group, member && this.#describeMember(group, member));
     group.isRebalancing = false;
-    // As in a classic group, nothing is completed when the last member leaves.
+    // As in a classic group, a rebalance that leaves the group empty does not count as completed.
     if (!isRebalancing || member === undefined) return;
     metrics.completedRebalances.add(1);
     logger.info("group.rebalanced", REBALANCED, { group: groupId, generation: group.epoch, members: group.size });

@@ -21,7 +21,7 @@ import { StaleMembers } from "./stale-members.ts";
 
 export interface MovePorts {
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
-  /** Resolves when the image has that slot. */
+  /** Resolves when this broker has applied the metadata log up to that slot. */
   reachSlot(slot: number): Promise<void>;
 }
 
@@ -33,13 +33,19 @@ export interface GroupMovesOptions extends MovePorts, Pick<CoordinatorOptions, "
   readonly onBug: (error: unknown) => void;
 }
 
-/** The deadline of one delivery to the new coordinator. */
+/** The deadline of one request that brings session timers and leaves to the new coordinator. */
 const REQUEST_MS = 2_000;
 /** The pause before a delivery is retried. */
 const RETRY_MS = 200;
-/** How long a failed delivery is retried. That outlasts a half-open connection, and the takeover of a new leader that fails. */
+/**
+ * How long a failed request to the new coordinator is retried. That outlasts a half-open connection, and also the failover if the new
+ * coordinator's broker fails.
+ */
 const GIVE_UP_MS = 30_000;
-/** The size limit for one partition's waiting leaves, and separately for its heartbeats. It is enough for about 5,000 members. */
+/**
+ * The most characters of JSON for the leaves that wait for one partition's new coordinator. Heartbeats have the same limit, separately. It
+ * is enough for about 5,000 members.
+ */
 const MAX_WAITING_CHARACTERS = 500_000;
 
 /** A set with a size limit. Entries are keyed by their JSON text, so that a duplicate counts once. */
@@ -113,15 +119,16 @@ export class GroupMoves {
     this.staleMembers = new StaleMembers(options.clock);
     options.peers.handle(GROUP_MOVE, async (_from, { slot, partition, ...news }) => {
       const receivedMs = options.clock.monotonicMs();
-      // With an older image, this broker would send the updates back to the previous leader.
+      // This broker first catches up with the sender's metadata. Otherwise it could send the updates back to the partition's previous
+      // leader.
       await options.reachSlot(slot);
       this.#put(partition, news, receivedMs);
     });
   }
 
   /**
-   * Call it before the shard is closed. A broker that loses a partition without a hand-over sends nothing, because it may have missed
-   * heartbeats.
+   * Sends the members' remaining session times to the partition's next coordinator. Call it before the shard is closed. A broker that loses
+   * a partition without a hand-over sends nothing, because it may have missed heartbeats.
    */
   onUnloaded(shard: CoordinatorShard): void {
     const { partitions, clock } = this.#options;
@@ -206,7 +213,7 @@ export class GroupMoves {
     return (topic && metadata.image.getPartition(topic.topicId, partition)?.ownerNodeId) ?? -1;
   }
 
-  /** After a Trouble, the updates are queued again. */
+  /** Sends the waiting updates to the partition's leader. If that fails, they are queued again, and the Trouble is returned. */
   async #send(ownerId: number, partition: number, waiting: Waiting): Promise<Trouble | undefined> {
     const { peers, metadata } = this.#options;
     if (ownerId < 0) return new Trouble({ code: "coordinator-offline", message: "the partition has no leader", retryable: true });

@@ -8,14 +8,15 @@ interface MovingTimers {
   readonly rebalance?: Timer | undefined;
 }
 
-/** Yields an entry for every member. */
+/** Yields the timers of each member of the group. A member without running timers has an entry too. */
 export function* listMemberTimers(group: AnyGroup): Generator<MovingTimers, void> {
   if (group.kind !== "classic") {
     for (const { memberId } of group.members()) yield { memberId, ...group.timers.get(memberId) };
     return;
   }
   for (const { memberId, groupInstanceId, session, rejoin, answerJoin, answerSync } of group.roster.all()) {
-    // A member that waits for an answer sends no heartbeats. A static member is removed only by its session.
+    // A member that waits for a response sends no heartbeats, so it has no timers to move. A static member has no rebalance timer, because
+    // only its session timeout removes it.
     if (answerJoin !== undefined || answerSync !== undefined) yield { memberId };
     else yield { memberId, session, rebalance: groupInstanceId === undefined ? (rejoin ?? group.joinTimer) : undefined };
   }
@@ -25,7 +26,10 @@ export function getSession(group: AnyGroup, memberId: string): Timer | undefined
   return (group.kind === "classic" ? group.roster.get(memberId) : group.timers.get(memberId))?.session;
 }
 
-/** Marks the timers as started by a load. They run for their full timeout, because the remaining time is not known yet. */
+/**
+ * Notes that the members' timers were started by loading the group. They run for their full timeout, until the previous coordinator reports
+ * the remaining times.
+ */
 export function markLoaded(group: AnyGroup): void {
   for (const { session, rebalance } of listMemberTimers(group)) {
     if (session !== undefined) session.origin = "load";

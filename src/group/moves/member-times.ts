@@ -21,8 +21,8 @@ import type { GroupTimes, Leave, MemberName, MemberTimes, ShardTimes, TimeLeft }
 export const MOVE_GRACE_MS = 3_000;
 
 /**
- * The most time of a move's pause that counts against a session. No member can reach a coordinator during the pause. But if short pauses
- * did not count, many moves would keep extending the session of an absent member.
+ * While a coordinator moves, no member can reach it. At most this much of that pause counts against a member's session. If none of it
+ * counted, many moves in a row would keep extending the session of an absent member.
  */
 const COUNTED_PAUSE_MS = 1_000;
 
@@ -81,7 +81,10 @@ export function resumeTimes(shard: CoordinatorShard, times: ShardTimes, nowMs: n
   return gone;
 }
 
-/** Members that had joined must join again, and have a whole rebalance timeout for it. The others keep their deadline. */
+/**
+ * Continues a classic group's rebalance that began at the previous coordinator. Members that had already rejoined must join again, and have
+ * a whole rebalance timeout for it. The others keep their deadline.
+ */
 function resumeRebalance(
   shard: CoordinatorShard,
   group: ClassicGroup,
@@ -115,12 +118,15 @@ export function keepAlive(shard: CoordinatorShard, { groupId, memberId }: Member
   session.origin = "hearsay";
 }
 
-/** Returns false if the shard has closed. The leave must then be forwarded to the next one. */
+/**
+ * Applies a leave that was forwarded after a coordinator move. Returns false if the shard has closed. The leave must then be forwarded to
+ * the next coordinator.
+ */
 export async function applyLeave(shard: CoordinatorShard, leave: Leave): Promise<boolean> {
   const { type, groupId, memberId, instanceId, isTemporary, asksForShutdown = false } = leave;
   if (shard.state !== "active") return false;
   if (type === "classic") return (await shard.leave(groupId, [{ memberId, groupInstanceId: instanceId }])) !== "not-coordinator";
-  // In the newer protocols a member may join again with the same id.
+  // The leave is outdated if the member has joined here since. Outside classic groups, a member may join again with the same id.
   if (shard.kinds[type].getGroup(groupId)?.timers.get(memberId)?.hasJoinedHere) return true;
   const memberEpoch = isTemporary ? LEFT_STATIC_EPOCH : LEAVE_EPOCH;
   const answer = await shard.kinds[type].leave({ groupId, memberId, memberEpoch, instanceId, asksForShutdown });

@@ -28,7 +28,10 @@ export interface GroupTimes {
 
 /** The timers of all members of a shard, at the moment when it closed. */
 export interface ShardTimes {
-  /** The log end offset. The times are valid only for a load that ends there. */
+  /**
+   * The end offset of the partition of __consumer_offsets when the shard closed. The timers are restored only if the new coordinator has
+   * loaded exactly up to it.
+   */
   readonly endOffset: number;
   /** The time since the shard closed, without the time that messages have spent on the network. */
   readonly ageMs: number;
@@ -46,7 +49,7 @@ export interface Leave extends MemberName {
   readonly instanceId?: string | undefined;
   /** True for a static member that will return. */
   readonly isTemporary?: boolean | undefined;
-  /** Only a member of a streams group sets it. */
+  /** True if the member asks the whole Kafka Streams application to shut down. */
   readonly asksForShutdown?: boolean | undefined;
 }
 
@@ -57,7 +60,7 @@ export interface MoveNews {
   readonly times?: ShardTimes | undefined;
   /** Members whose request was refused because of the move. They are alive. */
   readonly heard: readonly MemberName[];
-  /** The broker that received these leaves has checked the client's permissions. */
+  /** The leaves that were rejected because of the move. The broker that received them has checked the clients' permissions. */
   readonly leaves: readonly Leave[];
 }
 

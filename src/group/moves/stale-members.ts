@@ -5,7 +5,10 @@
 import type { Clock } from "../../base/clock.ts";
 import type { MemberName, ShardTimes } from "./move-call.ts";
 
-/** How long members count as stale after a move. It is longer than the default heartbeat interval of every protocol. */
+/**
+ * How long after a coordinator move a member is assumed not to know of it. That is longer than the default heartbeat interval of every
+ * protocol.
+ */
 export const STALE_MEMBER_MS = 6_000;
 
 export class StaleMembers {
@@ -21,7 +24,10 @@ export class StaleMembers {
     return this.#members.size === 0;
   }
 
-  /** Members that were waiting for a response are left out, because that response has told them of the move. */
+  /**
+   * Starts to track the members of a partition that has moved away. Members that were waiting for a response are left out, because that
+   * response has told them of the move.
+   */
   add(partition: number, { groups }: ShardTimes): void {
     const byGroup = new Map<string, Set<string>>();
     for (const { groupId, members } of groups) {
@@ -35,7 +41,7 @@ export class StaleMembers {
     });
   }
 
-  /** Call it when a request of the member was rejected here, so that it knows of the move. */
+  /** Stops tracking a member. Call it when a request of the member was rejected here, which has told it of the move. */
   remove(partition: number, { groupId, memberId }: MemberName): void {
     const byGroup = this.#members.get(partition);
     const memberIds = byGroup?.get(groupId);

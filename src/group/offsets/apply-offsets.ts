@@ -11,7 +11,10 @@ export interface OffsetState {
   readonly pending: PendingOffsets;
 }
 
-/** The arguments are those of `RecordVisitor.onOffset`. */
+/**
+ * Applies one offset record. `committed` is undefined for a tombstone. `producerId` is set if the offset is part of a transaction.
+ * `isRestated` says that a log rewrite has repeated the offset, so pending transactional offsets are newer.
+ */
 export function applyOffset(
   { offsets, pending }: OffsetState,
   groupId: string,

@@ -59,7 +59,7 @@ export function* readLags(
   }
 }
 
-/** `lag` counts from `offset`. */
+/** Subtracts from `lag` the ranges of offsets that have no records. `offset` is where the lag begins. */
 export function withoutGaps(
   lag: number,
   offset: number,

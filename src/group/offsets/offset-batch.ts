@@ -25,11 +25,11 @@ import { uvarintSize } from "../../protocol/writer.ts";
 import { OFFSET_VALUE_VERSION, RECORD_HEADROOM_BYTES } from "../group-records.ts";
 import type { OffsetToCommit } from "../group-types.ts";
 
-/** The record type, the lengths of the group id and the topic name, and the partition. */
+/** The fixed bytes of a key: the record type, the lengths of the group id and the topic name, and the partition. */
 const FIXED_KEY_BYTES = 2 + 2 + 2 + 4;
-/** The version, the offset, the leader epoch, the commit timestamp and the number of tagged fields. */
+/** The fixed bytes of a value: the version, the offset, the leader epoch, the commit timestamp and the number of tagged fields. */
 const FIXED_VALUE_BYTES = 2 + 8 + 4 + 8 + 1;
-/** The attributes, the timestamp delta and the number of headers, which are all 0. */
+/** The fixed bytes of a record: the attributes, the timestamp delta and the number of headers, which are all 0. */
 const FIXED_RECORD_BYTES = 3;
 const TOPIC_ID_TAG = 0;
 const UUID_BYTES = 16;
@@ -112,7 +112,7 @@ function countBytes(text: string): number {
   return text.length;
 }
 
-/** This function and the next one return the position behind what they have written. */
+/** Writes a text into the batch. Like `writeUvarint`, it returns the position after what it has written. */
 function writeText(at: number, text: string, sizeBytes: number): number {
   if (sizeBytes !== text.length) buffer.write(text, at);
   else for (let index = 0; index < sizeBytes; index++) memory[at + index] = text.charCodeAt(index);

@@ -12,10 +12,10 @@ import type { CommittedOffset } from "../group-types.ts";
 import type { GroupOffsets } from "./offset-store.ts";
 
 export interface ExpiryContext {
-  /** A wall-clock time. */
+  /** The current wall-clock time. */
   readonly nowMs: number;
   readonly retentionMs: number;
-  /** A transaction or a link may still replace the offset. */
+  /** Returns true if the offset must not expire yet, because an open transaction or a cluster link may still replace it. */
   isPending(at: TopicPartition): boolean;
 }
 

@@ -80,7 +80,7 @@ export class OffsetRecordReader {
     } else if (version === VALUE_WITH_TOPIC_ID) {
       metadataLength = view.getUint8(next) - 1;
       next += 1;
-      // Such a length takes more than one byte as a varint.
+      // A length from 127 on takes more than one byte as a varint, so the record is left to the generated reader.
       if (metadataLength >= 127) return false;
     } else return false;
     const timestampAt = next + metadataLength;

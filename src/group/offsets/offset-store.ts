@@ -11,9 +11,9 @@ export interface OffsetSummary {
   readonly count: number;
   /** The estimated memory. */
   readonly sizeBytes: number;
-  /** A wall-clock time, or 0. */
+  /** The wall-clock time of the group's last offset commit, or 0. */
   readonly lastCommitMs: number;
-  /** True if an offset has replaced an earlier one. */
+  /** True if the group has committed an offset for the same partition more than once. */
   readonly isRepeated: boolean;
 }
 
@@ -34,10 +34,13 @@ export interface Rewind extends TopicPartition {
 }
 
 export class OffsetStore {
-  /** While this is set, `put` adds to it each offset that goes backwards. Its owner empties it. */
+  /** While this array is set, `put` appends each offset commit that moves an offset backwards. The code that has set it must empty it. */
   rewinds: Rewind[] | undefined;
   readonly #groups = new Map<string, Topics>();
-  /** The topic ids with which each topic name was committed, even if those offsets were removed since. They reveal a deleted topic. */
+  /**
+   * The topic ids for which offsets were committed under each topic name, even if those offsets were removed since. They are used to find
+   * the offsets of deleted topics.
+   */
   readonly #topicIds = new Map<string, Set<string>>();
   /** The topic of the last `put`. The next offset usually has the same one. */
   #last = { topic: "", topicId: "" };

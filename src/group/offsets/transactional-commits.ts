@@ -34,7 +34,7 @@ export interface TransactionalCommitsOptions {
   maxBatchBytes(): number;
   /** Checks the group, the member, and its generation or epoch. Returns undefined if the offsets may be committed now. */
   findError(request: TransactionalCommitRequest): GroupError | undefined;
-  /** This method and the next one change only the state in memory. */
+  /** Adds an offset of an open transaction. Like `endTransaction`, it changes only the state in memory. */
   putPending(producerId: number, groupId: string, at: TopicPartition, committed: CommittedOffset): void;
   endTransaction(producerId: number, isCommit: boolean): void;
 }
@@ -71,7 +71,7 @@ export class TransactionalCommits {
     const batch = buildTransactionalBatch(records, { producerId, producerEpoch }, nowMs, this.#options.maxBatchBytes(), crc32c);
     if (batch === undefined) return done("record-too-large");
     const failure = await log.appendInTurn(batch.bytes.length, (reservation): GroupError | undefined => {
-      // The checks are repeated, because the wait for room may have been long.
+      // The checks are repeated, because the wait for room in the WAL may have been long.
       const lateError = answer.isOpen ? findError(request) : "not-available";
       if (lateError !== undefined) return lateError;
       const outcome = log.log.append(batch, reservation, nowMs, guard);
@@ -101,7 +101,8 @@ export class TransactionalCommits {
     const partitions = [{ topicName, topicId, partition }];
     const [code = 0] = await gate.verify({ transactionalId, producerId, producerEpoch, partitions, mode });
     if (code !== 0) return { gateCode: code };
-    // The marker of the producer's last transaction may have arrived while the coordinator held the request.
+    // The marker of the producer's previous transaction may have arrived while the transaction coordinator held the request. That
+    // invalidates the guard, so the verification is repeated.
     const isVoided = addsPartition && log.log.startVerification(start, clock.latestWallMs()) !== guard;
     return isVoided && round < MAX_VERIFICATIONS ? this.#verify(request, round + 1) : guard;
   }

@@ -155,12 +155,15 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     return failure === undefined ? initialized : refuse(failure, "");
   }
 
-  /** Creates the group if there is none. After "not-available" any of the offsets may have been set. */
+  /**
+   * Sets the start offsets of an empty share group, and creates the group if there is none. After "not-available", any of the offsets may
+   * have been set.
+   */
   alterOffsets(groupId: string, starts: readonly NewStart[]): Promise<Refusal | undefined> {
     return this.#hasMembers(groupId) ? Promise.resolve(refuse("non-empty-group", "")) : this.copyStarts(groupId, starts);
   }
 
-  /** Sets start offsets even if the group has members. A link calls it after checking that no member subscribes to these topics. */
+  /** Sets start offsets even if the group has members. A cluster link calls it after checking that no member subscribes to these topics. */
   copyStarts(groupId: string, starts: readonly NewStart[]): Promise<Refusal | undefined> {
     return this.#order(groupId, true, async (group) => {
       const failure = starts.length === 0 ? undefined : await this.#manager.replaceStarts(group, starts);
@@ -168,7 +171,10 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     });
   }
 
-  /** `deleted` has those of `topicIds` that had offsets. It is undefined if the group never had any. */
+  /**
+   * Deletes an empty share group's offsets for these topics. `deleted` has those of `topicIds` that had offsets. It is undefined if the
+   * group never had any.
+   */
   deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<{ readonly deleted: ReadonlySet<string> | undefined } | Refusal> {
     return this.#whileEmpty(groupId, async (group) => {
       if (group.index === NO_STATES) return { deleted: undefined };
@@ -178,7 +184,10 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     });
   }
 
-  /** The share state is deleted first, because without the group's records nothing would refer to it. */
+  /**
+   * Deletes an empty share group. Its state in __share_group_state is deleted first, because without the group's records nothing would
+   * refer to it.
+   */
   async deleteGroup(
     groupId: string,
     removeRecords: (group: ShareGroup) => Promise<GroupError | undefined>,
@@ -198,7 +207,10 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     return this.#hasMembers(groupId) ? refuse("non-empty-group", "") : this.#order(groupId, false, job);
   }
 
-  /** No member joins until the job has ended. What it leaves half done is finished in the background. */
+  /**
+   * Runs an administrator's change of a group's offsets. No member joins until it has ended. Initializations and deletions of state that it
+   * leaves unfinished are completed in the background.
+   */
   #order<Result>(groupId: string, creates: boolean, job: (group: ShareGroup) => Promise<Result>): Promise<Result | Refusal> {
     return this.#manager.order(groupId, async () => {
       if (!this.#isActive) return refuse("not-coordinator", "");

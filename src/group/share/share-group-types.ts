@@ -4,7 +4,7 @@ import type { ClientIdentity, ClientZone } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 
 export interface ShareSubscription extends ClientIdentity {
-  /** The member's zone, unless its connection has one. */
+  /** The member's `client.rack`. It counts as the member's zone, unless a zone is known from the member's connection. */
   readonly rackId: string | undefined;
   /** The topic names, sorted and without duplicates. */
   readonly topics: readonly string[];
@@ -68,6 +68,6 @@ export interface SharePartition {
 
 export interface NewStart extends SharePartition {
   readonly name: string;
-  /** With NO_START, `share.auto.offset.reset` decides. */
+  /** The new start offset. With NO_START, `share.auto.offset.reset` decides. */
   readonly startOffset: number;
 }

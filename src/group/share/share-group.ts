@@ -35,13 +35,15 @@ export class ShareGroup extends MemberGroup<ShareWords> {
     return this.size === 0 ? "Empty" : "Stable";
   }
 
-  /** It compares epochs, because a share group's state is Stable during a rebalance too. */
+  /** True if every member has its assignment. It compares epochs, because a share group's state is Stable during a rebalance too. */
   override get isSettled(): boolean {
     for (const { progress } of this.members()) if (progress.epoch !== this.epoch) return false;
     return true;
   }
 
-  /** It is the object NO_STATES while the group has no record of its index. */
+  /**
+   * Which of the group's partitions have state in __share_group_state. It is the object NO_STATES until a record of that has been written.
+   */
   get index(): StateIndex {
     return this.#index;
   }
@@ -64,7 +66,7 @@ export class ShareGroup extends MemberGroup<ShareWords> {
     return "group-not-found";
   }
 
-  /** As in Kafka, a fetch of offsets finds none. */
+  /** OffsetFetch is never rejected for a share group. As in Kafka, it finds no offsets. */
   findFetchError(): undefined {
     return undefined;
   }
@@ -97,6 +99,6 @@ export class ShareGroup extends MemberGroup<ShareWords> {
     for (const topic of topics) count(this.#topicCounts, topic, change);
   }
 
-  /** Partitions have no single owner, so nothing is derived. */
+  /** Does nothing. A share group does not track the owners of partitions, because members share them. */
   protected countProgress(): void {}
 }

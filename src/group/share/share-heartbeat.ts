@@ -174,7 +174,10 @@ export function assignShares(
   return assignSimple(subscribers, assignable, zones);
 }
 
-/** Returns the same object if nothing changes. The target may be older than the member's subscription. */
+/**
+ * Gives a member its target assignment, without the topics that it no longer subscribes to. The target may be older than the subscription.
+ * Returns the same object if nothing changes.
+ */
 function reconcile(known: ShareProgress, target: Target, subscribed: readonly HashedTopic[]): ShareProgress {
   const topicIds = new Set(subscribed.map(({ topicId }) => topicId));
   const assigned = new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId)));

@@ -16,7 +16,7 @@ export interface SimpleMember {
   readonly before: Assignment;
 }
 
-/** `assignable` has the partitions of every topic that a member subscribes to. */
+/** Computes the members' assignments. `assignable` has the partitions of every topic that a member subscribes to. */
 export function assignSimple(members: readonly SimpleMember[], assignable: Assignment, zones?: Zones): Map<string, Assignment> {
   const assignments = new Map(members.map(({ memberId }) => [memberId, new Map<string, number[]>()]));
   const isUniform = members.every(({ topicIds }) => topicIds.size === assignable.size);

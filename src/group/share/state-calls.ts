@@ -14,7 +14,7 @@ export interface StateCallsOptions {
   readonly clock: Clock;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
-  /** How long a call that gets "not-now" is retried. */
+  /** How long a request is retried while its result is "not-now", which means temporarily unavailable. */
   readonly patienceMs: number;
   /** No further call is sent once this returns true. */
   isClosed(): boolean;
@@ -52,12 +52,18 @@ export class StateCalls {
     return this.#callEach(groupId, states, (key, { createdMs }) => this.#options.shareState.delete(key, createdMs));
   }
 
-  /** A leader that is not reached notices the change at its next write. */
+  /**
+   * Tells the partitions' leaders to drop the group's in-flight records from memory, because its stored state has changed. A leader that is
+   * not reached notices the change at its next write.
+   */
   async dropWindows(groupId: string, partitions: readonly SharePartition[]): Promise<void> {
     await this.#callEach(groupId, partitions, (key) => this.#options.shareOwners.dropWindow(key));
   }
 
-  /** The result is "no-start" if there is no state, or if `share.auto.offset.reset` has yet to be applied. */
+  /**
+   * Reads the group's start offset and lag in each partition. A result is "no-start" if there is no state, or if `share.auto.offset.reset`
+   * has yet to be applied.
+   */
   readOffsets(groupId: string, partitions: readonly SharePartition[]): Promise<(ShareOffset | "no-start" | "not-now")[]> {
     const { shareState, shareOwners } = this.#options;
     return this.#callEach(groupId, partitions, async (key) => {
@@ -65,7 +71,7 @@ export class StateCalls {
       if (summary === "not-now") return summary;
       if (typeof summary === "string" || summary.startOffset === NO_START) return "no-start";
       const { startOffset, leaderEpoch, finishedCount } = summary;
-      // The end is read after the summary, so that it is not below the finished offsets.
+      // The partition's end offset is read after the group's state, so that it is not below the offsets that the group has finished.
       const end = await shareOwners.readEnd(key.topicId, key.partition);
       return { startOffset, leaderEpoch, lag: end === undefined ? undefined : Math.max(0, end - startOffset - finishedCount) };
     });

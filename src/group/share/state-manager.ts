@@ -25,12 +25,15 @@ export interface StateManagerOptions {
   image(): ImageView;
   /** False once the group was deleted, or its shard closed. */
   isCurrent(group: ShareGroup): boolean;
-  /** Without changes, it waits until the earlier writes are durable. */
+  /**
+   * Writes changes of the group to __consumer_offsets, and resolves when they are durable. Without changes, it waits for the earlier
+   * writes.
+   */
   commit(group: ShareGroup, changes: readonly ShareChange[]): Promise<GroupError | undefined>;
   onBug(error: unknown): void;
 }
 
-/** The pause before the state of an unsettled group is settled again. */
+/** The pause before a failed initialization or deletion of a share group's state is retried. */
 const RETRY_MS = 1_000;
 /** The shortest interval between two checks for lost state of one group. */
 const CHECK_EVERY_MS = 30_000;
@@ -42,7 +45,7 @@ export class StateManager {
   /** For each group id, a promise for the end of its last job, and one for the end of its last administrator's job. */
   readonly #lastJobs = new Map<string, Promise<unknown>>();
   readonly #lastOrders = new Map<string, Promise<unknown>>();
-  /** The groups for which a `#settle` job is queued, or which have a timer for its retry. */
+  /** The groups with unfinished initializations or deletions of state, for which a job is queued or a retry timer runs. */
   readonly #unsettled = new Map<ShareGroup, Timer | undefined>();
   /** The wall-clock time of the last check for lost state. */
   readonly #checkedMs = new WeakMap<ShareGroup, number>();
@@ -58,7 +61,7 @@ export class StateManager {
     return result;
   }
 
-  /** Undefined if there is no administrator's job to wait for. */
+  /** Returns a promise for the end of the administrators' jobs for the group, or undefined if there is none. */
   tryAwaitOrders(groupId: string): Promise<unknown> | undefined {
     return this.#lastOrders.get(groupId);
   }
@@ -72,8 +75,9 @@ export class StateManager {
   }
 
   /**
-   * Call it for a group with members. Its record and its state are in different partitions, so a lost WAL or a deleted topic can destroy
-   * the state alone. Nothing would be delivered any more, so that state is initialized again.
+   * Checks from time to time whether partitions of the group have lost their state in __share_group_state, and initializes it again.
+   * Otherwise nothing would be delivered any more. The group's record is in another topic, so a lost WAL or a deleted topic can destroy the
+   * state alone. Call it for a group with members.
    */
   watchForLoss(group: ShareGroup, nowMs: number): void {
     const checkedMs = this.#checkedMs.get(group);
@@ -93,7 +97,7 @@ export class StateManager {
       const summaries = await calls.summarize(groupId, starts);
       return starts.filter((_, index) => summaries[index] === "not-initialized");
     };
-    // The first check runs outside the job queue, so that an unavailable shard does not block an administrator.
+    // The first check runs outside the group's job queue, so that an unavailable share coordinator does not block an administrator.
     if ((await findLost()).length === 0) return;
     await this.#enqueue(groupId, async () => {
       const lost = await findLost();
@@ -126,7 +130,8 @@ export class StateManager {
     const { groupId } = group;
     const unfinished = group.index.deleting.size === 0 ? undefined : await this.#finishDeleting(group);
     if (unfinished !== undefined) return unfinished;
-    // A late call of a deleted group of this name may have left state with a higher epoch than this group's.
+    // The new state epoch must exceed the stored ones too. A late request of a deleted group with the same id may have left state with a
+    // higher epoch than this group's.
     const summaries = await calls.summarize(groupId, starts);
     if (summaries.includes("not-now")) return "not-available";
     const epoch =
@@ -134,7 +139,7 @@ export class StateManager {
     const named = toNamedPartitions(starts);
     const failure = await commit(group, [
       { kind: "group-epoch", value: { epoch, metadataHash: group.metadataHash } },
-      // Members get their assignment for this epoch with the next heartbeat.
+      // An empty group gets its target epoch here. In a group with members, the next heartbeat computes the target.
       ...(group.size > 0 ? [] : [{ kind: "target-epoch", value: { epoch, timestampMs: 0 } } as const]),
       { kind: "state-index", value: beginInitializing(group.index, named) },
     ]);
@@ -206,7 +211,8 @@ export class StateManager {
       return typeof summary === "object" ? [{ ...partition, createdMs: summary.createdMs }] : [];
     });
     if (states.length > 0) {
-      // The index is written again. If that succeeds, the states that were just read were not created by a newer coordinator.
+      // The group's record is written again before the states are deleted. If that succeeds, this broker is still the group's coordinator,
+      // so the states that were just read were not created by a newer one.
       const failure = await this.#store(group, { ...group.index });
       if (failure !== undefined) return failure;
     }

@@ -32,7 +32,7 @@ export type GetTopic = (name: string) => HashedTopic | undefined;
 /** The most topics that a status message names. */
 const MAX_NAMED = 3;
 
-/** `topology` has passed `findTopologyError`. */
+/** Resolves a topology against the existing topics. `topology` must have passed `findTopologyError`. */
 export function configureTopology(topology: Topology, getTopic: GetTopic): ConfiguredTopology {
   const metadataHash = hashTopics(listRequiredTopics(topology).flatMap((name) => getTopic(name) ?? []));
   const notReady = (statusCode: number, statusDetail: string, missingTopics: readonly TopicInfo[] = []): ConfiguredTopology => {
@@ -58,7 +58,10 @@ export function configureTopology(topology: Topology, getTopic: GetTopic): Confi
   return notReady(StatusCode.MISSING_INTERNAL_TOPICS, detail, [...missing.values()]);
 }
 
-/** If partition counts contradict each other, the result is a message that says which. */
+/**
+ * Derives each subtopology's task count, and the partition counts of its internal topics. If counts contradict each other, the result is a
+ * message that says which.
+ */
 function sizeSubtopologies(topology: Topology, countExisting: (topic: string) => number | undefined): ConfiguredSubtopology[] | string {
   const planned = deriveRepartitionCounts(topology, (name) => countExisting(name) ?? 0);
   const countOf = (name: string): number => countExisting(name) ?? planned.get(name) ?? 0;
@@ -91,7 +94,10 @@ function sizeSubtopologies(topology: Topology, countExisting: (topic: string) =>
   );
 }
 
-/** The partition count of joined topics. Source topics decide, then repartition topics with a number of their own, then the largest. */
+/**
+ * Returns the partition count that co-partitioned topics must share, or an error message. Source topics determine it. Without any,
+ * repartition topics with an explicit count do. Otherwise the largest derived count is used.
+ */
 function findCommonCount(
   sources: readonly string[],
   repartitioned: readonly TopicInfo[],

@@ -7,7 +7,10 @@ import type { StreamsHeartbeat, StreamsMember, TaskOffset } from "./streams-grou
 import { type Tasks, toTaskId } from "./tasks.ts";
 import { isSameTopology, MAX_SUBTOPOLOGY_ID_LENGTH, MAX_TASKS, type Topology } from "./topology.ts";
 
-/** This check must run first, because each task in the request costs memory. */
+/**
+ * Returns an error message if a heartbeat reports too many tasks, or too long a subtopology id. This check must run first, because each
+ * task in the request costs memory.
+ */
 export function findSizeError({ owned, taskOffsets = [], taskEndOffsets = [] }: StreamsHeartbeat): string | undefined {
   const lists = owned === undefined ? [] : [...owned.active, ...owned.standby, ...owned.warmup];
   const ownedCount = lists.reduce((sum, { partitions }) => sum + partitions.length, 0);
@@ -27,7 +30,7 @@ export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned
   if (memberEpoch === 0) {
     if (ofInstance === undefined)
       return group.getMember(memberId) ?? { memberId, subscription: BLANKS.subscription, progress: BLANKS.progress };
-    // The same member id means that the answer to its join was lost, or that it was fenced.
+    // A static member may join again with its own member id. That happens if the response to its join was lost, or if it was fenced.
     if (ofInstance.progress.epoch === LEFT_STATIC_EPOCH || ofInstance.memberId === memberId) return ofInstance;
     const who = `Static member ${memberId} with instance id ${instanceId}`;
     return refuse("unreleased-instance", `${who} cannot join the group because the instance id is owned by ${ofInstance.memberId} member.`);
@@ -45,7 +48,8 @@ export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned
       "The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.",
     );
   if (memberEpoch === epoch) return member;
-  // The answer with the new epoch may have been lost. That is harmless if the member runs only what it still has.
+  // The previous epoch is accepted, because the response with the new one may have been lost. The member must then run only tasks that are
+  // still assigned to it.
   const isHarmless = owned?.active.isSubsetOf(assigned.active) === true && owned.standby.isSubsetOf(assigned.standby);
   return memberEpoch < epoch && memberEpoch === previousEpoch && isHarmless ? member : refuseEpoch("streams", memberEpoch, epoch);
 }

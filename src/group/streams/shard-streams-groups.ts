@@ -41,7 +41,10 @@ export interface DescribedStreamsGroup {
 
 /** One member at a time is asked for the description of the topology, and has this long to send it. */
 const DESCRIPTION_WAIT_MS = 30_000;
-/** The epoch of the endpoints is an int32. After a load it begins below 2^30, so it can still rise a billion times. */
+/**
+ * The modulus for the first epoch of a loaded group's list of endpoints. The epoch is an int32. It begins below 2^30, so it can still rise
+ * a billion times.
+ */
 const LOADED_ENDPOINTS_EPOCHS = 2 ** 30;
 
 export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
@@ -60,7 +63,8 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     super.startSessions(group);
     for (const member of group.members()) {
       this.#awaitRevocation(group, member);
-      // The epoch of the endpoints is not stored. If it began at 0 again, it could equal the epoch of a member's outdated list.
+      // The epoch of the list of endpoints is not stored, so a new one is derived from the clock. If it began at 0 again, it could equal
+      // the epoch of a member's outdated list.
       if (member.subscription.endpoint !== undefined) group.endpointsEpoch = Math.floor(this.options.wallMs()) % LOADED_ENDPOINTS_EPOCHS;
     }
   }
@@ -192,7 +196,9 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     return true;
   }
 
-  /** The description is kept only in memory. The next coordinator asks a member again. */
+  /**
+   * Stores the description of the topology that a member has sent. It is kept only in memory, so the next coordinator asks a member again.
+   */
   keepDescription(groupId: string, memberId: string, topologyEpoch: number, description: TopologyDescription): Refusal | undefined {
     const group = this.findGroup(groupId);
     if (isRefusal(group)) return group;

@@ -15,7 +15,7 @@ export interface AssignedMember {
   readonly memberId: string;
   readonly processId: string;
   readonly previous: Tasks;
-  /** The offsets of the state on its disk, also for tasks that it does not run. */
+  /** The offsets of the task state on the member's disk, also for tasks that it does not run. */
   readonly offsets: ReadonlyMap<TaskId, bigint>;
 }
 
@@ -23,7 +23,7 @@ export interface AssignedSubtopology {
   readonly subtopologyId: string;
   readonly taskCount: number;
   readonly isStateful: boolean;
-  /** The ids of the topics that it reads. Only zones need them. */
+  /** The ids of the topics that the subtopology reads. They are needed only to place tasks in the zone of their input. */
   readonly inputIds?: readonly string[];
 }
 
@@ -127,8 +127,11 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
 }
 
 /**
- * For each task, the share of its subtopology that its last thread holds if it keeps the task, which counts half. For example, a thread has
- * 2 of 4 tasks with state (1/8, 3/8) and 3 of 6 without (1/12, 3/12, 5/12). If it may keep three, it gives up one of each kind.
+ * Returns a sort key for each task, so that a thread with too many tasks keeps a similar fraction of each subtopology. Tasks with low keys
+ * are kept first. A thread's task number i (from 0) in a subtopology of n tasks gets (i + 0.5) / n.
+ *
+ * For example, a thread has 2 tasks of a subtopology of 4 (keys 1/8, 3/8), and 3 tasks of a subtopology of 6 (1/12, 3/12, 5/12). If it may
+ * keep three tasks, it gives up one of each subtopology.
  */
 function listShares(tasks: readonly Task[]): ReadonlyMap<Task, number> {
   const shares = new Map<Task, number>();
@@ -144,7 +147,10 @@ function isInOtherZone(task: Task): boolean {
   return home !== undefined && zone !== undefined && home !== zone;
 }
 
-/** Tasks are exchanged only within a subtopology, so that each subtopology stays spread over the members. */
+/**
+ * Exchanges active tasks between members, so that more run in the zone of their input. Tasks are exchanged only within a subtopology, so
+ * that each subtopology stays spread over the members.
+ */
 function moveIntoZones(all: readonly Task[], threads: readonly Thread[]): void {
   const share = Math.floor(all.length / threads.length);
   const byId = new Map(all.map((task) => [task.id, task]));
@@ -199,8 +205,8 @@ function assignStandby(all: readonly Task[], threads: readonly Thread[], replica
 }
 
 /**
- * The threads of a process share its state directory. So if a thread with the state does not fit, another thread of its process is the next
- * best.
+ * Returns a thread that has the task's state and passes `isFit`. The threads of a process share its state directory. So if the thread with
+ * the state does not pass, another thread of its process is the next best.
  */
 function findWarm({ warm }: Task, isFit: (thread: Thread) => boolean): Thread | undefined {
   for (const thread of warm) {

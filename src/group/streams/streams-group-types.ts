@@ -42,7 +42,7 @@ export interface StreamsProgress {
 }
 
 export interface StreamsEpoch extends GroupEpoch {
-  /** The topology's epoch if all its topics fit, else -1. */
+  /** The topology's epoch if all its topics exist with the right partition counts, else -1. */
   readonly validatedTopologyEpoch: number;
   /** The settings that the assignment depends on. */
   readonly assignmentConfigs: readonly KeyValue[];
@@ -107,7 +107,10 @@ export interface StreamsHeartbeat extends ClientZone {
   readonly asksForShutdown: boolean;
   /** The epoch of the list of endpoints that the member has. */
   readonly endpointsEpoch: number;
-  /** The client knows status 6, and can send a description of its topology (version 1). */
+  /**
+   * True from StreamsGroupHeartbeat v1 on. The client then knows the status MISSING_CLIENT_TAGS, and can send a description of its
+   * topology.
+   */
   readonly isNewClient: boolean;
 }
 
@@ -131,9 +134,9 @@ export interface StreamsAnswer {
   readonly endpointsEpoch: number;
   /** Undefined if the endpoints have not changed. */
   readonly endpoints?: EndpointPartitions[] | undefined;
-  /** The api module creates these topics with the member's permissions. */
+  /** The internal topics that do not exist yet. The api module creates them with the member's permissions. */
   readonly missingTopics: readonly TopicInfo[];
-  /** The group's topology, which the statuses and endpoints refer to. A member with an older topology has not sent this one. */
+  /** The group's topology, which the statuses and endpoints refer to. It can be newer than the topology that this member has sent. */
   readonly topology?: Topology;
   readonly needsDescription?: boolean;
 }

@@ -84,7 +84,10 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
     return this.#topology;
   }
 
-  /** The result is computed on demand, so it is available after a load too. It is undefined if the group has no topology. */
+  /**
+   * Returns the topology, resolved against the existing topics. It is computed on demand, so it is available after a load too. It is
+   * undefined if the group has no topology.
+   */
   getConfigured(getTopic: GetTopic): ConfiguredTopology | undefined {
     if (this.isMetadataStale) this.#configured = undefined;
     this.isMetadataStale = false;
@@ -112,7 +115,10 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
     return this.size > 0 && this.#readers.has(topic);
   }
 
-  /** An older member epoch is accepted for tasks that the member has owned since then. Tasks that it is giving up count as owned. */
+  /**
+   * Returns an error if the member may not commit these offsets. An older member epoch is accepted for tasks that the member has owned
+   * since that epoch. Tasks that it is revoking count as owned.
+   */
   findCommitError(committer: Committer, kind: CommitKind, offsets: Iterable<CommittedPartition>): GroupError | undefined {
     const { memberId, groupInstanceId, generation } = committer;
     if (generation < 0 && this.size === 0) return undefined;

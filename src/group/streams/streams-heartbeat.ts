@@ -31,7 +31,7 @@ import { fromTaskLists, isSameTasks, NO_TASKS, NONE_HELD, type Tasks, toTaskId }
 import { listInputs, type Subtopology, type Topology } from "./topology.ts";
 
 export interface StreamsContext {
-  /** A wall-clock time. */
+  /** The current wall-clock time. */
   readonly nowMs: number;
   readonly maxSize: number;
   readonly assignmentIntervalMs: number;
@@ -45,7 +45,7 @@ export interface StreamsContext {
 }
 
 export interface StreamsPlan extends Plan<StreamsWords, StreamsAnswer> {
-  /** The group keeps these offsets only in memory. */
+  /** The changelog offsets that the member has reported for its tasks. The group keeps them only in memory. */
   readonly taskOffsets: TaskOffsets;
 }
 
@@ -131,7 +131,7 @@ function planEpoch({ group, request, context, topology, configured, before, subs
   // A static member may return with another address or client id without a rebalance.
   const essentials = (all: StreamsSubscription) =>
     request.instanceId === undefined ? all : [all.topologyEpoch, all.rackId, all.clientTags, all.processId];
-  // It may also take the id of another member, whose tasks then need a new owner.
+  // A returning static member may take the member id of another member. That member's tasks then need a new owner, so the group rebalances.
   const displaces = before.memberId !== request.memberId && group.getMember(request.memberId) !== undefined;
   const record = describeEpoch(group, topology, configured, context);
   const isSameMember = !displaces && Bun.deepEquals(essentials(subscription), essentials(before.subscription));
@@ -233,7 +233,7 @@ function answerMember(beat: Beat, member: StreamsMember, owned: Tasks | undefine
     memberEpoch: member.progress.epoch,
     statuses,
     assigned: request.memberEpoch === 0 || hasOtherTasks || isUnaware ? member.progress.assigned : undefined,
-    // As in Kafka, the heartbeat that creates the group is answered with epoch 0.
+    // The epoch rises if this heartbeat changes the endpoints. As in Kafka, the heartbeat that creates the group is answered with epoch 0.
     endpointsEpoch: group.endpointsEpoch + Number(changesEndpoints && group.topology !== undefined),
     endpoints: needsEndpoints ? listEndpoints([...listOthers(beat), member], beat.topology, context.getTopic) : undefined,
     missingTopics: configured.missingTopics,
@@ -261,7 +261,10 @@ export function planRemoval(group: StreamsGroup, members: readonly StreamsMember
   return changes;
 }
 
-/** The member keeps its tasks for one session. Its successor starts at epoch 0, and may commit for all of them. */
+/**
+ * Returns the record for a static member that leaves temporarily. It keeps its tasks for one session timeout. Their assignment epochs
+ * become 0, so that the member that replaces it may commit their offsets from its first epoch on.
+ */
 export function planStaticLeave({ memberId, progress }: StreamsMember): StreamsChange[] {
   const assigned = { ...progress.assigned, active: new Map(Array.from(progress.assigned.active.keys(), (task) => [task, 0])) };
   return [{ kind: "progress", memberId, value: { ...progress, epoch: LEFT_STATIC_EPOCH, assigned, pendingRevocation: NONE_HELD } }];

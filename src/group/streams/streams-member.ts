@@ -60,7 +60,10 @@ export function reconcile(progress: StreamsProgress, goal: Goal, owned: Tasks | 
   return { epoch: goal.epoch, previousEpoch: progress.epoch, state, assigned: kept, pendingRevocation: NONE_HELD };
 }
 
-/** A task that only changes its role stays with the member as a standby, so that its state store stays open. */
+/**
+ * Splits a member's tasks into those that it keeps and those that it must revoke. A task that only changes between active and standby stays
+ * with the member as a standby, so that its state store stays open.
+ */
 function split(assigned: HeldTasks, target: Tasks) {
   const kept = { active: new Map<TaskId, number>(), standby: new Set<TaskId>() };
   const revoked = { active: new Map<TaskId, number>(), standby: new Set<TaskId>() };
@@ -77,8 +80,8 @@ function mayRunAny(owned: Tasks | undefined, { active, standby }: HeldTasks): bo
 }
 
 /**
- * Call it for a member that rejoins from another process. It runs nothing yet, and must not get tasks that other members of its new process
- * hold.
+ * Removes from a member's assignment the tasks that other members of its process hold. Call it for a member that rejoins from another
+ * process. It runs no task yet, so nothing needs to be revoked.
  */
 export function withoutNeighboursTasks(progress: StreamsProgress, others: OtherMembers): StreamsProgress {
   const { active, standby } = progress.assigned;

@@ -37,7 +37,7 @@ export function listNamedTopics({
   ]);
 }
 
-/** The order of the subtopologies does not count. */
+/** Compares two topologies, and ignores the order of their subtopologies. */
 export function isSameTopology(a: Topology, b: Topology): boolean {
   const byId = ({ subtopologies }: Topology) => new Map(subtopologies.map((part) => [part.subtopologyId, part]));
   return a.epoch === b.epoch && Bun.deepEquals(byId(a), byId(b));
@@ -56,7 +56,8 @@ export function deriveRepartitionCounts({ subtopologies }: Topology, countSource
     subtopologies.flatMap((part) => part.repartitionSourceTopics.map(({ name }) => ({ name, part }))),
     ({ name }) => name,
   );
-  // A chain needs one iteration for each link. So a subtopology is checked again only when one of its inputs has got its count.
+  // In a chain of subtopologies, the loop may need one iteration for each of them. To keep that cheap, a subtopology is checked again only
+  // when one of its inputs has got its partition count.
   const due = new Set(subtopologies);
   let waiting = subtopologies;
   for (let before = Number.POSITIVE_INFINITY; waiting.length < before; ) {

@@ -7,9 +7,12 @@
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { Zone } from "./zone-placement.ts";
 
-/** A target must be at least this old before it is replaced only for zone locality. */
+/** A target assignment must be at least this old before the group rebalances only to give members partitions in their own zone. */
 export const ZONE_REBALANCE_INTERVAL_MS = 300_000;
-/** The interval between two reviews of a group's zones. A review looks up the leader of every assigned partition. */
+/**
+ * The interval between two checks of whether a group's members read from their own zones. A check looks up the leader of every assigned
+ * partition.
+ */
 export const ZONE_REVIEW_INTERVAL_MS = 30_000;
 
 export type FindOwnerZone = (topicId: string, partition: number) => Zone;
@@ -51,7 +54,10 @@ export interface ZoneGain {
   readonly assigned: number;
 }
 
-/** An offline partition counts for the zone that had it last, so that an outage alone moves nothing. */
+/**
+ * Returns a function that finds the zone of a partition's leader. An offline partition counts for the zone of its last leader, so that an
+ * outage alone causes no rebalance.
+ */
 export function readOwnerZones(image: Pick<ImageView, "brokers" | "getPartition">): FindOwnerZone {
   let racks: ReadonlyMap<number, Zone> | undefined;
   return (topicId, partition) => {
@@ -80,7 +86,10 @@ export class GroupZones {
     if (this.#heard.size === 0) this.crossing = 0;
   }
 
-  /** A member's rack counts if its connection has no zone. Returns undefined if a member has not been heard from, or if none has a zone. */
+  /**
+   * Returns the zones of the members and partitions, for an assignor. A member's `client.rack` counts if its connection has no zone.
+   * Returns undefined if a member has not sent a request to this coordinator yet, or if no member has a zone.
+   */
   find(members: Iterable<ZonedMember>, ofPartition: FindOwnerZone, speaker?: Speaker): Zones | undefined {
     const zones = new Map<string, string>();
     for (const { memberId, subscription } of members) {
@@ -92,12 +101,18 @@ export class GroupZones {
     return zones.size === 0 ? undefined : { ofMember: (memberId) => zones.get(memberId), ofPartition };
   }
 
-  /** `nowMs` is the wall clock, which may be set back. A new target is reviewed at once, so that `crossing` describes it. */
+  /**
+   * Returns whether `review` should run. A new target assignment is reviewed at once, so that `crossing` describes it. `nowMs` is the wall
+   * clock, which may be set back.
+   */
   isReviewDue(nowMs: number, targetEpoch: number): boolean {
     return targetEpoch !== this.#reviewedEpoch || Math.abs(nowMs - this.#reviewedMs) >= ZONE_REVIEW_INTERVAL_MS;
   }
 
-  /** Returns undefined if the group should keep its target. */
+  /**
+   * Returns how many more partitions a rebalance would place in their member's zone, or undefined if the group should keep its target
+   * assignment.
+   */
   review(group: ReviewedGroup, ofPartition: FindOwnerZone, nowMs: number): ZoneGain | undefined {
     this.#reviewedMs = nowMs;
     this.#reviewedEpoch = group.targetEpoch;
@@ -115,7 +130,10 @@ export class GroupZones {
   }
 }
 
-/** `layout` lists the zone of each member, followed by the zones of its partitions. */
+/**
+ * Counts the assigned partitions whose leader is in their member's zone, or in another one. `layout` lists the zone of each member,
+ * followed by the zones of its partitions.
+ */
 function survey(readings: Readings, zones: Zones) {
   const found = { assigned: 0, local: 0, crossing: 0, layout: [] as Zone[] };
   for (const [memberId, partitions] of readings) {

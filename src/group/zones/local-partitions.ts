@@ -17,7 +17,10 @@ export interface Subscriber {
 /** The assignments by member id. */
 type Assignments = Map<string, Assignment>;
 
-/** Members with the same subscription exchange any partitions. Other members exchange only partitions of one topic, one for one. */
+/**
+ * Improves the zone locality of a `uniform` assignment. Members with the same subscription exchange any partitions. Other members exchange
+ * only partitions of one topic, one for one.
+ */
 export function localizeUniform(members: readonly Subscriber[], assignments: Assignments, zones: Zones | undefined): Assignments {
   if (zones === undefined) return assignments;
   const pools = new Pools(assignments, zones);
@@ -29,7 +32,10 @@ export function localizeUniform(members: readonly Subscriber[], assignments: Ass
   return pools.result;
 }
 
-/** Topics with the same subscribers and the same partition count move together, so equal partition numbers stay with one member. */
+/**
+ * Improves the zone locality of a `range` assignment. Topics with the same subscribers and the same partition count move together, so equal
+ * partition numbers stay with one member.
+ */
 export function localizeRange(
   members: readonly Subscriber[],
   assignments: Assignments,
@@ -48,7 +54,10 @@ export function localizeRange(
   return pools.result;
 }
 
-/** Like `simple` itself, it handles all topics together if all members have the same subscription, and otherwise each topic separately. */
+/**
+ * Improves the zone locality of a share group's `simple` assignment. Like that assignor, it handles all topics together if all members have
+ * the same subscription, and otherwise each topic separately.
+ */
 export function localizeSimple(members: readonly Subscriber[], assignments: Assignments, zones: Zones | undefined): Assignments {
   if (zones === undefined) return assignments;
   const pools = new Pools(assignments, zones);
@@ -86,12 +95,14 @@ class Pools {
   }
 
   /**
-   * `bundle` lists topics of which each member has the same partition numbers. If it is undefined, all partitions of the members are
-   * exchanged individually. With "even", it may change which members have one partition more than the others.
+   * Exchanges partitions between the subscribers, so that more are in their member's zone. `bundle` lists topics whose equal partition
+   * numbers move together. If it is undefined, all partitions of the members are exchanged individually. With "even", it may change which
+   * members have one partition more than the others.
    */
   place(subscribers: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
     if (subscribers.length < 2) return;
-    // A review and a heartbeat list the members in different orders. If their results differed, the group could rebalance for ever.
+    // The members are sorted, because the periodic check of zones and a heartbeat list them in different orders. If their results differed,
+    // the group could rebalance for ever.
     const members = subscribers.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1));
     const known = new Map<string, Partitions[]>();
     const list = (assignment: Assignment | undefined, creates: boolean): Partitions[] => {

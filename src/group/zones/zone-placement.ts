@@ -31,7 +31,8 @@ export interface Holder<I extends Item> {
 }
 
 /**
- * Returns the items of each holder. It returns undefined unless that puts more partitions in their member's zone than the given assignment.
+ * Redistributes the items (partitions or tasks) by zone, and returns those of each member. Returns undefined unless that puts more
+ * partitions in their member's zone than the given assignment does.
  */
 export function placeInZones<I extends Item>(holders: readonly Holder<I>[]): I[][] | undefined {
   if (holders.every(({ zone }) => zone === undefined)) return undefined;
@@ -62,18 +63,18 @@ export function findHome({ zones }: Item): Zone {
 interface Area<I extends Item> {
   readonly vacancies: Vacancy<I>[];
   readonly lots: Lot<I>[];
-  /** The number of the area's items, each counted once for each holder. */
+  /** The number of partitions or tasks in the zone. One that is assigned to several members counts once for each. */
   supply: number;
-  /** How many more items of other areas its members must take. */
+  /** How many more partitions or tasks of other zones this zone's members must take. */
   imports: number;
-  /** How many more of its items must go to other areas. */
+  /** How many more of this zone's partitions or tasks must go to members of other zones. */
   exports: number;
 }
 
 interface Lot<I extends Item> {
   readonly item: I;
   readonly area: Area<I>;
-  /** The number of further holders that the item needs. */
+  /** The number of further members that the partition or task must be assigned to. */
   free: number;
 }
 
@@ -110,7 +111,7 @@ class Deal<I extends Item> {
     });
   }
 
-  /** Returns undefined if an item with several holders cannot be placed. */
+  /** Returns the partitions or tasks of each member. Returns undefined if one that several members share cannot be placed. */
   run(): I[][] | undefined {
     this.#giveExtras();
     this.#keepBefore();
@@ -132,7 +133,10 @@ class Deal<I extends Item> {
     return lot;
   }
 
-  /** Extras go first to zones that have more items than their members take, and there to members that had an extra. */
+  /**
+   * Decides which members get one item more than the minimum, if the items do not divide evenly. Zones that have more items than their
+   * members take come first, and within them the members that had an extra item before.
+   */
   #giveExtras(): void {
     let extras = this.#vacancies.reduce((sum, { holder }) => sum + holder.items.length - holder.least, 0);
     for (const area of this.#areas.values()) area.exports = area.supply - countRoom(area);
@@ -162,7 +166,10 @@ class Deal<I extends Item> {
     }
   }
 
-  /** An item of another zone is kept only if its zone has too many, and the member's zone too few. */
+  /**
+   * Lets members keep their previous partitions or tasks. One of another zone is kept only if that zone has too many for its members, and
+   * the member's zone too few.
+   */
   #keepBefore(): void {
     for (const vacancy of this.#vacancies) for (const lot of vacancy.before) if (lot.area === vacancy.area) take(vacancy, lot);
     for (const vacancy of this.#vacancies) {
@@ -174,7 +181,10 @@ class Deal<I extends Item> {
     }
   }
 
-  /** Every member with room has the item already. Another member takes it, and passes one of its own on, if possible a foreign one. */
+  /**
+   * Places a shared item when every member that has room already holds it. A full member takes the item, and gives one of its own to a
+   * member with room, if possible one from another zone than its own.
+   */
   #makeRoom(lot: Lot<I>): boolean {
     const roomy = this.#vacancies.find(({ lots, quota }) => lots.size < quota);
     assert(roomy !== undefined, "there are more items than quotas");
