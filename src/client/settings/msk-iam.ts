@@ -5,7 +5,7 @@
 import { createHash, createHmac } from "node:crypto";
 import type { DefaultProviderInit } from "@aws-sdk/credential-provider-node";
 import { hideSecrets } from "../../base/hide-secrets.ts";
-import { messageOf, nonRetryable, usage } from "../../base/trouble.ts";
+import { messageOf, nonRetryable, Trouble, usage } from "../../base/trouble.ts";
 import { type ClientLogin, tokenLogin } from "../client-mechanisms.ts";
 import type { Take } from "./client-dialects.ts";
 import type { LoginContext } from "./token-source.ts";
@@ -24,6 +24,8 @@ const NEEDLESS_OPTIONS = ["awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs
 const SERVICE = "kafka-cluster";
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const TOKEN_SECONDS = 900;
+/** Denied logins ask the source of the credentials at most this often, because a wrong policy denies all credentials. */
+const AFTER_DENIAL_MS = 16_000;
 /** Matches the names that the AWS SDK generates for a role session if none is configured. */
 const GENERATED_SESSION = /^aws-sdk-js-(?:session-)?\d+$/;
 
@@ -45,10 +47,28 @@ export function tryReadIamLogin(
     );
   }
   const region = readRegion(take, context);
-  const findCredentials = makeCredentialChain(jaas.get("awsProfileName"), region);
-  const { mechanism: name, exchange } = tokenLogin(async () => signIamToken(await findCredentials(), region, context.clock.wallMs()));
+  const { clock } = context;
+  const makeChain = () => makeCredentialChain(jaas.get("awsProfileName"), region);
+  let chain = makeChain();
+  let isDenied = false;
+  let replacedMs = Number.NEGATIVE_INFINITY;
+  const login = tokenLogin(async () => {
+    // The SDK would keep a revoked session until it expires, and a replaced key for ever. The old chain stays if the new one fails.
+    if (isDenied && Math.abs(clock.wallMs() - replacedMs) >= AFTER_DENIAL_MS) {
+      [isDenied, replacedMs] = [false, clock.wallMs()];
+      const next = makeChain();
+      await next();
+      chain = next;
+    }
+    return signIamToken(await chain(), region, clock.wallMs());
+  });
+  const exchange: ClientLogin["exchange"] = (...parts) =>
+    login.exchange(...parts).catch((error: unknown) => {
+      if (error instanceof Trouble && error.code === "sasl-authentication-failed") isDenied = true;
+      throw error;
+    });
   // `getToken` is left out, so that this token is never passed to a schema registry.
-  return { mechanism: name, exchange };
+  return { mechanism: login.mechanism, exchange };
 }
 
 function readRegion(take: Take, { bootstrap, environment }: LoginContext): string {

@@ -97,3 +97,16 @@ test("a role's session has a fixed name, so that a renewed login is the same pri
   const denied = await troubleOf(() => open(new SourceRig(), HOST, `${IAM} awsProfileName="role";`).any());
   expect(denied.remedy).toContain("trust policy");
 });
+
+test("a changed key is read after a denied login", async () => {
+  const rig = new SourceRig();
+  const client = open(rig, HOST, `${IAM};`);
+  await client.any();
+  using _ = setVariables({ AWS_ACCESS_KEY_ID: "AKIDNEW" });
+  rig.at(HOST).accepts = (login) => JSON.stringify(readIamToken(login)).includes("AKIDNEW");
+  rig.endConnections();
+  await rig.clock.advance(60_000);
+  expect((await troubleOf(() => client.any())).message).toContain("login");
+  await rig.clock.advance(60_000);
+  await client.any();
+});
