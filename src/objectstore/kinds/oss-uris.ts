@@ -19,6 +19,8 @@ export const OSS_URIS: UriKind = {
     const [bucket = "", ...parts] = path.split("/");
     if (!/^[a-z0-9-]+$/.test(bucket)) throw fail("a bucket name without an endpoint or options");
     parseOssBucket(`${bucket}?region=cn-hangzhou`, fail, "oss://BUCKET/PREFIX");
+    if (!/^(?:none)?$/i.test(access["s3.sse.type"] ?? ""))
+      throw fail("no s3.sse.type for an oss:// location", "Remove it from the catalog, and turn on the bucket's default encryption.");
     const keys = readKeys(access, fail);
     const ownEndpoint = own.access["oss.endpoint"];
     const endpoint = access["oss.endpoint"] || access["s3.endpoint"] || ownEndpoint;

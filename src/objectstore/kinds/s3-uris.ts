@@ -1,12 +1,20 @@
 /** Parses the `s3://` locations and the `s3.*` properties of external Iceberg catalogs. This file must not load the AWS SDK. */
 import { isDirectoryBucket, parseS3Bucket } from "../s3/s3-bucket.ts";
 import type { Credentials } from "../s3/s3-credentials.ts";
+import { type HeaderOptions, parseHeaderOptions } from "../s3/s3-header-options.ts";
 import { toS3Place } from "./s3-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
 import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
 /** Matches AWS's own endpoints, which the SDK derives from the region alone. */
 const AWS_ENDPOINT = /^https:\/\/s3(?:\.([a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com$/;
+
+/** The option `sse` for each value of Iceberg's `s3.sse.type`. */
+const SSE_BY_TYPE: ReadonlyMap<string, string> = new Map([
+  ["s3", "AES256"],
+  ["kms", "aws:kms"],
+  ["dsse-kms", "aws:kms:dsse"],
+]);
 
 export const S3_URIS: UriKind = {
   spellings: /^s3[an]?:\/\//i,
@@ -20,19 +28,32 @@ export const S3_URIS: UriKind = {
     const isOwnServer = server.endpoint === readEndpoint(own.access, fail);
     const checksum = isOwnServer ? own.checksum : undefined;
     // Another bucket does not get these options, because its readers may have no access to that KMS key.
-    const headerOptions = isOwnServer && `${own.uri}/`.startsWith(`s3://${bucket}/`) ? own.headerOptions : undefined;
+    const ownOptions = isOwnServer && `${own.uri}/`.startsWith(`s3://${bucket}/`) ? own.headerOptions : undefined;
+    const headerOptions = addEncryption(ownOptions, access, fail);
     const { prefix, folder } = splitFolder(parts);
     const place = toS3Place({ bucket, prefix, ...server, checksum, headerOptions }, credentials);
-    return { place, folder, login: JSON.stringify([server, credentials]) };
+    return { place, folder, login: JSON.stringify([server, credentials, headerOptions]) };
   },
   properties:
-    /^(?:s3\.(?:access-key-id|secret-access-key|session-token(?:-expires-at-ms)?|endpoint|region|path-style-access)|client\.region)$/,
+    /^(?:s3\.(?:access-key-id|secret-access-key|session-token(?:-expires-at-ms)?|endpoint|region|path-style-access|sse\.(?:type|key))|client\.region)$/,
   findEndMs(access) {
     if (!access["s3.access-key-id"]) return undefined;
     const endMs = Number(access["s3.session-token-expires-at-ms"]);
     return endMs > 0 ? endMs : Number.POSITIVE_INFINITY;
   },
 };
+
+/** The catalog's encryption replaces that of `table.store`. If both use KMS and the catalog names no key, that of `table.store` stays. */
+function addEncryption(own: HeaderOptions | undefined, access: StorageAccess, fail: Fail): HeaderOptions | undefined {
+  const type = access["s3.sse.type"]?.toLowerCase() || "none";
+  if (type === "none") return own;
+  const sse = SSE_BY_TYPE.get(type);
+  if (sse === undefined) throw fail("an s3.sse.type of none, s3, kms or dsse-kms from the catalog, because it cannot send SSE-C keys");
+  const { sseKmsKeyId: ownKey, ...others } = own ?? {};
+  const key = type === "s3" ? undefined : access["s3.sse.key"] || ownKey;
+  const options = new Map(Object.entries({ ...others, sse, ...(key === undefined ? {} : { sseKmsKeyId: key }) }));
+  return parseHeaderOptions(options, false, () => fail("an s3.sse.key from the catalog that is the ARN, id or alias of a KMS key"));
+}
 
 function readCredentials(access: StorageAccess, fail: Fail): Credentials | undefined {
   const { "s3.access-key-id": accessKeyId, "s3.secret-access-key": secretAccessKey, "s3.session-token": sessionToken } = access;

@@ -7,7 +7,7 @@ import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { listClusterRemains } from "../../../../src/metadata/log/cluster-remains.ts";
 import { PIECE_BYTES } from "../../../../src/objectstore/http/checksums.ts";
 import type { StorageAccess, StorePlace } from "../../../../src/objectstore/kinds/store-kind.ts";
-import { locateFolder } from "../../../../src/objectstore/kinds/uri-kinds.ts";
+import { locateFolder, pickAccess } from "../../../../src/objectstore/kinds/uri-kinds.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { openTableStore } from "../../../../src/objectstore/open-store.ts";
@@ -173,6 +173,25 @@ describe("what a catalog or a manifest cannot ask for", () => {
       }
     }
     expect(successes).toBeGreaterThan(200);
+  });
+
+  test("a catalog's encryption that cannot be sent, and no other", async () => {
+    await using s3 = new FakeS3();
+    const { open } = openStores(`s3://lake/tables?endpoint=${s3.endpoint}&sse=aws:kms&sseKmsKeyId=own`);
+    const location = "s3://lake/tables/orders";
+    const toAccess = (type: string, key = "") => pickAccess({ ...VENDED, "s3.sse.type": type, "s3.sse.key": key });
+    for (const access of [toAccess("none"), toAccess("s3"), toAccess("KMS", "alias/lake"), toAccess("dsse-kms")])
+      await (await open(location, access)).write(nameIn(location), BYTES);
+    const header = "x-amz-server-side-encryption";
+    expect(s3.requests.map(({ headers }) => [headers.get(header), headers.get(`${header}-aws-kms-key-id`)])).toEqual([
+      ["aws:kms", "own"],
+      ["AES256", null],
+      ["aws:kms", "alias/lake"],
+      ["aws:kms:dsse", "own"],
+    ]);
+    await expect(open(location, toAccess("custom", "secret"))).rejects.toThrow("s3.sse.type");
+    await expect(open(location, toAccess("kms", "a\nb"))).rejects.toThrow("s3.sse.key");
+    await expect(open("oss://lake/orders", toAccess("s3"))).rejects.toThrow("s3.sse.type");
   });
 
   test("the broker's credentials at another endpoint", async () => {
