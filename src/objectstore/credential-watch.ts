@@ -1,10 +1,11 @@
 /** Warns while credentials cannot be renewed. Requests still succeed then, so nothing else shows that an outage is coming. */
-import type { Clock } from "../base/clock.ts";
+import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { SourceError } from "./http/credential-source.ts";
 import { getGeneralRemedy } from "./troubles.ts";
 
 const LOG_EVERY_MS = 60_000;
+const RETRY_EVERY_MS = 30_000;
 
 interface Failing {
   readonly sinceMs: number;
@@ -12,6 +13,8 @@ interface Failing {
   /** The monotonic time at which the credentials expire. It is infinite if they do not. */
   endMs: number;
   readonly loggedCodes: Set<string>;
+  retry: () => void;
+  timer?: TimerHandle;
 }
 
 export class CredentialWatch {
@@ -39,10 +42,15 @@ export class CredentialWatch {
     );
   }
 
-  /** Logs each new kind of failure at once, and a lasting one once a minute. `leftMs` is infinite for credentials that do not expire. */
-  noteFailure(id: string, { code, message, remedy }: SourceError, leftMs: number): void {
+  /**
+   * Logs each new kind of failure at once, and a lasting one once a minute. `leftMs` is infinite for credentials that do not expire.
+   * `retry` is called regularly until the source works, because an idle store would never ask again, and the alert would never end.
+   */
+  noteFailure(id: string, { code, message, remedy }: SourceError, leftMs: number, retry: () => void): void {
     const nowMs = this.#clock.monotonicMs();
-    const failing = this.#failing.getOrInsert(id, { sinceMs: nowMs, loggedMs: nowMs, endMs: 0, loggedCodes: new Set() });
+    const failing = this.#failing.getOrInsert(id, { sinceMs: nowMs, loggedMs: nowMs, endMs: 0, loggedCodes: new Set(), retry });
+    failing.retry = retry;
+    if (failing.timer === undefined) this.#retryLater(failing);
     failing.endMs = nowMs + leftMs;
     if (failing.loggedCodes.has(code) && nowMs - failing.loggedMs < LOG_EVERY_MS) return;
     failing.loggedCodes.add(code);
@@ -58,7 +66,15 @@ export class CredentialWatch {
     const failing = this.#failing.get(id);
     if (failing === undefined) return;
     this.#failing.delete(id);
+    failing.timer?.cancel();
     const failedMs = Math.round(this.#clock.monotonicMs() - failing.sinceMs);
     this.#logger.info("credentials.renewed", `credentials are available again from ${source}`, { failedMs });
+  }
+
+  #retryLater(failing: Failing): void {
+    failing.timer = this.#clock.schedule(RETRY_EVERY_MS, () => {
+      this.#retryLater(failing);
+      failing.retry();
+    });
   }
 }

@@ -45,9 +45,8 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     super({ ...options, remedies: dialect.remedies }, (prefix) => dialect.describe(prefix));
     const { clock, ca } = options;
     const getSkewMs = () => this.clockSkewMs ?? 0;
-    // All buckets of one vendor have the same source, so the URL's scheme identifies it.
     const source = {
-      id: this.description.split(":")[0]!,
+      id: `${this.description.split(":")[0]} ${dialect.describeSource()}`,
       describe: () => dialect.describeSource(),
       ask: async () => dialect.askCredentials(),
     };

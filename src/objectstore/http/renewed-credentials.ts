@@ -222,7 +222,10 @@ export class RenewedCredentials<Held extends Expiring> {
   #noteFailure(failure: SourceError): void {
     this.#failure = failure;
     this.#failures++;
-    if (this.#current !== undefined) this.#options.watch?.noteFailure(this.#source.id, failure, this.#getLeftMs());
+    if (this.#current === undefined) return;
+    this.#options.watch?.noteFailure(this.#source.id, failure, this.#getLeftMs(), () => {
+      if (this.#isDue()) void this.#renew();
+    });
   }
 
   /** Waits for a running renewal, but at most until `BRIEF_WAIT_MS` after it began. */

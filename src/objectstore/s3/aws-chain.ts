@@ -38,6 +38,10 @@ const REQUEST_TIMEOUT_MS = 8_000;
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 /** The errors with status 400 that STS asks to retry. */
 const PASSING = /^(?:Throttling|RequestLimitExceeded|IDPCommunicationError)/;
+const NO_PROCESS = /^Profile .* (?:did not contain credential_process|could not be found)/;
+
+/** Returns whether the error means that a profile, or its source profile, is missing or has no credentials. */
+const isUnresolved = (error: unknown): boolean => quote(error).startsWith("Could not resolve credentials");
 
 /** Gives the requests to STS and SSO a deadline, which the SDK does not. */
 class TimedHandler extends S3HttpHandler {
@@ -47,7 +51,7 @@ class TimedHandler extends S3HttpHandler {
 }
 
 export class AwsChain implements CredentialSource<Credentials> {
-  readonly id = "aws";
+  readonly id: string;
   readonly #given: Credentials | undefined;
   readonly #access: S3Access;
   /** The source that is being asked or was asked last, and the identity that it has given. */
@@ -56,6 +60,7 @@ export class AwsChain implements CredentialSource<Credentials> {
 
   /** `given` replaces the chain. Throws the Trouble "tls-bad-certificate" if the file in `AWS_CA_BUNDLE` cannot be used. */
   constructor(given?: Credentials, access: S3Access = {}) {
+    this.id = given === undefined ? `aws ${access.profile ?? ""}` : "given";
     this.#given = given;
     this.#access = access;
     if (given === undefined) recallAuthorities(access);
@@ -88,7 +93,9 @@ export class AwsChain implements CredentialSource<Credentials> {
       } catch (error) {
         if (link.isAbsent?.(error) !== true) throw toSourceError(link, error);
         // The SDK also goes on after a profile that exists and fails. That failure is reported if no later source exists.
-        if (misses.length === 0 && !quote(error).startsWith("Could not resolve credentials")) ofProfile = toSourceError(link, error);
+        if (misses.length === 0 && !isUnresolved(error)) ofProfile = toSourceError(link, error);
+        // A profile that has worked is not given up for the machine's identity, which has other permissions.
+        if (ofProfile !== undefined && this.#access.source === link.name) break;
         misses.push(`${link.name}: ${quote(error)}`);
       }
     }
@@ -103,7 +110,18 @@ function listLinks(environment: Environment, access: S3Access): readonly Link[] 
   const ofProfile: Link = {
     name: `the AWS profile ${escapeControls(profile)}`,
     remedy: "Check the profile in AWS's shared files. Its role must trust its source identity, and SSO needs `aws sso login`.",
-    ask: async (context) => (await import("@aws-sdk/credential-provider-ini")).fromIni({ ...init, profile })(context),
+    async ask(context) {
+      try {
+        return await (await import("@aws-sdk/credential-provider-ini")).fromIni({ ...init, profile })(context);
+      } catch (error) {
+        if (!isUnresolved(error)) throw error;
+        // A profile may have a `credential_process` beside a role whose source profile has no keys, as with aws-vault.
+        const { fromProcess } = await import("@aws-sdk/credential-provider-process");
+        return fromProcess({ ...init, profile })(context).catch((ofProcess: unknown) => {
+          throw NO_PROCESS.test(quote(ofProcess)) ? error : ofProcess;
+        });
+      }
+    },
   };
   // A mistyped `--profile` must not fall back to the machine's identity.
   if (access.profile !== undefined) return [ofProfile];

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../../base/clock.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
-import { keepTrouble, messageOf, Trouble } from "../../../base/trouble.ts";
+import { ignoreTrouble, messageOf, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import type { OutsideCatalogConfig } from "../../../config/tables/table-config.ts";
 import type { CredentialWatch } from "../../../objectstore/credential-watch.ts";
@@ -66,9 +66,14 @@ interface Token {
 }
 
 const DEFAULT_LIFETIME_MS = 3_600_000;
-const RENEW_AT = 0.8;
+const RENEW_AT = 0.5;
+/** How long a request waits for a renewal while its token is still valid. */
+const BRIEF_WAIT_MS = 2_000;
+/** A denial renews the token at most this often, because a missing permission denies every token. */
+export const AFTER_DENIAL_MS = 16_000;
 /** The minimum interval between token requests of all tables together, so that the issuer does not lock the client out. */
 export const ASK_EVERY_MS = 5_000;
+const ISSUER = "the token endpoint of the Iceberg catalog";
 const MAX_TOKEN_ANSWER_BYTES = 256 * 1024;
 
 /** Logs in with the OAuth client credentials grant (RFC 6749, section 4.4). */
@@ -78,6 +83,9 @@ class OAuthLogin implements Login {
   #token: Token | undefined;
   /** The latest token request. Until `nextMs`, callers get its outcome instead of sending another request, even if it has finished. */
   #asked: { readonly token: Promise<Token>; nextMs: number } | undefined;
+  /** The last token that got a 403 and is due for renewal. It stays in use until there is another one. */
+  #denied: Token | undefined;
+  #deniedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LoginParts) {
     this.#parts = parts;
@@ -87,18 +95,24 @@ class OAuthLogin implements Login {
     const held = this.#token;
     const isYounger = (share: number): boolean =>
       held !== undefined && this.#parts.clock.monotonicMs() < held.issuedMs + share * held.lifetimeMs;
-    if (held !== undefined && isYounger(RENEW_AT)) return withToken(request, held.value);
-    const token = await this.#renew().catch((error: unknown) => {
-      const trouble = keepTrouble(error);
-      if (held === undefined || !isYounger(1)) throw trouble;
-      return held;
-    });
-    return withToken(request, token.value);
+    if (held !== undefined && held !== this.#denied && isYounger(RENEW_AT)) return withToken(request, held.value);
+    const renewed = this.#renew();
+    if (held !== undefined && isYounger(1)) {
+      const token = await withDeadline(this.#parts.clock, BRIEF_WAIT_MS, renewed.catch(ignoreTrouble));
+      if (token !== undefined || isYounger(1)) return withToken(request, (token ?? held).value);
+    }
+    return withToken(request, (await renewed).value);
   }
 
   noteAnswer({ secrets: [used] }: SignedRequest, status: number): boolean {
     if (isLoginRefused(status) && this.#token?.value === used) this.#token = undefined;
-    return isLoginRefused(status);
+    if (status !== 403) return isLoginRefused(status);
+    // Some catalogs and gateways deny a revoked token with 403, and a token may lack a role that was granted after it was issued.
+    if (this.#token?.value !== used) return true;
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (nowMs - Math.max(this.#deniedMs, this.#token?.issuedMs ?? nowMs) < AFTER_DENIAL_MS) return false;
+    [this.#denied, this.#deniedMs] = [this.#token, nowMs];
+    return true;
   }
 
   #renew(): Promise<Token> {
@@ -106,12 +120,33 @@ class OAuthLogin implements Login {
     if (this.#asked !== undefined && clock.monotonicMs() < this.#asked.nextMs) return this.#asked.token;
     const asked = {
       nextMs: Number.POSITIVE_INFINITY,
-      token: this.#ask().finally(() => {
+      token: this.#askAndReport().finally(() => {
         asked.nextMs = clock.monotonicMs() + Math.min(ASK_EVERY_MS, (this.#token?.lifetimeMs ?? Number.POSITIVE_INFINITY) / 2);
       }),
     };
     this.#asked = asked;
     return asked.token;
+  }
+
+  /** Without a token nothing is reported here, because each request then fails with the error. */
+  async #askAndReport(): Promise<Token> {
+    const { clock, credentialWatch } = this.#parts;
+    try {
+      const token = await this.#ask();
+      credentialWatch?.noteRenewal(ISSUER, ISSUER);
+      return token;
+    } catch (error) {
+      if (error instanceof Trouble && this.#token !== undefined) {
+        const failure = new SourceError(
+          error.code === "table-catalog-login-refused" ? "denied" : "unavailable",
+          error.message,
+          error.remedy,
+        );
+        const leftMs = this.#token.issuedMs + this.#token.lifetimeMs - clock.monotonicMs();
+        credentialWatch?.noteFailure(ISSUER, failure, leftMs, () => void this.#renew().catch(ignoreTrouble));
+      }
+      throw error;
+    }
   }
 
   async #ask(): Promise<Token> {

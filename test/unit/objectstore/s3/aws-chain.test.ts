@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CredentialWatch } from "../../../../src/objectstore/credential-watch.ts";
+import { AwsChain } from "../../../../src/objectstore/s3/aws-chain.ts";
 import { S3Store, type S3StoreOptions } from "../../../../src/objectstore/s3/s3-store.ts";
 import { AwsSts, NO_AWS_SOURCE, ROLE_ARN, stsRefusal } from "../../../support/clouds/aws-sts.ts";
 import { DIRECTORY_BUCKET } from "../../../support/fake-directory-bucket.ts";
@@ -171,4 +172,49 @@ test("an instance's credentials are used after their expiry while its metadata s
   s3.intercept = () => refusal(400, "ExpiredToken");
   await expect(store.put("d", BYTES)).rejects.toMatchObject({ code: "store-credentials-expired" });
   await expect(store.put("d", BYTES)).rejects.toMatchObject({ code: "store-credentials-unavailable" });
+});
+
+test("a catalog's keys do not end the alert, and the source's recovery ends it also while the store is idle", async () => {
+  const logger = new RecordingLogger();
+  const observedGauge = (_name: string, _help: string, read: () => number): void => void gauges.push(read);
+  const gauges: (() => number)[] = [];
+  const credentialWatch = new CredentialWatch(clock, logger, { observedGauge, observedSeries() {} });
+  const store = open({ credentialWatch });
+  await store.put("a", BYTES);
+  sts.intercept = () => stsRefusal(503, "ServiceUnavailable");
+  await pass(1_900_000);
+  await writeUntil(store, () => gauges[0]!() === 1);
+  s3.intercept = () => undefined;
+  await open({ credentialWatch, credentials: { accessKeyId: "vended", secretAccessKey: "secret" } }).put("b", BYTES);
+  expect(gauges[0]!()).toBe(1);
+  sts.intercept = () => undefined;
+  await pass(60_000);
+  await askUntil(
+    async () => gauges[0]!(),
+    (failing) => failing === 0,
+  );
+});
+
+/** Writes a profile whose `credential_process` prints the file that it returns. */
+function useProcessProfile(lines: string): string {
+  const { path } = stack.use(new TemporaryFolder("config"));
+  const [config, keys] = [join(path, "config"), join(path, "keys")];
+  writeFileSync(keys, JSON.stringify({ Version: 1, AccessKeyId: "KEY-PROC", SecretAccessKey: "secret" }));
+  writeFileSync(config, `[default]\ncredential_process=cat ${keys}\n${lines}`);
+  stack.use(setVariables({ AWS_CONFIG_FILE: config }));
+  return keys;
+}
+
+test("a credential_process beside a role without source keys is used, as in the SDK's chain", async () => {
+  useProcessProfile(`role_arn=${ROLE_ARN}\nsource_profile=vault\n[profile vault]\nregion=eu-central-1\n`);
+  expect(await new AwsChain().ask(undefined)).toMatchObject({ accessKeyId: "KEY-PROC" });
+});
+
+test("a profile that has worked and fails is not replaced by the next source's identity", async () => {
+  const keys = useProcessProfile("");
+  const chain = new AwsChain();
+  await chain.ask(undefined);
+  writeFileSync(keys, "");
+  await expect(chain.ask(undefined)).rejects.toThrow("profile default gave no credentials");
+  expect(sts.requestCount).toBe(0);
 });

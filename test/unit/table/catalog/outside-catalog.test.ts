@@ -4,9 +4,10 @@ import { sendHttp } from "../../../../src/base/system/system-web.ts";
 import { keepTrouble, type Trouble } from "../../../../src/base/trouble.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import type { OutsideCatalogConfig } from "../../../../src/config/tables/table-config.ts";
+import type { SourceError } from "../../../../src/objectstore/http/credential-source.ts";
 import type { TableSchema } from "../../../../src/schema/columns/table-schema.ts";
 import { DROPPED_KEPT_MS } from "../../../../src/table/catalog/dropped-tables.ts";
-import { ASK_EVERY_MS, findSigningScope } from "../../../../src/table/catalog/outside/logins.ts";
+import { AFTER_DENIAL_MS, ASK_EVERY_MS, findSigningScope } from "../../../../src/table/catalog/outside/logins.ts";
 import { MAX_ACCESS_MS, MIN_ACCESS_MS } from "../../../../src/table/catalog/outside/outside-catalog.ts";
 import type { TableUpdate } from "../../../../src/table/iceberg/table-metadata.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
@@ -266,6 +267,37 @@ describe("logins", () => {
     rig.clock.standStill(ASK_EVERY_MS);
     server.intercept = ({ headers }) => (headers.get("authorization") === "Bearer token-2" ? fail(419, "Expired") : undefined);
     expect(await loadWith()).toBe("Bearer token-3");
+  });
+
+  test("oauth2 replaces a token that gets 403, at a limited rate", async () => {
+    await using server = new StandInCatalog();
+    const { rig, load } = connect(server, OAUTH);
+    await load();
+    rig.clock.standStill(AFTER_DENIAL_MS);
+    server.intercept = ({ headers }) => (headers.get("authorization") === "Bearer token-1" ? fail(403, "Revoked") : undefined);
+    expect(await load()).toBeUndefined();
+    rig.clock.standStill(ASK_EVERY_MS);
+    server.intercept = ({ headers }) => (headers.has("authorization") ? fail(403, "Forbidden") : undefined);
+    expect((await troubleOf(load())).remedy).toContain("Allow the broker");
+    expect(server.tokenCount).toBe(2);
+  });
+
+  test("a failing renewal of the token is reported with the time that is left, and so is its end", async () => {
+    await using server = new StandInCatalog();
+    const reports: unknown[] = [];
+    const credentialWatch = {
+      noteFailure: (_: string, { code }: SourceError, leftMs: number) => reports.push([code, leftMs]),
+      noteRenewal: () => reports.push("renewed"),
+    };
+    const { rig, load } = connect(server, OAUTH, { world: { sendHttp, credentialWatch } });
+    await load();
+    rig.clock.standStill(60_000);
+    server.intercept = ({ headers }) => (headers.has("authorization") ? undefined : answer(401, { error: "invalid_client" }));
+    expect(await load()).toBeUndefined();
+    server.intercept = () => undefined;
+    rig.clock.standStill(ASK_EVERY_MS);
+    await load();
+    expect(reports).toEqual(["renewed", ["store-credentials-denied", 40_000], "renewed"]);
   });
 
   test("a wrong secret is retryable, is not shown, and is not tried for each table", async () => {
