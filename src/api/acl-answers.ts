@@ -51,7 +51,8 @@ export interface AclEdit {
 
 /**
  * Applies the edit that `plan` computes from the current ACLs. After a conflict with a concurrent change, `plan` is called again. Returns
- * an error if the edit was not applied completely. Call `readOn` first, or the plan may miss an ACL that another broker has just changed.
+ * an error if the edit was not applied completely. Catch up with the metadata log first (`metadata.readOn`), or the plan may miss an ACL
+ * that another broker has just changed.
  */
 export async function changeAcls(
   services: Services,
@@ -62,7 +63,8 @@ export async function changeAcls(
   let changed = 0;
   let isDeletion = false;
   return retryConflicts(services, { subject: "ACLs", failedEvent: "acl.change-failed" }, async ({ deadlineMs, endMs }) => {
-    // The changes expect the image that the plan has seen. So an acceptance conflicts with a revocation, and cannot undo it.
+    // The changes are a compare-and-set against the metadata image that the plan has seen. So if an ACL is revoked while another request
+    // accepts it, the acceptance gets a conflict, and cannot undo the revocation.
     const { image } = metadata;
     const { add = [], remove = [] } = await plan(readAcls(image));
     const changes = ACLS.planChanges(image, [...add, ...remove.map((acl) => [acl, undefined] as const)]);

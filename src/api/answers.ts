@@ -29,7 +29,7 @@ export function causeFieldOf(
   return cause !== undefined && isRead ? { unknownTaggedFields: ERROR_CAUSE.write(cause) } : {};
 }
 
-/** The controller could not be reached in time: the change may or may not be made. */
+/** The error for a change that the controller has not confirmed in time. The change may or may not take effect. */
 export const TIMED_OUT: ApiError = { code: ErrorCodes.REQUEST_TIMED_OUT, message: "The request timed out." };
 
 export const MAX_DEADLINE_MS = 300_000;

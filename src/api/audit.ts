@@ -171,7 +171,7 @@ const ACTIONS: readonly Action[] = [
   action(unregisterControllerApi, ({ errorCode }, { controllerId }) => [{ name: `controller ${controllerId}`, errorCode }]),
 ];
 
-/** These are logged by the authorizer, which knows the operation that was missing. */
+/** The error codes of ACL denials. They get no audit line here, because the authorizer logs them with the operation that was denied. */
 const REFUSALS: ReadonlySet<number> = new Set([
   ErrorCodes.TOPIC_AUTHORIZATION_FAILED,
   ErrorCodes.GROUP_AUTHORIZATION_FAILED,

@@ -1,6 +1,6 @@
 /**
- * Bit fields of the operations that a client may do on a resource (KIP-430), among those that Kafka knows for its type
- * (AclEntry.supportedOperations).
+ * Computes the `authorizedOperations` fields of responses (KIP-430). Each is a bit field of the operations that a client may perform on a
+ * resource. Only the operations that Kafka supports for the resource type are checked (AclEntry.supportedOperations).
  */
 
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -39,7 +39,7 @@ export function listClusterOperations(services: Services, context: RequestContex
   return isAllowedOnCluster(services, context, right) ? listAuthorized(services, context, AclResource.CLUSTER, CLUSTER_NAME) : 0;
 }
 
-/** Fills in the field of each group that was described without an error. */
+/** Sets `authorizedOperations` of each group that was described without an error. */
 export function addGroupOperations<Group extends { groupId: string; errorCode: number; authorizedOperations: number }>(
   services: Services,
   context: RequestContext,

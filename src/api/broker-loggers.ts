@@ -33,7 +33,9 @@ export function describeLoggers({ config, logLevel }: LoggerServices, resourceNa
   );
 }
 
-/** Among a broker's settings, `logger.level` shows the level in force, also while `root` overrides it. */
+/**
+ * Adjusts the description of the broker config `logger.level`, so that it shows the effective level while the logger `root` overrides it.
+ */
 export function withRootLevel({ logLevel }: LoggerServices, fields: ConfigFields): ConfigFields {
   if (fields.name !== "logger.level" || logLevel.root === undefined) return fields;
   const override = { name: fields.name, value: logLevel.level, source: ConfigSource.DYNAMIC_BROKER_LOGGER };

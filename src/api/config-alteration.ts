@@ -213,7 +213,7 @@ function findValuesError(
     const error = findClientMetricsError(configs);
     return error && (error.kind === "request" ? invalidRequest : invalidConfig)(error.message);
   }
-  // Kafka validates the operations first.
+  // The empty group name is rejected only here, because Kafka validates the request's config operations before the name.
   if (resourceType === ConfigResourceType.GROUP && resourceName === "") return invalidRequest("Default group resources are not allowed.");
   const message =
     resourceType === ConfigResourceType.TOPIC
@@ -228,6 +228,6 @@ function findValuesError(
 export function getListDefault(services: Services, type: number, name: string): string {
   const setting = type === ConfigResourceType.TOPIC ? getTopicSetting(name) : undefined;
   if (setting !== undefined) return getBrokerDefault(services.config, setting);
-  // One more silence must not end those of the configuration file.
+  // An APPEND to `findings.silenced` starts from the value in the configuration file, so that the entries there stay in effect.
   return (name === SILENCED ? services.config.getStatic(name) : SETTINGS.get(name)?.default) ?? "";
 }

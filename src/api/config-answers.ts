@@ -22,7 +22,7 @@ export const ConfigSource = {
   GROUP: 8,
 } as const;
 
-/** DescribeConfigsResponse.ConfigType. "size" is ours: bytes with a unit. */
+/** The values of DescribeConfigsResponse.ConfigType. "size" is Weir's own type for bytes with a unit, and is reported as a string. */
 export const CONFIG_TYPES = {
   boolean: 1,
   string: 2,
@@ -86,8 +86,9 @@ export function describeTopicConfigs(defaults: TopicDefaults, configs: ReadonlyM
 }
 
 /**
- * Describes a topic's configs for a CreateTopics response, which Kafka builds differently (KafkaConfigSchema). A topic's own values are
- * returned exactly as they were set. The source of a default is where the first of its broker configs is set.
+ * Describes a topic's configs for a CreateTopics response, which Kafka builds differently from DescribeConfigs (KafkaConfigSchema). A
+ * topic's own values are returned exactly as they were set. An inherited value gets the source with the highest precedence in which one of
+ * its broker configs is set.
  */
 export function describeCreatedConfigs(
   config: Config,
@@ -119,8 +120,9 @@ function describeOpen(
 }
 
 /**
- * Lists the values of the named broker configs, in the order of `names` within each source: per-broker dynamic, cluster-wide dynamic,
- * static and default. As in Kafka, entries before the first one of `names[0]` are left out. If that config has no value, the list is empty.
+ * Lists the synonyms of a config, which are the values of the broker configs in `names`. They are ordered by source: per-broker dynamic,
+ * cluster-wide dynamic, static and default. Within a source they have the order of `names`.
+ * As in Kafka, the list begins at the first value of `names[0]`. If that config has no value, the list is empty.
  */
 function describeBrokerSynonyms(config: Config, names: readonly string[]): SynonymFields[] {
   const synonyms: SynonymFields[] = [];
@@ -163,8 +165,8 @@ export function describeBrokerConfigs(config: Config, dynamic: ReadonlyMap<strin
 }
 
 /**
- * Describes the cluster-wide dynamic configs. A cluster default that differs from the usual one and is in effect is listed too, with the
- * source DEFAULT.
+ * Describes the cluster-wide dynamic configs. A config whose default in this cluster differs from the built-in default is listed too, with
+ * the source DEFAULT, unless it is set.
  */
 export function describeClusterConfigs(config: Config, forAll: ReadonlyMap<string, string>): ConfigFields[] {
   const kept = [...SETTINGS.values()].filter(
@@ -206,7 +208,9 @@ function describeBrokerSetting(config: Config, name: string): ConfigFields {
   };
 }
 
-/** Null if the setting is not set and has no default. A key of one listener never has a default. */
+/**
+ * Returns the effective value of a broker config, or null if it is not set and has no default. A per-listener config never has a default.
+ */
 function findBrokerValue(config: Config, name: string): string | null {
   if (NODE_ID_SETTINGS.has(name)) return String(config.nodeId);
   const setting = SETTINGS.get(name);
@@ -217,7 +221,7 @@ function findBrokerValue(config: Config, name: string): string | null {
   return config.isSet(setting.name) || setting.default !== null || setting.origin === "weir" ? config.get(setting.name) : null;
 }
 
-/** Every client learns these from Metadata. */
+/** Broker configs that are never hidden as secrets, because every client learns their values from Metadata. */
 const PUBLIC_SETTINGS: ReadonlySet<string> = new Set(["listeners", "advertised.listeners", "broker.rack"]);
 
 /**

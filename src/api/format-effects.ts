@@ -1,6 +1,6 @@
 /**
- * Finds the stored ACLs and configs that have no effect in the cluster's current format, but take effect when the format is raised. The
- * other formats only allow something that was rejected before, or change how brokers store and place data.
+ * Finds the stored ACLs and configs that have no effect in the cluster's current format (`weir.format`), but take effect when the format is
+ * raised. Format levels without a rule here only allow something that was rejected before, or change how brokers store and place data.
  */
 
 import type { Config } from "../config/config.ts";
@@ -64,7 +64,7 @@ const RULES: readonly Rule[] = [
   },
 ];
 
-/** Call it before the raise to `formatLevel`. */
+/** Lists what would take effect if the cluster format were raised to `formatLevel`. Call it before the format is raised. */
 export function listFormatEffects(image: ImageView, config: Config, formatLevel: number): FormatEffect[] {
   return RULES.flatMap(({ feature, code, message, list }) => {
     const level = FORMAT_LEVELS[feature];
@@ -73,7 +73,7 @@ export function listFormatEffects(image: ImageView, config: Config, formatLevel:
   });
 }
 
-/** For the log, and for clients that show only a message. */
+/** Formats an effect of a format upgrade as one line, for the log and for clients that show only a message. */
 export function summarizeEffect({ message, items }: FormatEffect, mostItems: number): string {
   const shown = items.slice(0, mostItems).map((item) => item.slice(0, 300));
   return `${message}: ${shown.join("; ")}${items.length > shown.length ? ` and ${items.length - shown.length} more` : ""}.`;

@@ -53,7 +53,10 @@ export function groupErrorCode(error: GroupError | undefined): number {
   return error === undefined ? ErrorCodes.NONE : GROUP_ERROR_CODES[error];
 }
 
-/** The codes of OffsetCommit and TxnOffsetCommit. Kafka has its own code for a commit that its log rejects. */
+/**
+ * Returns the error code for OffsetCommit and TxnOffsetCommit. Kafka has a separate code for an offset commit that is too large for its
+ * log.
+ */
 export function commitErrorCode(error: GroupError | undefined): number {
   if (error === "record-too-large") return ErrorCodes.INVALID_COMMIT_OFFSET_SIZE;
   return groupErrorCode(error === "groups-full" ? "offsets-full" : error);
@@ -78,8 +81,8 @@ export function identifyOwner({ clientState }: StateServices, { connection, clie
 }
 
 /**
- * Explains an error whose code does not name the cause: to the operator, and to the client if `part` has a message. `part` is the part of
- * the response that has the code. It is returned.
+ * Attaches an explanation to an error whose code does not name the cause. `part` is the part of the response that has the code, and is
+ * returned. Operators always see the explanation. The client sees it if `part` has an error message field.
  */
 export function explainGroupError<Part extends object>(
   services: StateServices,
@@ -96,7 +99,10 @@ export function explainGroupError<Part extends object>(
   return "errorMessage" in part ? Object.assign(part, { errorMessage: explanation.reason }) : part;
 }
 
-/** `group.version` 1 is finalised and `group.coordinator.rebalance.protocols` names the consumer protocol. */
+/**
+ * Returns whether the consumer group protocol (KIP-848) is enabled. That needs the finalized feature `group.version` 1, and "consumer" in
+ * `group.coordinator.rebalance.protocols`.
+ */
 export function isConsumerProtocolServed({ config, metadata }: Pick<ApiServices, "config" | "metadata">): boolean {
   const isEnabled = config.getList("group.coordinator.rebalance.protocols").includes("consumer");
   return isEnabled && (metadata.image.getFinalizedFeatures().get("group.version") ?? 0) >= 1;
@@ -114,7 +120,8 @@ export interface ErrorFields {
 }
 
 /**
- * If a name from the request makes the message too long for a protocol string, the result is UNKNOWN_SERVER_ERROR. Kafka fails on that too.
+ * Returns the error fields with a message. If a name from the request makes the message too long for a protocol string, the result is
+ * UNKNOWN_SERVER_ERROR. Kafka fails in that case too.
  */
 export function withMessage(errorCode: number, message: string): ErrorFields {
   if (Buffer.byteLength(message) > LONGEST_STRING_BYTES) return { errorCode: ErrorCodes.UNKNOWN_SERVER_ERROR, errorMessage: null };
@@ -145,13 +152,13 @@ export interface NamedTopic {
   readonly topicId: string;
 }
 
-/** A topic that a request names, or gives the id of (`byId`); undefined when there is none. */
+/** Looks up a request's topic by its name, or by its id if `byId` is true. Returns undefined if the topic does not exist. */
 export function resolveTopic(services: Pick<ApiServices, "metadata">, topic: NamedTopic, byId: boolean): TopicView | undefined {
   const { image } = services.metadata;
   return byId ? image.getTopicById(topic.topicId) : image.getTopic(topic.name);
 }
 
-/** Deleted topics are left out, because they have no name. */
+/** Describes a group member's assigned partitions by topic. Deleted topics are left out, because they have no name. */
 export function* describeAssignment(image: ImageView, assignment: Assignment): Steps<DescribedAssignment> {
   const topicPartitions: DescribedAssignment["topicPartitions"] = [];
   yield* visitInSteps(assignment, ([topicId, partitions]) => {

@@ -36,23 +36,30 @@ export interface LoginPort {
 export interface ConnectionView extends Who, Reader {
   readonly id: number;
   readonly listenerName: string;
-  /** "127.0.0.1:51234" */
+  /** The client's address and port, such as "127.0.0.1:51234". */
   readonly remoteAddress: string;
   /** Set by ApiVersions v3 or later. Until then it is "unknown". */
   clientSoftwareName: string;
   clientSoftwareVersion: string;
-  /** `client.rack`, from the first Fetch on. */
+  /** The consumer's `client.rack`. It is known from its first Fetch request on. */
   rack?: string | undefined;
   /**
-   * The tenant's prefix, such as "shop.", if a tenant member's Kafka client uses short names. Handlers always see stored names. If it is
-   * empty or missing, the client uses stored names. That client may still be a member, so permissions never depend on this field.
+   * The tenant's prefix, such as "shop.", if the client is a tenant member that uses names without the prefix. For example, it sends
+   * "orders" for the topic "shop.orders". Handlers always see the full names. If the prefix is empty or missing, the client uses full
+   * names. That client may still be a member, so permissions never depend on this field.
    */
   readonly namePrefix?: string;
-  /** Set for `weir`, which asks for it in ApiVersions, and for users of the HTTP API. */
+  /**
+   * True if the client uses full names, with their tenant's prefix. The `weir` command asks for that in ApiVersions, and users of the HTTP
+   * API always do it.
+   */
   usesStoredNames?: boolean;
   /** Missing if the listener requires no SASL authentication. */
   readonly login?: LoginPort | undefined;
-  /** Missing if the client is connected to a relay, which records the activity itself. */
+  /**
+   * Records what the client does, for diagnostics. It is missing if a zone proxy (relay) has forwarded the request, because the proxy
+   * records the activity itself.
+   */
   readonly activity?: ClientActivity | undefined;
   /**
    * Aborts when the connection closes, which ends the waits of its requests. It is created on first use, so frequent requests call
@@ -74,7 +81,7 @@ export function hasClosed(connection: ConnectionView): boolean {
 }
 
 export interface RequestContext {
-  /** "Fetch" */
+  /** The API's name, such as "Fetch". */
   readonly apiName: string;
   readonly apiVersion: number;
   readonly correlationId: number;
@@ -84,7 +91,7 @@ export interface RequestContext {
   readonly connection: ConnectionView;
   /** The value that the handler's `noteArrival` returned. */
   readonly arrival?: Arrival | undefined;
-  /** A relay has forwarded the request. `mayOvertake`: see `relay/forwarded-produce.ts`. */
+  /** Set if a zone proxy (relay) has forwarded the request. `relay/forwarded-produce.ts` explains `mayOvertake`. */
   readonly relayed?: { readonly mayOvertake: boolean };
   /**
    * Aborts when the request should stop waiting for records. For a Fetch, that is when a FindCoordinator is queued behind it or the
@@ -92,46 +99,54 @@ export interface RequestContext {
    */
   readonly stopWaiting?: Signal | undefined;
   /**
-   * For a handler with `mayOverlap`. The handler calls it when the request has had all its effects, and only waits for them to be durable.
-   * The connection's next request may then begin, but never within the call. Without the call, that request waits for the answer.
+   * A handler with `mayOverlap` calls this when the request has had all its effects, and only waits for them to be durable. The
+   * connection's next request may then begin, but never synchronously within the call. Without the call, the next request waits for this
+   * one's response.
    */
   readonly onApplied?: (() => void) | undefined;
-  /** The processing time, spread over event-loop iterations, that no quota has counted yet (`listings/split-work.ts`). */
+  /**
+   * The processing time of this request that the request quota has not counted yet. It comes from work that was spread over several
+   * event-loop iterations (`listings/split-work.ts`).
+   */
   splitMs?: number;
-  /** Missing if a relay has forwarded the request. */
+  /** Limits the large responses that are built at the same time. It is missing if a zone proxy (relay) has forwarded the request. */
   readonly largeResponses?: LargeResponses;
   /** Counts `splitMs` against the request quota. `request-time.ts` sets it if any client has such a quota. */
   quotas?: Pick<Quotas, "countRequestTime">;
 }
 
 /**
- * If the handler returns undefined, no response is sent (Produce with acks=0). If it throws a Trouble or anything else, the error is logged
- * and the connection is closed.
+ * A handler whose requests run one after another on a connection. If it returns undefined, no response is sent. If it throws a Trouble or
+ * anything else, the error is logged and the connection is closed.
  */
 export interface SerialHandler<Request, Response> {
   readonly kind: "serial";
   readonly api: ApiDefinition<Request, Response>;
-  /** Versions we serve, within the definition's. */
+  /** The range of versions that the broker serves. It lies within the range that `api` defines. */
   readonly minVersion: number;
   readonly maxVersion: number;
   /** Whether the request may delete the user who sends it. The connection is then closed only after the response. */
   readonly mayEndOwnLogin?: boolean;
-  /** As in `PipelinedHandler`. */
+  /** Whether the buffer with the request's bytes can be reused once the response is ready. See `PipelinedHandler`. */
   readonly isFrameFreeAfterAnswer?: boolean;
   /**
-   * Whether the request begins as soon as the previous one is applied or admitted, so that both can share a durable write. It then sees
-   * state that is not durable yet. A request that must read what an earlier one has written does not set this.
+   * Whether the request may begin before the connection's previous request is durable, so that both can share one write. It begins as soon
+   * as that request is applied or admitted, and so sees state that is not durable yet. A request that must read what an earlier one has
+   * written does not set this.
    */
   readonly mayOverlap?: boolean;
-  /** Called when the request is read, so that requests which queue on one connection share a confirmation. */
+  /**
+   * Called when the request is read from the socket. Requests that queue on one connection can then share one check that the broker was not
+   * taken over (`fencing/answer-rules.ts`).
+   */
   noteArrival?(): Arrival;
-  /** Without `mayOverlap`, it begins when every earlier request of the connection has been answered. */
+  /** Handles one request. Without `mayOverlap`, it is called only when every earlier request of the connection has been answered. */
   handle(request: Request, context: RequestContext): Response | undefined | Promise<Response | undefined>;
   /** Builds the response for a client that is not authorized for the whole API. See `permissions.ts`. */
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
 }
 
-/** The serial handlers in `handlers/` extend it. `Services`: the members of `ApiServices` that the handler and its helpers use. */
+/** The base class of the serial handlers in `handlers/`. `Services` is the subset of `ApiServices` that the handler and its helpers use. */
 export abstract class BaseHandler<Services, Request, Response> implements SerialHandler<Request, Response> {
   readonly kind = "serial";
   abstract readonly api: ApiDefinition<Request, Response>;
@@ -157,11 +172,14 @@ export interface PipelinedHandler<Request, Response> {
   readonly minVersion: number;
   readonly maxVersion: number;
   /**
-   * Whether the request's frame can be reused as soon as `answer` has settled, because nothing refers to it, not even the response. Set it
-   * only if a test poisons the frame.
+   * Whether the buffer with the request's bytes (its frame) can be reused as soon as `answer` resolves or rejects. Nothing may refer to the
+   * buffer then, not even the response. Set it only if a test proves that by overwriting the frame.
    */
   readonly isFrameFreeAfterAnswer?: boolean;
-  /** `request`'s frame belongs to the handler until the answer settles; records may be patched in place. */
+  /**
+   * Starts a request. The buffer with its bytes belongs to the handler until `answer` resolves or rejects, so records may be modified in
+   * place.
+   */
   begin(
     request: Request,
     context: RequestContext,

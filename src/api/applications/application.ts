@@ -1,8 +1,9 @@
 /**
- * What a broker remembers about one application, which is a user and a client id. Every list here is short, and every text is cut.
+ * What a broker remembers about one application. An application is all connections with the same user and client id. To bound the memory,
+ * every list has a maximum length, and every text is truncated.
  *
- * Rates need no timer. Time is divided into periods of 30 s, and a rate is the mean of the last period and the current one. The next
- * request or report ends a period that is over, which then becomes a step of the trend.
+ * Rates need no timer. Time is divided into periods of 30 s, and a rate is the mean of the previous period and the current one. When a
+ * period is over, the next request or report closes it, and adds its rate to the application's history (`Trend`).
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -25,7 +26,7 @@ import type { WrittenRecords } from "./written-records.ts";
 
 const PERIOD_MS = TREND_STEP_MS;
 export const REMEMBERED_MS = 3_600_000;
-/** The time for which a hint is kept after the client last showed the behaviour. */
+/** How long a tuning hint (`hints.ts`) is still reported after the client last showed the behaviour that caused it. */
 const HINT_MS = 300_000;
 const MAX_ERRORS = 10;
 const MAX_TOPICS = 50;
@@ -43,7 +44,7 @@ interface RememberedError {
   count: number;
   readonly firstMs: number;
   lastMs: number;
-  /** A routine error has none. */
+  /** The history of the error's count. It is undefined for a routine error (`error-kinds.ts`). */
   readonly trend: Trend | undefined;
 }
 
@@ -107,9 +108,9 @@ export class Application {
   readonly #throttledMs = new Total();
   #periodMs: number;
   #previousPeriodMs: number;
-  /** The time up to `countedMs` is in `#throttledMs`. */
+  /** The application is throttled until `untilMs`. The throttle time up to `countedMs` has already been added to `#throttledMs`. */
   #throttle: { countedMs: number; untilMs: number } | undefined;
-  /** The key is the topic's name or id, whichever the request has. */
+  /** The application's use of each topic. The key is the topic's name or id, whichever the request has. */
   #topics: Map<string, TopicUse> | undefined;
   /** The most recent error is last. */
   #errors: RememberedError[] | undefined;
@@ -188,7 +189,10 @@ export class Application {
     this.habits.isThrottled = true;
   }
 
-  /** Returns the explanation if a new one was made. A routine error never pushes out one that needs attention. */
+  /**
+   * Records an error that the application has received. Returns its explanation if `explain` was called, and otherwise undefined. If the
+   * list of errors is full, a routine error never evicts a recent one that needs attention.
+   */
   noteError(given: ErrorKey, count: number, nowMs: number, explain: () => Explanation): Explanation | undefined {
     const key = { ...given, topic: cutName(given.topic), group: cutName(given.group), transactionalId: cutName(given.transactionalId) };
     this.lastMs = Math.max(this.lastMs, nowMs);
@@ -215,7 +219,10 @@ export class Application {
     if (nowMs - this.#periodMs >= PERIOD_MS) this.#endPeriod(nowMs);
   }
 
-  /** `toWallMs` converts a time. `findTopicName` returns undefined for the id of a deleted topic. */
+  /**
+   * Builds the application's entry in the report of clients. `toWallMs` converts a monotonic time to wall-clock time. `findTopicName` takes
+   * a topic's name or id, and returns undefined if the topic does not exist.
+   */
   report(
     nowMs: number,
     toWallMs: (atMs: number) => number,
@@ -278,7 +285,10 @@ export class Application {
     };
   }
 
-  /** The current period is not over, so its step has the present rate. */
+  /**
+   * Lists the history of the application's rates and counts, with one value for each period. The current period is not over, so it shows
+   * the present rate.
+   */
   #listSteps(nowMs: number, toRate: (amount: Amount) => number): ClientTrendFields {
     const listRates = (total: Total): number[] => [...total.perSecond.list(this.#periodMs).slice(0, -1), toRate(total)];
     return {
@@ -291,7 +301,10 @@ export class Application {
     };
   }
 
-  /** After a silence of more than a period, the period before the new one was empty. */
+  /**
+   * Closes the current period, and starts the next. If the application was silent for more than a period, the previous period counts as
+   * empty.
+   */
   #endPeriod(nowMs: number): void {
     const isRecent = nowMs - this.#periodMs < 2 * PERIOD_MS;
     const beginsMs = isRecent ? this.#periodMs + PERIOD_MS : nowMs - PERIOD_MS;
@@ -327,7 +340,10 @@ export class Application {
   }
 }
 
-/** Streams and Connect ask for a topic before they create it. */
+/**
+ * Returns whether Metadata reported an unknown topic that exists now. That is routine, because Kafka Streams and Kafka Connect ask for a
+ * topic before they create it.
+ */
 function wasCreatedSince({ api, error, topic }: ErrorKey, findTopicName: (key: string) => string | undefined): boolean {
   return api === "Metadata" && error === "UNKNOWN_TOPIC_OR_PARTITION" && topic !== null && findTopicName(topic) === topic;
 }

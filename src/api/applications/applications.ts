@@ -1,12 +1,12 @@
 /**
- * The applications of one broker, and its count of error responses.
+ * Tracks the client applications of one broker, and counts its error responses. An application is a user and a client id.
  *
- * At most `MAX_APPLICATIONS` are remembered. An application without connections makes room for a new one, first those without problems. If
- * all have connections, further clients are added up in one entry. So a program that invents a client id for each connection pushes out
- * neither a running application nor, while there are others to forget, one that has failed.
+ * At most `MAX_APPLICATIONS` are remembered. To make room for a new one, an application without connections is evicted, preferably one
+ * without problems. If all have connections, further clients share one entry. So a program that invents a client id for each connection
+ * cannot evict a running application. It cannot evict one with errors either, as long as there are others to evict.
  *
- * Entries are replaced at a limited rate, because the garbage collector frees an old entry late. Clients above that rate also share one
- * entry, until their connection has lasted a second.
+ * Evictions are rate-limited, because the garbage collector frees an old entry late. Clients above that rate also use the shared entry,
+ * until their connection has lasted a second.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -47,7 +47,7 @@ export const MAX_APPLICATIONS = 2_000;
 export const OTHER_CLIENTS = "(further clients)";
 const REPLACED_PER_S = 20;
 const REPLACED_WINDOW_S = 10;
-/** The number of requests that a new connection counts as, because of its handshakes. */
+/** The amount that a new connection adds to `requestsWithoutRecords`, for the cost of its handshakes. */
 const CONNECTION_REQUESTS = 4;
 const MAX_CLAIMS = 1_000;
 
@@ -73,7 +73,7 @@ export class Applications {
   topics: TopicSource | undefined;
   /** The number of completed requests that carried no records, including those before authentication. New connections count too. */
   requestsWithoutRecords = 0;
-  /** By transactional id. */
+  /** The producer that has last initialized each transactional id at this broker. */
   readonly claims = new BoundedMap<string, TransactionalClaim>(MAX_CLAIMS);
   /** The transactions that this broker's transaction coordinator has aborted by force, by transactional id. */
   forcedAborts: ReadonlyMap<string, ForcedAbort> = new Map();
@@ -82,7 +82,10 @@ export class Applications {
   readonly fetchPositions = new FetchPositions();
   readonly writtenTopics: WrittenTopics;
   readonly #all = new Map<string, Application>();
-  /** The keys of the applications without connections, in the order in which they have left. */
+  /**
+   * The applications without connections, each with its key in `#all`, in the order in which they disconnected. `troubled` has those with
+   * errors or hints, and `quiet` has the others.
+   */
   readonly #gone = { quiet: new Map<Application, string>(), troubled: new Map<Application, string>() };
   #others: Application | undefined;
   readonly #replaced = new RateMeter(0);
@@ -123,7 +126,10 @@ export class Applications {
     }
   }
 
-  /** A connection now belongs to this application, until `leave`. `isLasting`: the connection has used the shared entry for a while. */
+  /**
+   * Adds a connection to its application until `leave` is called, and returns that application. `isLasting` is true if the connection has
+   * used the shared entry for a second. It then gets its own entry regardless of the rate limit on evictions.
+   */
   join(principal: string | null, clientId: string | null, host: string, nowMs: number, isLasting = false): Application {
     const key = toKey(principal, clientId, host);
     const application = this.#all.get(key) ?? this.#add(key, principal, clientId, nowMs, isLasting);
@@ -179,14 +185,20 @@ export class Applications {
     return this.#all.get(toKey(principal, clientId, addresses[0] ?? ""));
   }
 
-  /** A large Metadata response is already encoded when it is recorded, so its addresses come from the image. */
+  /**
+   * Returns the addresses that Metadata advertises for a listener. They are read from the metadata image and not from the response, because
+   * a large response is already encoded when it is recorded.
+   */
   getAddresses(listenerName: string): ListenerAddresses {
     const brokers = [...(this.topics?.metadata.image.brokers() ?? [])].filter(({ isFenced }) => !isFenced);
     const advertised = brokers.flatMap((broker) => findEndpoint(broker, listenerName) ?? []);
     return { advertised, boundPort: this.options.findPort?.(listenerName) };
   }
 
-  /** Looks up what `written` needs of its topic for the rest of the current period. `key` is a topic's name or id. */
+  /**
+   * Refreshes the topic's write counters and retention cutoff that `written` caches until the end of the current period. `key` is the
+   * topic's name or id.
+   */
   renewWritten(written: WrittenRecords, key: string, nowMs: number): void {
     const [topic, source] = [this.findTopic(key), this.topics];
     const isJudged = topic !== undefined && source !== undefined && !isInternalTopic(topic);
@@ -257,7 +269,7 @@ export class Applications {
 
   #tryMakeRoom(nowMs: number, isLasting: boolean): boolean {
     const { quiet, troubled } = this.#gone;
-    // Old problems would otherwise fill the table in the end.
+    // Applications with problems are evicted first once they take half of the table. Otherwise they would fill it in the end.
     const gone = quiet.size === 0 || troubled.size > MAX_APPLICATIONS / 2 ? troubled : quiet;
     const mayReplace = isLasting || this.#replaced.waitMs(nowMs, REPLACED_PER_S, REPLACED_WINDOW_S) === 0;
     const oldest = mayReplace ? gone.keys().next().value : undefined;

@@ -43,7 +43,7 @@ import { WrittenRecords } from "./written-records.ts";
 /** The maximum number of errors that are recorded for one response. Further errors are only counted. */
 const MAX_ERRORS_OF_RESPONSE = 10;
 
-/** The time after which a connection that had to share an entry asks again for an entry of its own. */
+/** The time after which a connection in the shared entry for excess clients (`applications.ts`) tries again to get its own entry. */
 const SHARED_MS = 1_000;
 
 /** The `keyType` of FindCoordinator for a group. */
@@ -65,7 +65,7 @@ export interface ObservedClient {
 export interface AnsweredRequest {
   readonly handler: { readonly api: { readonly name: string } };
   readonly clientId: string | null;
-  /** A SASL token without a header, and so without a client id. */
+  /** True for a raw SASL token, which has no request header and so no client id. */
   readonly isBare?: boolean;
   readonly frame: Uint8Array;
   readonly receivedMs: number;
@@ -214,7 +214,7 @@ export class ClientActivity {
     this.#noteFailure(principal, "SASL_AUTHENTICATION_FAILED", failure);
   }
 
-  /** The broker closes the connection because of something that the client did. */
+  /** Records that the broker closes the connection because of something that the client did. */
   noteClosedByBroker(failure: ConnectionFailure): void {
     const { principal, login, clientId } = this.#client;
     const isKnown = login === undefined ? clientId !== null : login.isDone;
@@ -245,7 +245,10 @@ export class ClientActivity {
     return this.#positions;
   }
 
-  /** Undefined until the client has authenticated. */
+  /**
+   * Returns the connection's application, and switches to another if the principal or client id has changed. Returns undefined until the
+   * client has authenticated.
+   */
   #findApplication(clientId: string | null, nowMs: number): Application | undefined {
     const { principal, login } = this.#client;
     const isSame = this.#application !== undefined && clientId === this.#clientId && principal === this.#principal;
@@ -262,7 +265,10 @@ export class ClientActivity {
     return this.#application;
   }
 
-  /** A request may end after its connection. It then joins its application once more. */
+  /**
+   * Leaves the application if the connection has closed. A request that completes after the close joins the application again, so this is
+   * also called after each request.
+   */
   #leaveIfEnded(): void {
     if (!this.#isEnded || this.#application === undefined) return;
     this.#applications.leave(this.#application, this.#client.host);
@@ -362,7 +368,7 @@ export class ClientActivity {
     this.#producerId = producerId;
   }
 
-  /** Returns the bytes of the records. */
+  /** Records a Fetch request and its response. Returns the number of record bytes in the response. */
   #noteFetch(application: Application, { maxWaitMs, minBytes }: FetchRequest, { responses, throttleTimeMs }: FetchResponse): number {
     let bytes = 0;
     for (const { topic, topicId, partitions } of responses) bytes += countFetched(application, topic === "" ? topicId : topic, partitions);
@@ -371,10 +377,13 @@ export class ClientActivity {
     return bytes;
   }
 
-  /** A producer that only bumps its own epoch sends its producer id. That is not a new claim. */
+  /**
+   * Records which client has taken over a transactional id with InitProducerId. A request that has a producer id is ignored, because that
+   * producer only bumps its own epoch.
+   */
   #noteClaim({ transactionalId, producerId }: InitProducerIdRequest, response: InitProducerIdResponse, nowMs: number): void {
     if (transactionalId === null || producerId !== -1n) return;
-    // With an open transaction, the earlier producer is fenced at once, and the new one must ask again.
+    // CONCURRENT_TRANSACTIONS counts as success here. The earlier producer is already fenced, although the new one must retry.
     if (response.errorCode !== ErrorCodes.NONE && response.errorCode !== ErrorCodes.CONCURRENT_TRANSACTIONS) return;
     const { principal, clientId } = this.#application!;
     const producerEpoch = response.errorCode === ErrorCodes.NONE ? response.producerEpoch : Number.POSITIVE_INFINITY;
@@ -393,7 +402,7 @@ export class ClientActivity {
     const applications = this.#applications;
     for (const error of findErrorSubjects(request, response, errors, MAX_ERRORS_OF_RESPONSE)) {
       const { subject, code } = error;
-      // A failed authentication has its reason already.
+      // `noteFailedLogin` has already recorded a failed authentication, with its reason.
       if (code === ErrorCodes.SASL_AUTHENTICATION_FAILED) continue;
       const image = applications.topics?.metadata.image;
       const view = subject.topic === undefined ? image?.getTopicById(subject.topicId ?? "") : image?.getTopic(subject.topic);
@@ -434,12 +443,12 @@ export class ClientActivity {
   }
 }
 
-/** An operator's command aborts a transaction with this request, and does not take the transactional id. */
+/** Returns whether an operator's command has sent this InitProducerId only to abort a transaction. Such a request starts no producer. */
 function isAbort(request: InitProducerIdRequest): boolean {
   return ONLY_TRANSACTION.read(request) !== undefined;
 }
 
-/** A transactional producer that sends its producer id only bumps its epoch. Any other request gets a new producer id or a new claim. */
+/** Returns whether the request starts a new producer. It does not if a transactional producer sends its producer id to bump its epoch. */
 function startsProducer({ transactionalId, producerId }: InitProducerIdRequest): boolean {
   return transactionalId === null || producerId === -1n;
 }
@@ -448,7 +457,10 @@ function measure(records: Records | null): number {
   return records === null ? 0 : records instanceof Uint8Array ? records.length : records.sizeBytes;
 }
 
-/** Returns the bytes. A topic counts as read also without records, unless all its partitions have errors. */
+/**
+ * Adds the fetched bytes of one topic to the application, and returns them. The topic counts as read even without records, unless all its
+ * partitions have errors.
+ */
 function countFetched(
   application: Application,
   topicKey: string,

@@ -1,4 +1,7 @@
-/** Searches a broker's applications for the candidates of `protocol/clients/client-findings-report.ts`. It applies no ACLs. */
+/**
+ * Searches a broker's applications for signs of misconfigured clients, such as unreachable advertised addresses or expired timestamps. The
+ * results are the candidates of `protocol/clients/client-findings-report.ts`. They are not filtered by ACLs.
+ */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { MetadataOnlyFields, OldTimestampFields, TopicWritesFields } from "../../protocol/clients/client-findings-report.ts";
 import { type ApplicationName, TOOL_CLIENT_IDS } from "../../protocol/clients/clients-report.ts";
@@ -7,7 +10,7 @@ import type { Applications } from "./applications.ts";
 import { WRITE_WINDOW_MS } from "./topic-writes.ts";
 import { getExpiredBeforeMs, isLikeSeconds } from "./written-records.ts";
 
-/** An application that has read or written within this time shows that its host reaches its listener. */
+/** An application that has produced or fetched within this time proves that its host can reach the advertised address of its listener. */
 const REACHED_MS = 60_000;
 
 const toName = ({ principal, clientId, addresses }: Application): ApplicationName => ({ principal, clientId, addresses: [...addresses] });

@@ -31,7 +31,7 @@ const ROUTINE = toCodes([
   // A topic was deleted, or created again.
   "UNKNOWN_TOPIC_ID",
   "INCONSISTENT_TOPIC_ID",
-  // A session begins again.
+  // A fetch session, share session or telemetry subscription must be set up again.
   "FETCH_SESSION_ID_NOT_FOUND",
   "INVALID_FETCH_SESSION_EPOCH",
   "FETCH_SESSION_TOPIC_ID_ERROR",
@@ -81,7 +81,8 @@ const BROKER = toCodes([
 ]);
 
 /**
- * Produce returns NOT_ENOUGH_REPLICAS for transaction errors that producers must retry. This finds the real error in the attached cause.
+ * Returns the error code by which an error is classified. Produce returns NOT_ENOUGH_REPLICAS for transaction errors that producers must
+ * retry. In that case the real error comes from the attached cause.
  */
 function findUnderlyingCode({ code, part }: WrittenError): number {
   if (code !== ErrorCodes.NOT_ENOUGH_REPLICAS) return code;

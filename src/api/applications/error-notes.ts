@@ -1,6 +1,7 @@
 /**
- * Kafka's responses often have no room for the reason of an error, and never for its cause. A handler attaches them here to the part of the
- * response that has the error. They reach the operator (`error-reasons.ts`, `error-kinds.ts`), and never the client.
+ * Lets a handler attach details to the part of a response that has an error, because Kafka's responses often have no field for them. A
+ * reason is text for people, and a cause (`ErrorCause`) is data for code. Both reach the operator (`error-reasons.ts`, `error-kinds.ts`),
+ * and never the client.
  */
 import type { ErrorCause } from "../../protocol/causes/error-causes.ts";
 import { tryReadOldCause } from "../../protocol/causes/old-wordings.ts";

@@ -29,9 +29,9 @@ export interface Circumstances extends MemberRequest {
   readonly topic: (TopicView & Pick<BatchRules, "maxMessageBytes" | "brokerLimit">) | undefined;
   /** The connection's most recent ACL denial. */
   readonly denial: Denial | undefined;
-  /** Undefined: the request has no transactional id, or no epoch. */
+  /** What is known about the request's transactional id. It is undefined if the request has no transactional id or no producer epoch. */
   readonly transaction: TransactionFacts | undefined;
-  /** The connection has written or asked for a producer id, and its application has never acted as a consumer. */
+  /** True if the connection has produced or asked for a producer id, and its application has never acted as a consumer. */
   readonly isProducer: boolean;
   readonly nowMs: number;
 }
@@ -158,7 +158,7 @@ function explainInvalidRecord(circumstances: Circumstances): Explanation {
           "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete. Retention then deletes its old records.",
       };
     case "value-mismatch": {
-      // The message may quote the value.
+      // The response's error message is not used, because it may quote the record's value.
       const { schemaId } = cause;
       const fault = schemaId === null ? "has no schema id, and does not match the latest JSON Schema" : `does not match schema ${schemaId}`;
       return {
@@ -202,7 +202,8 @@ const RESOURCES: Readonly<Record<number, { readonly noun: string; readonly flag:
 
 function explainDenial(circumstances: Circumstances, type: AclResource, subjectName: string | undefined): Explanation {
   const { principal, denial, apiName } = circumstances;
-  // A relay and a partition's leader may disagree for a moment after a change of ACLs. Then this broker has denied nothing.
+  // This broker may have denied nothing, if it has only relayed the request. After a change of ACLs, it and the partition's leader may
+  // disagree for a moment.
   if (denial === undefined)
     return { reason: describeByMessage(circumstances), remedy: "Compare `weir acl list` with what the client does." };
   const operation = nameOf(Operation, denial.operation);
@@ -221,7 +222,8 @@ function explainDenial(circumstances: Circumstances, type: AclResource, subjectN
     `\`weir acl add --allow-principal ${toShellWord(principal)} --operation ${granted} ${target}\``;
   const offer = (granted: string): string => `If this user should have access, run ${grant(granted)}.`;
   const reason = `no ACL allows ${principal} the operation ${operation} on ${resource}, or an ACL denies it`;
-  // Metadata comes first for producers and consumers alike, and DESCRIBE alone would only lead to the next denial.
+  // Producers and consumers both begin with these requests. Granting only DESCRIBE would just lead to the next denial, so the remedy
+  // suggests READ or WRITE.
   const isFirstStep = denial.operation === Operation.DESCRIBE && (apiName === "Metadata" || apiName === "FindCoordinator");
   if (!isFirstStep) return { reason, remedy: offer(operation) };
   if (denial.type !== AclResource.TOPIC) return { reason, remedy: offer(denial.type === AclResource.GROUP ? "READ" : "WRITE") };

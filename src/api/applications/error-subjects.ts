@@ -36,7 +36,10 @@ export const MAX_EXAMINED_ERRORS = 5_000;
 const toName = (value: unknown): string | undefined => (typeof value === "string" && value !== "" ? value : undefined);
 const toNumber = (value: unknown): number | undefined => (typeof value === "number" ? value : undefined);
 
-/** Returns at most `maxCount` different errors. Kafka's messages use the same few field names for each kind of resource. */
+/**
+ * Returns at most `maxCount` distinct errors, each with the resource that it is about. One walk serves all APIs, because Kafka's messages
+ * use the same few field names for each kind of resource.
+ */
 export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
   let byPart = new Map<object, WrittenError[]>();
   let remainingCount = 0;
@@ -44,7 +47,7 @@ export function findErrorSubjects(request: unknown, response: unknown, errors: r
   // The map key uses a number for each name. A name of 32 kB would otherwise be copied for each partition.
   const numbers = new Map<string | undefined, number>();
   const numberOf = (name: string | undefined): number => numbers.getOrInsert(name, numbers.size);
-  // AddPartitionsToTxn has its own name for the field.
+  // AddPartitionsToTxn calls its transactional id `v3AndBelowTransactionalId`.
   const { groupId, v3AndBelowTransactionalId, transactionalId = v3AndBelowTransactionalId, key, keyType } = request as Fields;
 
   const visit = (part: Fields, outer: ErrorSubject): void => {

@@ -2,8 +2,8 @@
 export interface Explanation {
   readonly reason: string;
   readonly remedy?: string | undefined;
-  /** Replaces `remedy` if the application turns out to be only a consumer. It may show that after the error. */
+  /** Replaces `remedy` in a report if the application has only acted as a consumer. That may become known only after the error. */
   readonly consumerRemedy?: string | undefined;
-  /** As in `ClientErrorFields`. */
+  /** The rejected producer epoch, if this broker does not know why it is no longer valid. See `ClientErrorFields`. */
   readonly unexplainedEpoch?: number | undefined;
 }

@@ -1,9 +1,10 @@
 /**
- * The offsets at which each open connection fetches. A group's coordinator asks for them (`group/lag/fetch-probes.ts`), because commits
- * alone do not tell a stuck consumer from one that commits seldom.
+ * Tracks the offsets at which each open connection fetches. A group's coordinator asks for them (`group/lag/fetch-probes.ts`), because
+ * committed offsets alone do not distinguish a stuck consumer from one that seldom commits.
  *
- * A fetch without a session lists all its partitions, so the latest one stands for those before it. It is only kept, and read every 5 s
- * or when a coordinator asks. Reading a fetch costs a lookup for each partition, and allocates only for one that is new to its connection.
+ * A Fetch request without a session lists all its partitions, so only the latest request matters. That request is kept, and its offsets are
+ * examined only every 5 s or when a coordinator asks. Examining a request costs a lookup for each partition, and allocates only for a
+ * partition that is new to the connection.
  */
 import { toJavaAddress } from "../../base/ip-address.ts";
 import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher, type FetcherSource } from "../../group/lag/fetch-probes.ts";
@@ -21,7 +22,10 @@ const MAX_FETCHERS = 8;
 const MAX_LISTED_TOPICS = 8;
 const MAX_TOPIC_KEY_CHARS = 255;
 const READ_EVERY_MS = 5_000;
-/** The time after a ListOffsets request in which every fetch is examined, so that the first offset in a partition is exact. */
+/**
+ * The time after a ListOffsets request in which every Fetch request is examined. So the offset at which the consumer starts is recorded
+ * exactly.
+ */
 const BEGINNING_MS = 10_000;
 /** The maximum size of a Fetch request that is kept in memory. */
 const MAX_KEPT_BYTES = 4_096;
@@ -39,7 +43,7 @@ class FetchPosition {
   firstOffset = NO_OFFSET;
   firstMs = 0;
   listedMs = 0;
-  /** Each fetch of the connection's session includes the partition, without listing it. */
+  /** True if the partition is in the connection's fetch session. Each Fetch request then includes it, even without listing it. */
   isInSession = false;
   /** The time when the client first asked for the partition's end offset. */
   askedForEndMs: number | undefined;
@@ -64,8 +68,8 @@ export class FetchPositions implements FetcherSource {
   count = 0;
 
   /**
-   * Returns the fetchers of each partition. An entry is null if `MAX_POSITIONS` kept a connection of that client from recording all its
-   * partitions.
+   * Returns, for each partition, the connections of the given client id and host that fetch it. An entry is null if the result may be
+   * incomplete, because a connection of that client has run into `MAX_POSITIONS`.
    */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[] {
     const wanted = new Map(partitions.map(([, , , clientId]) => [clientId, [] as ConnectionPositions[]]));
@@ -89,7 +93,10 @@ interface ClientIndex {
   readonly isIncomplete: boolean;
 }
 
-/** Thousands of connections can share a client id, such as "rdkafka". `host` is written as a group's member has it. */
+/**
+ * Indexes the connections from one host by topic, because thousands of connections can share a client id, such as "rdkafka". `host` has the
+ * format of a group member's host, such as "/10.0.0.1".
+ */
 function indexClient(connections: readonly ConnectionPositions[], host: string): ClientIndex {
   const byTopic = new Map<string, ConnectionPositions[]>();
   let isIncomplete = false;
@@ -105,7 +112,7 @@ function indexClient(connections: readonly ConnectionPositions[], host: string):
 export class ConnectionPositions {
   readonly client: FetchingClient;
   readonly memberHost: string;
-  /** By the topic's name or id, whichever the request has. */
+  /** The fetch positions by topic and partition. The topic's key is its name or id, whichever the request has. */
   readonly topics = new Map<string, Map<number, FetchPosition>>();
   isIncomplete = false;
   readonly #all: FetchPositions;
@@ -124,12 +131,15 @@ export class ConnectionPositions {
     all.connections.add(this);
   }
 
-  /** Equal requests are often one object (`api/fetch/repeated-requests.ts`). */
+  /**
+   * Records a Fetch request. A repeated request is recognized by identity, because equal requests are often decoded to the same object
+   * (`api/fetch/repeated-requests.ts`).
+   */
   noteFetch(request: FetchRequest, requestBytes: number, { sessionId }: FetchResponse, nowMs: number): void {
     const isKept = sessionId === 0 && requestBytes <= MAX_KEPT_BYTES;
     const isDue = request !== this.#latest && (nowMs < this.#beginningUntilMs || nowMs - this.#readMs >= READ_EVERY_MS);
     if (isDue || !isKept) {
-      // Comparing two consecutive fetches reveals a seek back to a record.
+      // The previous request is examined first. If the offset falls between two consecutive requests, the consumer has seeked back.
       this.readLatest();
       this.#read(request, sessionId !== 0, nowMs);
       this.#readMs = nowMs;
@@ -201,7 +211,10 @@ export class ConnectionPositions {
     };
   }
 
-  /** One connection gets at most half of `MAX_POSITIONS`, so that a client that lists nonexistent partitions cannot use them all. */
+  /**
+   * Returns a partition's position, and adds it if there is room. One connection gets at most half of `MAX_POSITIONS`, so that a client
+   * that lists nonexistent partitions cannot use them all.
+   */
   #tryAdd(topicKey: string, partition: number): FetchPosition | undefined {
     const known = this.topics.get(topicKey)?.get(partition);
     if (known !== undefined || topicKey.length > MAX_TOPIC_KEY_CHARS) return known;

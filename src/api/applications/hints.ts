@@ -1,15 +1,22 @@
 /**
- * Finds client settings that cost much, from what an application has done in about half a minute. A hint needs many requests that all show
- * the same habit. A client with default settings and a light load gets none.
+ * Derives tuning hints from what an application has done in about half a minute. A hint names a client setting or behaviour that wastes
+ * resources or limits throughput. It needs many requests that all show the same behaviour. A client with default settings and a light load
+ * gets no hint.
  */
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { ClientHintFields } from "../../protocol/clients/clients-report.ts";
 
 /** The minimum number of times that a client must show a behaviour before it gets a hint. */
 const MIN_COUNT = 20;
-/** The values of `batch.size` that are recognized. Java's default is the first. Above the last, a larger one gains little. */
+/**
+ * The values of `batch.size` that the hint `small-batches` recognizes. The first is Java's default. Raising it beyond the last gains
+ * little.
+ */
 const BATCH_SIZES = [16_384, 32_768, 65_536, 131_072];
-/** A producer estimates how well records compress, so its full batches stay a little below `batch.size`. */
+/**
+ * The share of `batch.size` from which a batch counts as full. A producer only estimates how well records compress, so its full batches
+ * stay a little below `batch.size`.
+ */
 const FULL_SHARE = 0.85;
 /** The maximum number of in-flight requests of an idempotent producer. */
 export const MAX_IN_FLIGHT = 5;
@@ -18,7 +25,10 @@ export const MAX_IN_FLIGHT = 5;
  * give enough throughput.
  */
 const SLOW_MS = 15;
-/** Requests above this size are ignored. They hold full batches of many partitions, and `max.request.size` is what limits them. */
+/**
+ * Produce requests above this size do not count for the hint `small-batches`. They hold full batches of many partitions, so their limit is
+ * `max.request.size` and not `batch.size`.
+ */
 const LARGE_REQUEST_BYTES = 512 * 1024;
 /**
  * The minimum number of empty fetches for the hint `busy-polling`. A consumer with a `fetch.max.wait.ms` of 10 would need half a minute to
@@ -30,10 +40,10 @@ export const SHORT_WAIT_MS = 10;
 export class Habits {
   produceCount = 0;
   produceMs = 0;
-  /** Connections that have ended after one or two Produce requests, and their requests. */
+  /** The number of connections that have closed after only one or two Produce requests, and the total of those requests. */
   shortConnectionCount = 0;
   shortConnectionRequests = 0;
-  /** The number of those connections whose producer had a new producer id. */
+  /** The number of connections in `shortConnectionCount` whose producer had a new producer id. */
   shortProducerCount = 0;
   /** The number of times that a connection switched to another producer id. */
   producerChangeCount = 0;
@@ -45,7 +55,10 @@ export class Habits {
   /** The number of full batches for each entry of `BATCH_SIZES`. */
   #fullBatchCounts: number[] | undefined;
 
-  /** A batch is full if one more record would not have fitted. */
+  /**
+   * Counts the batch if it is full for one of the `BATCH_SIZES`. It is full if it reaches FULL_SHARE of that size, or if one more record
+   * would not have fitted.
+   */
   noteBatch(batchBytes: number, recordCount: number, requestBytes: number): void {
     if (recordCount < 2 || requestBytes > LARGE_REQUEST_BYTES) return;
     const index = BATCH_SIZES.findIndex((size) => batchBytes <= size);
@@ -78,7 +91,8 @@ export class Habits {
   #findSmallBatches(): ClientHintFields | undefined {
     const { produceCount } = this;
     const meanMs = this.produceMs / produceCount;
-    // Five requests often get their responses together, and only the first of them counts as crowded.
+    // A tenth of the requests in `crowdedCount` is enough. Five in-flight requests often get their responses together, and only the first
+    // of them is counted there.
     if (produceCount < 5 * MIN_COUNT || this.crowdedCount < produceCount / 10 || meanMs < SLOW_MS || this.isThrottled) return undefined;
     const size = BATCH_SIZES[this.#fullBatchCounts?.findIndex((count) => count >= 0.8 * produceCount) ?? -1];
     if (size === undefined) return undefined;

@@ -43,7 +43,7 @@ async function readLatest(log: Log): Promise<Uint8Array> {
   }
 }
 
-/** Undefined: there are no records, or they are malformed or too large. */
+/** Counts the keys in the batches. Returns undefined if there are no records, or if they are malformed or too large. */
 function countKeys(batches: Uint8Array, decompress: Decompress): KeySample | undefined {
   const counts = new Map<string, number>();
   let leftBytes = MAX_DECOMPRESSED_BYTES;

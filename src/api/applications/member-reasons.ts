@@ -1,4 +1,7 @@
-/** Explains UNKNOWN_MEMBER_ID. The request shows whether the client considered itself a group member, and the group's history why it has gone. */
+/**
+ * Explains UNKNOWN_MEMBER_ID. The request shows whether the client considered itself a member of the consumer group. The group's history
+ * shows why a former member was removed.
+ */
 import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
 import type { OffsetCommitRequest } from "../../protocol/messages/offset-commit.ts";
 
@@ -41,14 +44,16 @@ export interface MemberRequest {
   readonly request: unknown;
   /** The connection has joined a group, or sent a heartbeat. */
   readonly hasBeenMember: boolean;
-  /** As in `Applications`. */
+  /** Returns why a member has left its group or was removed, if the group's history still has it. */
   readonly findDeparture?: ((groupId: string, memberId: string) => RebalanceCause | undefined) | undefined;
 }
 
 /**
- * The member id does not distinguish a non-member from a former member. With `assign()`, librdkafka sends one in the consumer protocol.
- * After a poll timeout, it sends its former generation without one. Java's consumer protocol then sends no generation either, but its
- * connection has sent heartbeats.
+ * Explains whether the client was never a member of the group, or is no longer one. It was never a member if it commits offsets without a
+ * generation, on a connection that has neither joined nor sent a heartbeat. Simpler tests fail:
+ * - The member id proves nothing. In the consumer protocol, librdkafka sends one even with `assign()`. After a poll timeout, it sends its
+ *   former generation without a member id.
+ * - The generation alone proves nothing. After a poll timeout, Java's consumer protocol sends none, but its connection has sent heartbeats.
  */
 export function explainUnknownMember({ apiName, request, hasBeenMember, findDeparture }: MemberRequest): typeof NOT_A_MEMBER {
   const { groupId, memberId } = request as { readonly groupId?: string; readonly memberId?: string };

@@ -11,7 +11,10 @@ import type { InitProducerIdRequest } from "../../protocol/messages/init-produce
  */
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 3_000;
-/** The minimum number of retries in a series. librdkafka's producer may give up after nine retries in 18 s. */
+/**
+ * The minimum number of consecutive Metadata retries for a client to count as stuck. librdkafka's producer may give up after nine retries
+ * in 18 s.
+ */
 const MIN_RETRIES = 7;
 /** The longest pause between two retries of one series. librdkafka picks one of its bootstrap servers at random for each try. */
 const PAUSE_MS = 45_000;
@@ -21,7 +24,7 @@ const PATIENCE_MS = 30_000;
 const SHOWN_MS = 600_000;
 const MAX_ADDRESSES = 5;
 
-/** Clients send these on their first connection. */
+/** The APIs that a client uses on its connection to a bootstrap server. */
 const BOOTSTRAP_APIS: ReadonlySet<string> = new Set([
   "ApiVersions",
   "SaslHandshake",
@@ -48,16 +51,19 @@ export class MetadataRequests {
   count = 0;
   firstMs = 0;
   givenAddresses: readonly string[] = [];
-  /** The client runs on the broker's machine, and was given the address that it has connected to. */
+  /** True if the client runs on the broker's machine, and the advertised address is the one that it has already connected to. */
   #isAddressProven = false;
   #countedMs = Number.NEGATIVE_INFINITY;
   #retries = 0;
   #firstRetryMs = 0;
   #lastRetryMs = Number.NEGATIVE_INFINITY;
-  /** When a series was last long enough. */
+  /** The last time at which the client had retried often and long enough to count as stuck. */
   #stuckMs = Number.NEGATIVE_INFINITY;
 
-  /** A client also retries after an error, such as an unknown topic. The error explains those retries. */
+  /**
+   * Records a Metadata request. A response with an error, such as an unknown topic, resets the count of retries, because the error explains
+   * why the client retries.
+   */
   note(host: string, readAddresses: () => ListenerAddresses, hasErrors: boolean, nowMs: number): void {
     if (this.count++ === 0) this.firstMs = nowMs;
     if (hasErrors) this.#retries = 0;

@@ -15,11 +15,11 @@ import {
 
 export const MAX_WRITTEN_TOPICS = 5_000;
 export const WRITE_WINDOW_MS = (WRITE_PERIODS + 1) * WRITE_PERIOD_MS;
-/** The minimum number of records in each period. That is 50 records a second. */
+/** The minimum number of records that a topic must receive in a period for that period to count as uneven. That is 50 records a second. */
 const MIN_RECORDS = 1_000;
 /**
- * The time for which a topic is not judged after partitions were added. Producers learn of new partitions within `metadata.max.age.ms`,
- * which is 5 minutes by default.
+ * The time after partitions were added in which a topic is not reported as unevenly written. Producers learn of new partitions within
+ * `metadata.max.age.ms`, which is 5 minutes by default.
  */
 const GROWTH_MS = 360_000;
 const NOTHING: WritePeriodFields = { records: 0, partition: -1, partitionRecords: 0 };
@@ -35,7 +35,7 @@ export function isInternalTopic({ name, isInternal }: TopicView): boolean {
 }
 
 export class TopicWrites {
-  /** The candidate for the majority in the current period. */
+  /** The partition that may have received most of the records in the current period. It is the candidate of the majority vote. */
   partition = -1;
   periodEndMs: number;
   /** The time when a writer last looked up this entry. */
@@ -47,7 +47,7 @@ export class TopicWrites {
   #lead = 0;
   /** The completed periods, most recent first. */
   #whole: WritePeriodFields[] = Array(WRITE_PERIODS).fill(NOTHING);
-  /** The periods in a row that were uneven in the same partition, with the same leaders. */
+  /** The number of consecutive periods in which the same partition received nearly all records, and no leader of the topic changed. */
   #unevenPeriods = 0;
   #unevenBytes = 0;
   #leaderEpochs = 0;
@@ -62,7 +62,7 @@ export class TopicWrites {
     return this.#topic;
   }
 
-  /** Hot path. */
+  /** Counts the records of one batch. This is on the hot path of Produce. */
   count(partition: number, records: number, bytes: number): void {
     this.#records += records;
     this.#bytes += bytes;
@@ -85,7 +85,10 @@ export class TopicWrites {
     this.periodEndMs += endedCount * WRITE_PERIOD_MS;
   }
 
-  /** After a move, the counts of the other partitions may be at a broker that has stopped. */
+  /**
+   * Returns whether one partition has received nearly all records in each recent period. It returns false after a leader change, because
+   * the counts of the other partitions may then be at a broker that has stopped.
+   */
   looksUneven(image: Partitions, nowMs: number): boolean {
     if (this.#unevenPeriods < WRITE_PERIODS || this.#topic.partitionCount < 2 || this.hasGrown(nowMs)) return false;
     return this.#sumLeaderEpochs(image) === this.#leaderEpochs;
@@ -129,7 +132,7 @@ export class TopicWrites {
 
 /** The counts of the topics that are written through this broker. */
 export class WrittenTopics {
-  /** By topic id. */
+  /** The write counts of each topic, by topic id. */
   readonly #all = new Map<string, TopicWrites>();
   /** The time since which the counts are complete. Before it, the broker was not running, or had no room for some topic. */
   #completeSinceMs: number;
@@ -170,7 +173,10 @@ export class WrittenTopics {
     return weighed.map(({ topic }) => topic);
   }
 
-  /** Undefined: the counts may be incomplete, or producers may not know all partitions yet. */
+  /**
+   * Reports how a topic's records were spread over its partitions. Returns undefined if the counts may be incomplete, or if producers may
+   * not know all partitions yet.
+   */
   report(topic: TopicView, image: Partitions, nowMs: number): TopicWritesFields | undefined {
     if (nowMs - this.#completeSinceMs < WRITE_PERIODS * WRITE_PERIOD_MS) return undefined;
     const writes = this.#all.get(topic.topicId);

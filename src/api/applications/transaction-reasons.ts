@@ -26,7 +26,10 @@ export interface TransactionFacts {
 }
 
 const FENCED: readonly number[] = [ErrorCodes.PRODUCER_FENCED, ErrorCodes.INVALID_PRODUCER_EPOCH];
-/** These errors also have causes other than fencing. With transaction version 2, a commit after a timeout gets INVALID_TXN_STATE. */
+/**
+ * Errors that a fenced producer may receive, but that have other causes too. For example, with transaction version 2, committing a
+ * transaction after its timeout gives INVALID_TXN_STATE.
+ */
 const MAYBE_FENCED: readonly number[] = [
   ErrorCodes.INVALID_TXN_STATE,
   ErrorCodes.TRANSACTION_ABORTABLE,
@@ -34,7 +37,10 @@ const MAYBE_FENCED: readonly number[] = [
 ];
 const OWN_ID = "Give each producer that runs at the same time its own `transactional.id`.";
 
-/** Undefined: the code is not about an epoch. `plainReason` is what the response itself says. */
+/**
+ * Explains why a producer's epoch is no longer valid. Returns undefined if the error code is not about the epoch. `plainReason` is what the
+ * response itself says.
+ */
 export function explainLostEpoch(
   code: number,
   { transactionalId, producerEpoch, claim, abort }: TransactionFacts,

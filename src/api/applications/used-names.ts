@@ -1,4 +1,4 @@
-/** The groups and the transactional ids that an application uses, and which requests show that. */
+/** Remembers the group ids and transactional ids that an application has used in its requests. */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
@@ -28,7 +28,10 @@ export class LastName {
   #name = "";
   #renewMs = 0;
 
-  /** True if the application must note the name. A denied request does not use its name. */
+  /**
+   * Returns true if the caller must record the name in the application's list, because it has changed or is due for renewal. A request that
+   * ACLs have denied does not count as a use of the name.
+   */
   isNews(name: string, errors: readonly WrittenError[] | undefined, nowMs: number): boolean {
     if ((name === this.#name && nowMs < this.#renewMs) || name === "" || errors?.some(isDenial) === true) return false;
     this.#name = name;

@@ -1,13 +1,19 @@
-/** What one application writes to one topic: whether it feeds the busiest partition, and whether its records are too old to be kept. */
+/**
+ * Tracks what one application writes to one topic. It records whether the application writes to the busiest partition, and whether its
+ * records are already past the topic's retention when they arrive.
+ */
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
 import { MAX_TIMESTAMP_AT, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
 import type { TopicWrites } from "./topic-writes.ts";
 
-/** The time by which a record may be older than the retention, for example after retries to a topic that keeps records only briefly. */
+/**
+ * A record counts as expired on arrival only if it exceeds the retention by more than this time. That allows for retries to a topic with a
+ * very short retention.
+ */
 const LATE_MS = 60_000;
 /** The minimum number of expired records that is reported. Fewer are treated as late events. */
 const MIN_OLD_RECORDS = 5;
-/** The time without old records after which a producer that sends current records counts as fixed. */
+/** The time without expired records after which a producer that sends current timestamps is no longer reported. */
 const FIXED_MS = 60_000;
 /**
  * The range of timestamps that are probably in seconds. As seconds, they lie between 2011 and 2106. As milliseconds, they lie in January or
@@ -31,7 +37,7 @@ export function getExpiredBeforeMs({ retentionMs, isLogAppendTime, isDeleted }: 
 
 export interface OldRecords {
   records: number;
-  /** The current records since the first old one. */
+  /** The number of records that were not expired on arrival, counted since the first expired one. */
   currentRecords: number;
   timestamp: number;
   lastMs: number;
@@ -41,21 +47,24 @@ export interface OldRecords {
 export class WrittenRecords {
   /** The time at which `writes` and `expiredBeforeMs` are looked up again. */
   renewMs = 0;
-  /** Undefined: the topic is internal, or not counted. */
+  /** The topic's counts of records by partition. It is undefined if the topic is internal, or if too many topics are counted already. */
   writes: TopicWrites | undefined;
   expiredBeforeMs = 0;
-  /** The last write to the partition that had the majority at that moment. */
+  /** The partition and the time of the application's last write to a partition that was then receiving most of the topic's records. */
   busiestPartition = -1;
   busiestMs = 0;
   #old: OldRecords | undefined;
 
-  /** Undefined unless most of the application's records have been too old, counted from the first such record. */
+  /**
+   * Describes the records that were already expired on arrival. It is undefined unless they are the majority of the application's records
+   * since the first such record.
+   */
   get old(): Readonly<OldRecords> | undefined {
     const old = this.#old;
     return old !== undefined && (old.records >= MIN_OLD_RECORDS || isLikeSeconds(old.timestamp)) ? old : undefined;
   }
 
-  /** Hot path. `batch` has a whole header. */
+  /** Records one accepted batch. This is on the hot path of Produce. `batch` must contain at least a whole batch header. */
   note(partition: number, batch: Uint8Array, nowMs: number): void {
     const records = getInt32(batch, RECORD_COUNT_AT);
     if (records <= 0) return;

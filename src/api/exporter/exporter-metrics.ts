@@ -84,8 +84,9 @@ function addPartition(
 }
 
 /**
- * A log that is not open ends where its objects end, except during a recovery or a hand-over. Then its end is left out, because `rate()`
- * would take a lower value for a restart from 0.
+ * Returns a partition's start and end offsets without opening its log. A log that is not open ends where its segment objects end, except
+ * during a recovery or a hand-over. The result is then undefined, because Prometheus's `rate()` would take a lower end offset for a restart
+ * from 0.
  */
 function tryGetBounds({ partitions, storage, metadata }: ExporterSources, id: StreamId) {
   const log = partitions.find(id.topicId, id.partition);

@@ -45,7 +45,7 @@ export class ExporterSeries {
     if (name === "kafka_consumergroup_lag") this.#omittedLags++;
   }
 
-  /** Called once, after the last `add`. */
+  /** Returns the collected metrics. Call it once, after the last `add`. */
   finish(): ObservedFamily[] {
     this.add("weir_group_lags_omitted", {}, this.#omittedLags);
     this.add("weir_exporter_series_omitted", {}, this.#omitted);

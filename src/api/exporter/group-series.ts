@@ -1,8 +1,8 @@
 /**
- * kafka_exporter's series for the groups that this broker coordinates. As there, a topic with one committed offset is shown with all its
- * partitions that have a leader.
+ * Collects kafka_exporter's series for the consumer groups that this broker coordinates. As in kafka_exporter, once a group has committed
+ * an offset in a topic, all partitions of that topic that have a leader are shown.
  *
- * Invariant: offsets are read before the high watermarks. Otherwise a fast consumer would have a negative lag.
+ * Invariant: committed offsets are read before the high watermarks. Otherwise a fast consumer would have a negative lag.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
@@ -74,7 +74,7 @@ async function collectGroups(series: ExporterSeries, { listShards, clock }: Grou
   const commits: Commits[] = [];
   const topics = new Map<string, TopicView | undefined>();
   const shards = [...listShards()].filter(({ isServing, state }) => isServing && state === "active");
-  // If there are too many series, the last ones are left out.
+  // Running groups come first, because the last series are left out if there are too many.
   for (const { shard, group } of [...listRunningFirst(shards, clock.wallMs())]) {
     const consumergroup = group.groupId;
     series.add("kafka_consumergroup_members", { consumergroup }, group.kind === "classic" ? group.roster.size : group.size);

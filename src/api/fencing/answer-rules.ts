@@ -1,10 +1,11 @@
 /**
- * For each Kafka API, how a broker checks before it responds that it has not been fenced by a failover, so that a zombie misleads no
+ * Defines for each Kafka API how a broker checks, before it responds, that a failover has not fenced it. So a zombie broker misleads no
  * client. An API without an entry in ANSWER_RULES keeps the broker from starting.
  *
- * A response is confirmed if it comes from state that this broker owns and a client acts on it for good: an offset, the end of a log, the
- * state of a transaction, an error that ends a member or a producer. A response that has waited for a write is confirmed by that write and
- * costs nothing more. So the table need not know which requests write.
+ * A confirmation is a proof, begun after the request arrived, that the broker was not taken over. A response needs one if it comes from
+ * state that this broker owns, and a client acts on it irreversibly. Examples are an offset, the end of a log, the state of a transaction,
+ * and an error that ends a member or a producer. If a response has waited for a write, that write is its confirmation, at no extra cost. So
+ * the table need not know which requests write.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -23,9 +24,12 @@ import { beginsAsRefusal, isSameAsRefusal } from "./same-as-refusal.ts";
 type Refuse = (request: never, apiVersion: number) => object;
 
 type AnswerRule =
-  /** Needs the lease and a confirmation. */
+  /** The broker must hold its lease, and must confirm after the request's arrival that it was not taken over. */
   | { readonly kind: "confirmed"; readonly refuse: Refuse }
-  /** A member's regular request. It needs the lease, and an error that the member acts on needs a confirmation too. */
+  /**
+   * For a group member's regular request. The broker must hold its lease. If the response has an error outside HARMLESS_CODES, the broker
+   * must also confirm that it was not taken over.
+   */
   | { readonly kind: "leased"; readonly refuse: Refuse }
   /**
    * Like "leased", but without the lease the request is still handled before it is rejected, so that sessions survive an outage of the
@@ -37,11 +41,11 @@ type AnswerRule =
    * instead (`cut-off.ts`).
    */
   | { readonly kind: "directions" }
-  /** The handler applies the rules to each partition. */
+  /** The API's handler does the fencing checks itself, for each partition. */
   | { readonly kind: "own" }
   /**
-   * No check is needed. The request is about the connection, or reads the image, which may lag on any broker, or sends a change, which the
-   * controller fences.
+   * No check is needed, for one of three reasons. The request is about the connection. Or it reads the metadata image, which may be stale
+   * on any broker. Or it sends a change to the controller, which does its own fencing.
    */
   | { readonly kind: "free" };
 
@@ -183,15 +187,17 @@ function confirmAnswers(
       if (kind !== "heartbeat" && !hasLease()) return refuse(request as never, context.apiVersion);
       const declared = await handler.handle(request, context);
       if (declared === undefined) return undefined;
-      // Lazy lists read this broker's state when they are encoded, and the checks below must follow the last read.
+      // A response with lazy lists reads this broker's state only while it is encoded. So it is encoded now, because the fencing checks
+      // below must come after the last read.
       const response = isLazy(declared) ? await encodeResponse(clock, handler.api, declared, context) : declared;
       const isHarmless = kind !== "confirmed" && HARMLESS_CODES.has((response as { errorCode: number }).errorCode);
-      // A broker that has just handed a coordinator over may be unable to confirm anything, and the refusal needs no confirmation.
+      // A response that equals the retriable error of `refuse` is sent without a confirmation. A broker that has just handed a coordinator
+      // over may be unable to confirm anything.
       if (kind === "confirmed" && beginsAsRefusal(response)) {
         if (await isSameAsRefusal(clock, handler.api, response, refuse(request as never, context.apiVersion), context)) return response;
       }
       const isCurrent = isHarmless || (hasLease() && (await confirmations.confirm(arrival)));
-      // The process may have been frozen since the answer was decided.
+      // The lease is checked again, because the process may have been suspended since the response was built.
       return isCurrent && hasLease() ? response : refuse(request as never, context.apiVersion);
     },
   };

@@ -1,6 +1,6 @@
 /**
- * A broker is cut off if it has lost its lease and reaches no other broker. It may have been taken over, so it must not tell clients where
- * to go. It still tells Weir's own client what is wrong.
+ * Returns whether the broker is cut off, which means that it has lost its lease and reaches no other broker. It may have been taken over,
+ * so it must not name leaders or coordinators to clients. It still reports its health to Weir's own client (`isAboutBrokers`).
  */
 import { OWN_CLIENT_SOFTWARE } from "../../protocol/causes/error-causes.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
@@ -10,7 +10,10 @@ import type { Fencing } from "../services.ts";
 
 export const isCutOff = (fencing: Fencing | undefined): boolean => fencing !== undefined && !fencing.hasLease() && !fencing.reachesPeer();
 
-/** True for the requests with which `weir cluster` and the console read the health. They name no leader and no coordinator. */
+/**
+ * Returns whether `weir cluster` or the console has sent the request to read the cluster's health. The responses to such requests name no
+ * leader and no coordinator.
+ */
 export function isAboutBrokers(apiKey: number, request: unknown, { connection }: RequestContext): boolean {
   if (connection.clientSoftwareName !== OWN_CLIENT_SOFTWARE) return false;
   return apiKey === describeClusterApi.key || (apiKey === metadataApi.key && (request as MetadataRequest).topics?.length === 0);

@@ -1,11 +1,14 @@
-/** Recognizes a response that only sends the client elsewhere. Such a response needs no confirmation. */
+/**
+ * Recognizes a response that only has a retriable "not leader" or "not coordinator" error. A broker may send it without confirming that it
+ * was not taken over (`answer-rules.ts`).
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { AnyApiDefinition } from "../../protocol/api-definition.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RequestContext } from "../handler.ts";
 import { EncodedResponse, encodeResponse } from "../listings/encoded-response.ts";
 
-/** The codes of `ask-elsewhere.ts`. */
+/** The retriable error codes with which a broker that may be fenced rejects requests (`ask-elsewhere.ts`). */
 const REFUSAL_CODES: readonly unknown[] = [
   ErrorCodes.NOT_LEADER_OR_FOLLOWER,
   ErrorCodes.NOT_COORDINATOR,
@@ -13,8 +16,8 @@ const REFUSAL_CODES: readonly unknown[] = [
 ];
 
 /**
- * Checks only the first entry of each list. This distinguishes a successful response from a rejection in constant time, without building
- * the rejection.
+ * Returns whether the response begins with one of REFUSAL_CODES. Only the first entry of each list is checked. So a successful response is
+ * ruled out in constant time, without building the rejection to compare it with.
  */
 export function beginsAsRefusal(response: object): boolean {
   if (response instanceof EncodedResponse) return REFUSAL_CODES.includes(response.errors?.[0]?.code);

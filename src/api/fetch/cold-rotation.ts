@@ -21,7 +21,7 @@ const UNANNOUNCED_FETCHES = 2;
 /** The maximum time for which storage may lack room for the request's first partition. After it, the response waits for that partition. */
 const STARVING_MS = 500;
 
-/** What this needs of a `TargetRead`. */
+/** The fields of a `TargetRead` that ordering and prefetching need. */
 interface ColdRead {
   readonly log: Pick<PartitionLog, "getReadiness" | "announceRead"> | undefined;
   readonly target: { readonly maxBytes: number };
@@ -42,7 +42,10 @@ export interface ColdFetch<Read> {
 
 const rotationsByConnection = new WeakMap<ConnectionView, ColdRotation>();
 
-/** Call it for each fetch with several cold partitions. Undefined: the consumer is new, and nothing is read ahead for it. */
+/**
+ * Counts a fetch of the connection, and returns the object that orders its reads from the object store. Call it for each fetch in which
+ * several partitions are not in memory. Returns undefined for a consumer's first fetches, which trigger no prefetch.
+ */
 export function findColdRotation(connection: ConnectionView, clock: Clock): ColdRotation | undefined {
   const rotation = rotationsByConnection.get(connection) ?? new ColdRotation(clock);
   rotationsByConnection.set(connection, rotation);
@@ -72,7 +75,8 @@ class ColdRotation {
     };
     await read(cold.filter(isDue));
     for (const { log, target, fromOffset, seenEnd } of unread.values().take(ANNOUNCED_PARTITIONS)) {
-      // An announcement sends its requests in microtasks. The await lets them run, so that their time counts for this event-loop iteration.
+      // `announceRead` starts a prefetch, which sends its requests in microtasks. The await lets them run, so that their time counts
+      // towards this event-loop iteration.
       await (rotation.isOver ? rotation.next() : undefined);
       const maxBytes = Math.min(target.maxBytes, shareBytes);
       log?.announceRead(fromOffset, { endOffset: seenEnd, maxBytes, atLeastOneBatch: false, streamsInRotation: cold.length });
@@ -92,7 +96,10 @@ class ColdRotation {
   }
 }
 
-/** After a failure the read is tried again at once, so that the client learns of an error. */
+/**
+ * Returns whether a partition should be read now, because its prefetch has finished or failed. After a failure the read is repeated at
+ * once, so that the client receives the error.
+ */
 function isDue({ log, fromOffset }: ColdRead): boolean {
   const readiness = log?.getReadiness(fromOffset);
   return readiness === "ready" || readiness === "failed";

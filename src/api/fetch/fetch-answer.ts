@@ -37,7 +37,10 @@ export function groupByTopic(reads: readonly TargetRead[], partitions: readonly 
   return topics;
 }
 
-/** A relay does not know the ends of a partition that has an error. */
+/**
+ * Explains OFFSET_OUT_OF_RANGE for operators. The log's start and end are left out on a zone proxy, which does not know them after an
+ * error.
+ */
 function describeRange({ target: { fetchOffset, partition }, log }: TargetRead): string {
   const asked = `the consumer asked for offset ${fetchOffset} of partition ${partition}`;
   if (log === undefined) return `${asked}, which does not have it`;
@@ -49,7 +52,8 @@ function describeRange({ target: { fetchOffset, partition }, log }: TargetRead):
 export function describePartition(one: TargetRead, apiVersion: number, isReadCommitted: boolean): PartitionData {
   const { errorCode, slice, divergingEpoch } = one;
   const ends = one.ends ?? one.log;
-  // `newPartitionData` would make five objects. A client without a session gets all its partitions in every response.
+  // This literal is cheaper than `newPartitionData`, which allocates five objects. That matters because a client without a fetch session
+  // gets all its partitions in every response.
   const data: PartitionData = {
     partitionIndex: one.target.partition,
     errorCode: ErrorCodes.NONE,
@@ -76,7 +80,7 @@ export function describePartition(one: TargetRead, apiVersion: number, isReadCom
   data.lastStableOffset = lastStableOffset === highWatermark ? data.highWatermark : BigInt(lastStableOffset);
   data.logStartOffset = BigInt(logStartOffset);
   data.preferredReadReplica = one.replica ?? -1;
-  // Kafka reads no records from a diverging log either.
+  // As in Kafka, a partition with a diverging epoch gets no list of aborted transactions, because no records are read for it.
   if (isReadCommitted && divergingEpoch === undefined)
     data.abortedTransactions = one.aborted.length === 0 ? NONE_ABORTED : one.aborted.map(describeAborted);
   if (slice !== undefined) data.records = slice;

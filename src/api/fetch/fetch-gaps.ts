@@ -1,12 +1,12 @@
 /**
  * Moves consumers to the end of a log whose last offsets have no records, because log compaction removed them or their WAL was lost.
  *
- * Only a batch can move a reader, so the response is one empty batch at the last offset. It has no producer and is no control batch. This
- * is the only empty batch that a client ever receives.
+ * A consumer advances its position only when it receives a batch, so the response is one empty batch at the last offset. It has no producer
+ * and is not a control batch. This is the only empty batch that a client ever receives.
  *
- * KafkaJS and kafka-go do not move past an empty batch. If it came at once, KafkaJS would fetch in a busy loop, and kafka-go would go back
- * to offset 1, which it does unless its own deadline for the fetch has passed. So the Fetch versions of these libraries wait for a record
- * first.
+ * KafkaJS and kafka-go do not move past an empty batch. If it were sent at once, KafkaJS would fetch in a busy loop. kafka-go would go back
+ * to offset 1, unless its own deadline for the fetch has passed. So with the Fetch versions that these libraries use, the broker first
+ * waits for a record until the request's maximum wait has passed.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { makeEmptyBatch } from "../../partition/batch/empty-batch.ts";
@@ -16,10 +16,16 @@ import { type FetchRead, isInLastGap } from "./fetch-read.ts";
 
 /** Clients of this Fetch version or a later one get the empty batch without waiting. */
 export const PASSES_GAPS_FROM_VERSION = 12;
-/** The time that is added to the wait of older clients. kafka-go derives its maximum wait from its deadline by rounding down. */
+/**
+ * The time by which the long poll of an older client is extended before it gets the empty batch. kafka-go's own deadline must have passed
+ * by then, and kafka-go rounds that deadline down to get its maximum wait.
+ */
 export const GAP_DELAY_MS = 5;
 
-/** Gives each reader in the last gap of its log the empty batch, within the limits of the fetch. */
+/**
+ * Adds an empty batch for each partition that has no record between the fetch offset and the end of the log, within the fetch's size
+ * limits. The batch moves the consumer to the end.
+ */
 export function coverGaps(read: FetchRead, maxBytes: number, crc32c: Crc32c): void {
   for (const one of read.reads) {
     const { log, target, seenEnd } = one;

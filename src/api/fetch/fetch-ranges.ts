@@ -1,6 +1,7 @@
 /**
- * Lets a zone proxy (relay) read uploaded records from the object store itself. The leader only names the object ranges, at the same moment
- * as the aborted transactions. Objects never change, so the proxy reads what the leader would have read. A named range is never a page.
+ * Lets a zone proxy (relay) read uploaded records from the object store itself. The leader returns only the ranges of segment objects that
+ * hold the records, and lists the aborted transactions at the same moment. Objects never change, so the proxy reads what the leader would
+ * have read. A returned range always refers to a segment object, and never to a page of metadata.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
@@ -15,12 +16,15 @@ export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
 
 const RANGES_MAX = 4;
 /**
- * The maximum number of aborted transactions that may begin within the named ranges. A range may have thousands, and one response takes
- * only its first records.
+ * The maximum number of aborted transactions that may begin within the object ranges that a leader returns to a zone proxy. A range may
+ * have thousands, although only its first records fit into one response.
  */
 const ABORTED_MAX = 64;
 
-/** Undefined: no committed record lies between `fromOffset` and the limit, or a page must be read first. `sizeBytes` is an estimate. */
+/**
+ * Lists the ranges of segment objects from which a zone proxy can serve a fetch at `fromOffset`. `sizeBytes` is an estimate. Returns
+ * undefined if no uploaded record lies between `fromOffset` and `limits.endOffset`, or if a page of metadata must be read first.
+ */
 export function nameRanges(
   committed: CommittedRangesPort,
   log: PartitionLog,

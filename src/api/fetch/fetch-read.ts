@@ -1,14 +1,14 @@
 /**
- * Reads the partitions of a Fetch once, without waiting for new records. Slices are references: the caller releases a FetchRead, or hands
- * its slices to a response, exactly once.
+ * Reads the partitions of a Fetch once, without waiting for new records. The slices of records refer to shared memory. So the caller must
+ * either release a FetchRead or pass its slices to a response, exactly once.
  *
- * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is returned complete even above the limits
- * (KIP-74). What is in memory is read at once; of the rest up to MAX_COLD_READS partitions are read concurrently, each within its share of
- * what is left. The next ones follow as long as these were small and cached. A long-running consumer first gets the partitions whose
- * records are cached (`cold-rotation.ts`).
+ * Partitions are read in the order of the request, up to `maxBytes` in total. The first batch is returned whole, even if it exceeds the
+ * limits (KIP-74). Records in memory are read at once. The other partitions are called cold. Up to MAX_COLD_READS of them are read
+ * concurrently, each with an equal share of the remaining bytes. More follow if those reads were small and fast. A long-running consumer
+ * first gets the partitions whose records are cached (`cold-rotation.ts`).
  *
- * Batches without records (from log compaction or an abandoned WAL) are left out, because several client libraries fail on them. Where no
- * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
+ * Batches without records, which log compaction or an abandoned WAL leaves behind, are left out, because several client libraries fail on
+ * them. If no record follows them, the read records where the gap ends, and `fetch-gaps.ts` moves the consumer there.
  */
 
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -34,14 +34,14 @@ type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" |
 const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
 /**
- * The time and byte limits below which a fetch starts further cold reads. The time is less than a request to an object store takes, and the
- * bytes are a small part of the memory for such reads.
+ * After one group of reads of records that are not in memory, a fetch starts another group only within these limits. The time is less than
+ * an object store request takes. The bytes are a small part of the memory for such reads.
  */
 const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
 
 /** A partition as one fetch asks for it. */
 export interface FetchTarget {
-  /** In a request by topic id: the name that the id stood for when it was last looked up, "" before that. */
+  /** The topic's name. In a request by topic id, it is the name that the id had at its last lookup, or "" before the first lookup. */
   topicName: string;
   readonly topicId: string;
   readonly partition: number;
@@ -60,7 +60,7 @@ export interface TargetRead {
   errorCode: number;
   /** Whether this partition makes the fetch return at once. As in Kafka, a fetch with only an unknown topic waits like an empty one. */
   isUrgent: boolean;
-  /** This broker may have been taken over, so the answer names no leader. */
+  /** True if this broker may have been taken over. The response then names no leader for the partition. */
   isUnverified: boolean;
   log: PartitionLog | undefined;
   /** The log's offsets as the leader reported them. A relay has them in place of `log`. */
@@ -68,17 +68,17 @@ export interface TargetRead {
   slice: RecordsSlice | undefined;
   /** The object ranges for a relay to read, in place of `slice`. The size is an estimate. */
   named: { readonly records: NamedRanges; readonly sizeBytes: number } | undefined;
-  /** The relay that the client should read from. */
+  /** The node id of the zone proxy (relay) that the client should read from. It is sent as the preferred read replica. */
   replica: number | undefined;
   /** The offset at which the read continues. It is the fetch offset, or a later offset if no record lies between them. */
   fromOffset: number;
-  /** Aborted transactions that the slice may hold records of; for read_committed. */
+  /** The aborted transactions that may have records in `slice`. They are listed only for read_committed. */
   aborted: readonly AbortedStart[];
   divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
   topic: TopicView | undefined;
   /**
-   * The end of the log for this reader (high watermark or last stable offset) at the time of this read. A wait that began after the end had
-   * advanced would miss those records.
+   * The end of the log for this consumer (high watermark or last stable offset) at the time of this read. Before a long poll, it shows
+   * whether the log has grown since. The wait would not be woken by those records.
    */
   seenEnd: number;
 }
@@ -98,9 +98,9 @@ export interface FetchReadOptions {
   readonly maxBytes: number;
   /** The number of bytes below which the fetch would wait. */
   readonly minBytes?: number;
-  /** The relay that the client should read this topic from. */
+  /** Returns the node id of the zone proxy (relay) from which the client should read this topic, if there is one. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
-  /** Returns whether the partition's committed records are returned as object ranges instead of bytes (`fetch-ranges.ts`). */
+  /** Returns whether the partition's uploaded records are returned as object ranges instead of bytes (`fetch-ranges.ts`). */
   readonly namesRanges?: (target: FetchTarget) => boolean;
 }
 
@@ -115,17 +115,20 @@ export function releaseRead(read: FetchRead): void {
   }
 }
 
-/** The reader is not at the end of its log, and no record is left for it. */
+/** Returns whether the fetch offset is below the end of the log, but no record lies between them, for example after log compaction. */
 export function isInLastGap({ errorCode, slice, replica, target, fromOffset, seenEnd }: TargetRead): boolean {
   return errorCode === ErrorCodes.NONE && (slice ?? replica) === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
 }
 
-/** The partition's log cannot be opened. That error is not urgent, because the consumer would repeat its request at once. */
+/**
+ * Returns whether the partition's log could not be opened. That error does not end the long poll, because the consumer would repeat its
+ * request at once.
+ */
 export function hasFailedToOpen({ errorCode, log }: TargetRead): boolean {
   return errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && log === undefined;
 }
 
-/** True when a partition has moved on since it was read. */
+/** Returns whether a partition's visible end offset has changed since the read, or its log has stopped serving. */
 export function isOutdated(read: FetchRead, isReadCommitted: boolean): boolean {
   return read.reads.some(({ log, errorCode, seenEnd }) => {
     if (log === undefined || errorCode !== ErrorCodes.NONE) return false;
@@ -134,7 +137,8 @@ export function isOutdated(read: FetchRead, isReadCommitted: boolean): boolean {
 }
 
 /**
- * Never rejects: a partition that cannot be read has an error code, the others their records. It returns a promise only if it must wait.
+ * Reads the partitions once. It never rejects. A partition that cannot be read gets an error code, and the others still get their records.
+ * It returns a promise only if it must wait.
  */
 export function readTargets(
   services: Services,
@@ -145,7 +149,7 @@ export function readTargets(
   return read.reads.some(mayNeedWait) ? openAndRead(services, targets, read, options) : readLogs(services, read, options);
 }
 
-/** Like `readTargets`. Undefined: it would have to wait. */
+/** The synchronous form of `readTargets`. Returns undefined if the read would have to wait. */
 export function tryReadTargets(services: Services, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead | undefined {
   const read = startRead(services, targets, options);
   if (read.reads.some(mayNeedWait)) return undefined;
@@ -187,7 +191,7 @@ export function tryReadAgain(services: Services, read: FetchRead, options: Fetch
   return readLogs(services, read, options);
 }
 
-/** It returns a promise only if some records are not in memory. */
+/** Reads records from the logs that `read` has found. It returns a promise only if some records are not in memory. */
 function readLogs(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> {
   const cold: TargetRead[] = [];
   /** The first partition with records, if they are not in memory. */
@@ -234,7 +238,10 @@ function mayBeBehind({ topic, log, target }: TargetRead): boolean {
   return topic === undefined || (log !== undefined && isBeyondEnd(log, target.fetchOffset));
 }
 
-/** A reader that is ahead of a copy waits for it, unless it is ahead of the source too. */
+/**
+ * Returns whether the offset is out of range because it lies after the log's end. If a link copies the topic from another cluster, a
+ * consumer that is ahead of the copy waits instead, unless it is ahead of the source too.
+ */
 function isBeyondEnd(log: PartitionLog, offset: number): boolean {
   return offset > log.logEndOffset && (log.copy?.readersAhead.isBeyondSource(offset) ?? true);
 }
@@ -273,7 +280,10 @@ export function newTargetRead(target: FetchTarget): TargetRead {
   };
 }
 
-/** Returns undefined after setting the error code in `one`. */
+/**
+ * Looks up the partition's topic. If the topic is unknown or the client may not read it, this sets the error code in `one` and returns
+ * undefined.
+ */
 function findReadableTopic(services: Services, image: ImageView, one: TargetRead, options: FetchReadOptions): TopicView | undefined {
   const { target } = one;
   const topic = findTargetTopic(image, target, options.usesTopicIds);
@@ -302,7 +312,10 @@ function findLog(services: Services, image: ImageView, one: TargetRead, topic: T
   }
 }
 
-/** `name` is empty if the topic id has never been resolved to a name. */
+/**
+ * Returns whether ACLs let the client read the topic. `name` is empty for a topic id that was never resolved. Such an id passes, so that it
+ * is reported as unknown.
+ */
 export function mayRead(
   services: Pick<ApiServices, "authorizer">,
   context: RequestContext,
@@ -319,9 +332,9 @@ export function findTargetTopic(image: ImageView, { topicName, topicId }: FetchT
 }
 
 /**
- * Like Kafka, this remembers the name of a topic id for as long as a session or a long poll lasts. If the topic was deleted meanwhile, the
- * error is UNKNOWN_TOPIC_OR_PARTITION. If it was recreated, the error is INCONSISTENT_TOPIC_ID, which makes clients drop the old id from
- * their session.
+ * Sets the error for a topic id that does not exist. Like Kafka, the broker remembers the name of a topic id for as long as a session or a
+ * long poll lasts. If the topic was deleted meanwhile, the error is UNKNOWN_TOPIC_OR_PARTITION. If it was recreated, the error is
+ * INCONSISTENT_TOPIC_ID, which makes clients drop the old id from their session.
  */
 function failUnknownId(image: ImageView, one: TargetRead): void {
   const { topicName, partition } = one.target;
@@ -378,8 +391,9 @@ function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted:
 }
 
 /**
- * False when the records at the reader's offset were deleted. A coordinator compacts its topic by moving the log start (decision 0008), so
- * there an old offset leads to the next record, as in every compacted topic.
+ * Sets OFFSET_OUT_OF_RANGE and returns false if the fetch offset is below the log start. Internal topics are an exception, because their
+ * coordinators compact them by advancing the log start (decision 0008). There the read continues at the next record, as in every compacted
+ * topic.
  */
 function checkLogStart(one: TargetRead, log: PartitionLog): boolean {
   if (one.target.fetchOffset >= log.logStartOffset) return true;
@@ -405,7 +419,7 @@ function checkDivergence(one: TargetRead & { log: PartitionLog }): boolean {
   return false;
 }
 
-/** KIP-320: `requested` -1 is not checked. */
+/** Returns the error code for the leader epoch in a request (KIP-320). The epoch -1 is not checked. */
 export function checkLeaderEpoch(requested: number, current: number): number {
   if (requested === -1 || requested === current) return ErrorCodes.NONE;
   return requested < current ? ErrorCodes.FENCED_LEADER_EPOCH : ErrorCodes.UNKNOWN_LEADER_EPOCH;
@@ -422,7 +436,7 @@ function trySendToReplica(one: TargetRead, { findReplica }: FetchReadOptions): b
   return one.isUrgent;
 }
 
-/** False when the first batch is not in memory. */
+/** Reads one partition from memory. Returns false if its first batch is not in memory. */
 function tryReadOne(services: Services, read: FetchRead, one: TargetRead & { log: PartitionLog }, options: FetchReadOptions): boolean {
   const left = Math.min(one.target.maxBytes, options.maxBytes - read.bytes);
   const atLeastOneBatch = read.bytes === 0;
@@ -473,7 +487,8 @@ function readCold(
   first: TargetRead | undefined,
   asked: FetchReadOptions,
 ): Promise<void> {
-  // Cold records get half of the catch-up memory. A larger response would wait for memory that it holds itself.
+  // Records that are not in memory yet may take at most half of the catch-up memory in one response. A larger response would wait for
+  // memory that it holds itself.
   const coldBytes = Math.floor(services.config.catchUpMemoryBytes / 2);
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
@@ -490,7 +505,7 @@ function readCold(
 
 type ColdOptions = FetchReadOptions & Pick<ReadLimits, "streamsInRotation">;
 
-/** Reads cold partitions in groups, and removes from `cold` those that it has read. */
+/** Reads partitions whose records are not in memory, MAX_COLD_READS at a time. It removes those that it has read from `cold`. */
 async function readGroups(
   services: Services,
   read: FetchRead,
@@ -510,8 +525,8 @@ async function readGroups(
     const begin = (one: TargetRead, index: number) => readColdOne(services, read, one, share, hasNothing && index === 0, options);
     await (options.streamsInRotation === undefined ? Promise.all(now.map(begin)) : beginInRotation(now, begin, clock));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
-      // The right to exceed the limits by one batch passes to the next partition. Some readers stay in a gap until a record is appended
-      // after it.
+      // The first partition has no record up to its end, so the next one may now exceed the size limits by one batch (KIP-74). Otherwise it
+      // could starve, because some clients stay at such an offset until a record is appended.
       cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
     } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
   }

@@ -1,9 +1,10 @@
 /**
- * Incremental fetch sessions (KIP-227): the broker remembers a client's partitions, and returns only those that have changed. Kafka's rules
- * for epochs, creation and eviction (FetchSessionCache), in one shard.
+ * Incremental fetch sessions (KIP-227). The broker remembers a client's partitions, and returns only those that have changed. The rules for
+ * epochs, creation and eviction are those of Kafka's FetchSessionCache, with a single shard.
  *
- * A session is reached by id from any connection of the principal that began it: its responses name topics. Its epoch orders requests.
- * Responses are compared again when they are made, since a long poll lies between.
+ * A session can be used from any connection, but only by the principal that created it, because its responses reveal topics. The session
+ * epoch orders the requests. It is checked again when the response is built, because another request may have used the session during the
+ * long poll.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -51,7 +52,10 @@ export interface FetchSessionRequest {
 }
 
 export const NO_SESSION = 0;
-/** A session younger than this is not evicted for a larger one; one unused for longer is evicted for any. */
+/**
+ * The age from which a session may be evicted in favour of a larger one. A session that was unused for this long may be evicted for any new
+ * session.
+ */
 export const MIN_EVICTION_AGE_MS = 120_000;
 /** The maximum time for which a failed search for a session to evict is cached. A session that has shrunk is noticed after it. */
 const REFUSAL_MS = 1_000;
@@ -74,7 +78,8 @@ export class FetchSessions {
   readonly #sessions = new Map<number, FetchSession>();
   #evictions = 0;
   /**
-   * The cached result of the last failed search for a session to evict. Each consumer without a session asks for one with every request.
+   * The cached result of the last failed search for a session to evict. It saves repeating the search, because each consumer without a
+   * session asks for one with every request.
    */
   #refusal = { untilMs: 0, upToSize: 0 };
 
@@ -196,8 +201,9 @@ export class FetchSessions {
 }
 
 /**
- * False if no partition is named twice. It makes no key for each partition, because clients without sessions name all of theirs in every
- * request. Such clients list the partitions of a topic together.
+ * Returns false if the request certainly lists no partition twice. The check builds no map key for each partition, because clients without
+ * a fetch session list all their partitions in every request. It relies on such clients listing the partitions of a topic together, and
+ * returns true otherwise.
  */
 export function mayHaveDuplicates(targets: readonly FetchTarget[]): boolean {
   const topics = new Set<string>();

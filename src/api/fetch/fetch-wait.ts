@@ -39,7 +39,10 @@ export interface FetchWaitOptions extends FetchReadOptions {
   readonly stopWaiting: Signal;
 }
 
-/** Never rejects. The caller releases the read. Of a session, it has only the partitions that are awake. */
+/**
+ * Reads the partitions, and waits until there are `minBytes` or the maximum wait has passed. It never rejects. The caller releases the
+ * read. For a fetch session, the read has only the partitions that may have changed (`session-partitions.ts`).
+ */
 export async function readWhenEnough(
   services: FetchWaitServices,
   wanted: readonly FetchTarget[] | SessionFetch,
@@ -57,7 +60,7 @@ export async function readWhenEnough(
     if (session !== undefined) targets = listAwake(services, session, options);
     const reading = (former && tryReadAgain(services, former, options)) ?? readTargets(services, targets, options);
     const read: FetchRead = reading instanceof Promise ? await reading : reading;
-    // Without the lease, the response must include every partition.
+    // A broker without its lease must return an error for every partition, so the read is repeated with the session's idle partitions too.
     const needsAll = session?.hasSleepers === true && read.bytes === 0 && fencing?.hasLease() === false;
     if (needsAll) continue;
     const hasWoken = session?.hasWoken === true;
@@ -93,7 +96,10 @@ function listLogs({ reads }: FetchRead): Awaitable[] {
   return logs;
 }
 
-/** Undefined also when a later request has taken the session over. */
+/**
+ * Returns the partitions of the request's fetch session. Returns undefined if it has no session, or if a later request has used the session
+ * since.
+ */
 function findSession(wanted: readonly FetchTarget[] | SessionFetch): SessionPartitions | undefined {
   return "session" in wanted && wanted.session.epoch === wanted.epoch ? wanted.session.partitions : undefined;
 }

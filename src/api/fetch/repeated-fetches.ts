@@ -1,6 +1,6 @@
 /**
- * The long poll of a Fetch that repeats (`repeated-requests.ts`). It waits like any other, and is answered with a `SharedResponse`. In any
- * case that such a response does not cover, also after the wait, the request is served in the ordinary way.
+ * Runs the long poll of a Fetch request that arrives again and again with the same bytes (`repeated-requests.ts`). All such requests get
+ * one cached `SharedResponse`. If that response does not apply, before or after the wait, the request is served in the ordinary way.
  */
 import { type FetchRequest, type FetchResponse, fetchApi } from "../../protocol/messages/fetch.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
@@ -25,14 +25,15 @@ export interface RepeatedFetchesOptions {
   readonly services: Services;
   readonly counts: RecordCounts;
   readonly bytesOut: Counter;
-  /** Serves a request in the ordinary way, with the rest of its time. */
+  /** Serves a request without a shared response. `waitedMs` is the part of its maximum wait that has already passed. */
   serve(request: FetchRequest, context: RequestContext, targets: FetchTarget[], waitedMs: number): Promise<FetchResponse | undefined>;
 }
 
 type Resolve = (answer: FetchResponse | undefined | Promise<FetchResponse | undefined>) => void;
 
 /**
- * The state of one pending request. Thousands of them survive each garbage collection, and a suspended async function would be much larger.
+ * The state of one waiting Fetch request. It is a small object and not a suspended async function, which would be much larger, because
+ * thousands of them survive each garbage collection.
  */
 class Poll {
   readonly #owner: RepeatedFetches;
@@ -71,7 +72,7 @@ class Poll {
 }
 
 export class RepeatedFetches {
-  /** The codec of Fetch, which neither decodes nor encodes the same bytes twice. */
+  /** The Fetch codec for the handler to use. It caches decoded requests and encoded responses that repeat. */
   readonly api: typeof fetchApi;
   readonly requests: RepeatedRequests<SharedResponse>;
   readonly #options: RepeatedFetchesOptions;
@@ -86,7 +87,10 @@ export class RepeatedFetches {
     this.#shared = metrics.counter("weir_fetch_shared_responses_total", "Fetch responses that were encoded once for equal requests.");
   }
 
-  /** The request must neither use nor create a session. `maxBytes` is the limit for this client. */
+  /**
+   * Serves a repeated Fetch request, with a shared response if possible. The request must neither use nor create a fetch session.
+   * `maxBytes` is the limit for this client.
+   */
   serve(repeated: RepeatedFetch, context: RequestContext, maxBytes: number): Promise<FetchResponse | undefined> {
     const beganMs = this.#options.services.clock.monotonicMs();
     return new Promise((resolve) => this.check(new Poll(this, repeated, context, maxBytes, beganMs, resolve), beganMs));

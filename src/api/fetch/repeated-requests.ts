@@ -2,7 +2,7 @@
  * Recognizes Fetch requests that arrive again and again with the same bytes, and decodes each of them once. An idle consumer without a
  * session sends such requests. So do many consumers that follow the same partitions.
  *
- * Invariant: nobody changes a request that this class has returned, and it refers to no frame.
+ * Invariant: callers never modify a cached request. It has its own copy of the bytes, and does not refer to a connection's receive buffer.
  */
 import type { Clock } from "../../base/clock.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
@@ -11,13 +11,15 @@ import { type FetchRequest, fetchApi } from "../../protocol/messages/fetch.ts";
 import { Reader } from "../../protocol/reader.ts";
 
 /**
- * The number of times that a request must arrive before it is cached. For the few groups of a busy topic, caching would cost more than it
- * saves.
+ * The number of times that the same request must arrive before it is cached. If only a few consumer groups follow a busy topic, each
+ * request repeats only a few times, and caching would cost more than it saves.
  */
 export const REPEATS = 8;
 /** The maximum size of a cached request, which is about 120 partitions. */
 const MAX_REQUEST_BYTES = 4096;
-/** The limit for all kept requests. Decoded, and with its response, a request takes about 20 times its bytes. */
+/**
+ * The maximum total size of all cached requests, as encoded. Once decoded, and with its response, a request takes about 20 times as much.
+ */
 export const MAX_KEPT_BYTES = 2 * 1024 * 1024;
 /** The interval of the cache sweep. A request is evicted if it has not arrived for one to two intervals. */
 export const UNUSED_MS = 10_000;
@@ -39,7 +41,10 @@ export class RepeatedRequests<Kept> {
   readonly #clock: Clock;
   readonly #crc32c: Crc32c;
   readonly #byHash = new Map<number, RepeatedRequest<Kept>>();
-  /** A counter's index is the low part of a hash. Its value is the rest of that hash plus the count. Another request replaces it. */
+  /**
+   * Counts how often each request has arrived. The low bits of a request's hash select the counter. The counter holds the hash's high bits
+   * plus the count. A request with other high bits takes the counter over.
+   */
   readonly #counters = new Int32Array(COUNTERS);
   #last: RepeatedRequest<Kept> | undefined;
   #keptBytes = 0;
@@ -54,7 +59,7 @@ export class RepeatedRequests<Kept> {
     return this.#keptBytes;
   }
 
-  /** Takes the place of the codec's `readRequest`. */
+  /** Decodes a Fetch request, or returns it from the cache. It replaces the codec's `readRequest`. */
   readonly read = (reader: Reader, version: number): FetchRequest => {
     this.#last = reader.remaining > MAX_REQUEST_BYTES ? undefined : this.#recognize(reader, version);
     if (this.#last === undefined) return fetchApi.readRequest(reader, version);

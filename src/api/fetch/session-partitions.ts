@@ -2,8 +2,9 @@
  * The partitions of one fetch session. A fetch reads only those that are *awake*, so its cost depends on the changes and not on the
  * session's size.
  *
- * A partition *sleeps* when its reader is at the high watermark and knows both ends of the log. It wakes when its log releases records,
- * moves its start, is handed over or closes, when a request names it, and when the client may no longer read its topic.
+ * A partition *sleeps* when its consumer is at the high watermark, and has received the current high watermark and log start offset. It
+ * wakes when new records become visible, when the log start moves, and when the log is handed over or closed. It also wakes when a request
+ * lists it, and when the client may no longer read its topic.
  *
  * Invariant: a partition that sleeps is among the waiters of its log.
  */
@@ -18,17 +19,17 @@ export type PartitionName = Pick<FetchTarget, "topicName" | "topicId" | "partiti
 /** The fields of a partition's result that decide whether an incremental response includes it. */
 export interface PartitionResult {
   readonly errorCode: number;
-  /** It is -1 with an error, so the first result after the error counts as a change. */
+  /** The high watermark is -1 if the partition has an error. So the first result after the error counts as a change. */
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly recordsBytes: number;
-  /** It has a diverging epoch or names a replica. */
+  /** True if the result has a diverging epoch or a preferred read replica. */
   readonly isDiverging: boolean;
 }
 
 interface SessionTopic {
   readonly members: Map<number, Member>;
-  /** Set while some of its partitions may sleep. */
+  /** The topic's metadata, for checking ACLs. It is set while some of the topic's partitions may be asleep, and so skipped by reads. */
   view: TopicView | undefined;
 }
 
@@ -77,7 +78,8 @@ class Member implements FetchWaiter {
 
   noteChange(): void {
     if (!this.isAwake) this.#session.wakeMember(this);
-    // The session of a client that has gone stays until it is evicted. It must not add work each time that the log releases records.
+    // No fetch is waiting, so unsubscribe from the log. The session of a client that has gone stays until it is evicted, and must not cost
+    // time at each append.
     else if (this.#session.waiters.size === 0) this.follow(undefined);
   }
 }
@@ -111,7 +113,7 @@ export class SessionPartitions {
     return this.#awakeCount < this.#size;
   }
 
-  /** A partition has woken since `listAwake`. */
+  /** True if a partition has changed, and so needs a read, since the last call of `listAwake`. */
   get hasWoken(): boolean {
     return this.#hasWoken;
   }
@@ -191,7 +193,10 @@ export class SessionPartitions {
     });
   }
 
-  /** Which of the results the client has to see. Partitions that have returned records are served last from now on. */
+  /**
+   * Returns, for each result, whether the incremental response must include it. Partitions that have returned records move to the end of
+   * the order in which partitions are served.
+   */
   select(results: readonly PartitionResult[]): boolean[] {
     const selected = results.map((result, index) => {
       const known = this.#listed[index] as Member;
@@ -202,7 +207,8 @@ export class SessionPartitions {
         known.highWatermark !== result.highWatermark ||
         known.logStartOffset !== result.logStartOffset;
       if (result.recordsBytes > 0) known.turn = this.#nextTurn++;
-      // An error can be found after the read, and the first result after it counts as a change.
+      // The partition may have gone to sleep before its error was found. It must be read again, so that the client receives the next
+      // result.
       if (result.errorCode !== 0 && !this.#isClosed) this.wakeMember(known);
       return isNews;
     });

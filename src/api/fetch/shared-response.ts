@@ -42,7 +42,7 @@ interface ResponseWithBytes extends FetchResponse {
   readonly encoded?: Uint8Array;
 }
 
-/** Takes the place of the codec's `writeResponse`. */
+/** Encodes a Fetch response, and reuses the bytes of a shared one. It replaces the codec's `writeResponse`. */
 export function writeResponse(writer: Writer, response: ResponseWithBytes, version: number): void {
   if (response.encoded === undefined) fetchApi.writeResponse(writer, response, version);
   else {
@@ -60,7 +60,10 @@ export class SharedResponse {
   readonly #encoded: Uint8Array;
   readonly #validUntilMs: number;
 
-  /** Undefined: the read is not the plain case. The caller releases the read. */
+  /**
+   * Builds a shared response from a read. Returns undefined if a partition has an error or was not read from memory up to its end, or if
+   * the records are too large. The caller releases the read.
+   */
   static tryMake(read: FetchRead, options: FetchReadOptions, namePrefix: string, nowMs: number): SharedResponse | undefined {
     const { reads } = read;
     if (reads.length === 0 || read.bytes > MAX_RECORDS_BYTES || !reads.every(isPlain)) return undefined;
@@ -125,7 +128,7 @@ export class SharedResponse {
 }
 
 function isPlain({ log, errorCode, isUrgent, slice, target, seenEnd }: TargetRead): boolean {
-  // The check of a last fetched epoch depends on more than the ends of the log.
+  // A request with a last fetched epoch gets no shared response. Its divergence check depends on more than the log's start and end offsets.
   if (log === undefined || errorCode !== ErrorCodes.NONE || isUrgent || target.lastFetchedEpoch >= 0) return false;
   return (slice?.nextOffset ?? target.fetchOffset) === seenEnd;
 }

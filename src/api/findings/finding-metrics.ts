@@ -1,6 +1,7 @@
 /**
- * Counts this broker's findings for `weir_findings`. Its labels are only the code and the severity, so clients cannot add series. The notes
- * `topic-uneven` and `client-only-metadata` are left out, because one broker alone cannot judge them.
+ * Counts this broker's findings, which are diagnosed problems of groups, transactions and producers, for the metric `weir_findings`. Its
+ * labels are only the code and the severity, so clients cannot add series. The findings `topic-uneven` and `client-only-metadata` are left
+ * out, because one broker alone cannot judge them.
  */
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { FINDING_CODES } from "../../config/findings/finding-codes.ts";
@@ -19,7 +20,10 @@ export interface FindingMetricsOptions extends PeriodicOptions, SilencedSources,
   readonly history: Pick<GroupHistory, "listFindings">;
 }
 
-/** Old transactions need requests to their coordinators, which a scrape must not wait for. */
+/**
+ * The interval at which long-running transactions are listed. That happens in the background, because it needs requests to their
+ * coordinators, which a scrape must not wait for.
+ */
 const TRANSACTIONS_EVERY_MS = 30_000;
 const CODES = FINDING_CODES.filter((code) => code !== "topic-uneven" && code !== "client-only-metadata");
 const SEVERITIES = ["warning", "info"] as const;

@@ -1,4 +1,7 @@
-/** Applies `findings.silenced`. Brokers do that, so that every client and the metric agree, and no user learns the setting's names. */
+/**
+ * Hides the findings (diagnosed problems) that the setting `findings.silenced` lists. Brokers apply the setting themselves, so that all
+ * clients and the metric agree, and no user learns the group and client names in it.
+ */
 import type { Config } from "../../config/config.ts";
 import type { FindingCode } from "../../config/findings/finding-codes.ts";
 import { SILENCED, type Silence, tryReadSilence } from "../../config/findings/silences.ts";
@@ -13,9 +16,9 @@ export interface SilencedSources {
   readonly applications: Pick<Applications, "list">;
 }
 
-/** An instance serves one report, and so sees one value of the setting. */
+/** Says which findings are silenced. It reads the setting once, so create a new instance for each report. */
 export class Silenced {
-  /** The silenced names by code and scope. */
+  /** The group ids or client ids for which findings are silenced. The key is the finding's code and the scope, "group" or "application". */
   readonly #names = new Map<string, Set<string>>();
   readonly #applications: SilencedSources["applications"];
   readonly #byCode = new Map<FindingCode, readonly Application[]>();

@@ -98,7 +98,9 @@ interface Begun {
 
 export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceResponse> {
   readonly kind = "pipelined";
-  /** Batches are copied into the ring before the answer; strings and ids are copies. */
+  /**
+   * The request's buffer can be reused, because batches are copied into the WAL's ring before the response. Strings and ids are copies too.
+   */
   readonly isFrameFreeAfterAnswer = true;
   readonly api = produceApi;
   readonly minVersion = 3;
@@ -110,7 +112,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly #schemas: SchemaDemands;
   readonly #counts: RecordCounts;
   readonly #waits: ProduceWaits;
-  /** Undefined until the cluster has had a link. */
+  /** Handles writes to topics that a link copies from another cluster. It is undefined until the cluster has had a link. */
   #linked: LinkedProduce | undefined;
 
   constructor(services: Services) {
@@ -131,7 +133,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     return this.#begin(request, context);
   }
 
-  /** Another broker may have created a topic a moment ago. */
+  /**
+   * Catches up with the metadata log before it starts a request for an unknown topic. Another broker may have created the topic a moment
+   * ago.
+   */
   #beginAfterReading(request: ProduceRequest, context: RequestContext): Begun {
     const reading = this.#services.metadata.readOn();
     return reading === undefined ? this.#begin(request, context) : beginAfter(reading, () => this.#begin(request, context));
@@ -286,7 +291,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
 
   // --- append ---
 
-  /** The synchronous section: no await between the first append and the last. Releases the reservation. */
+  /**
+   * Appends all batches of the request, and releases the reservation. It is synchronous, so no other request runs between the first append
+   * and the last.
+   */
   #appendAll(produce: Produce, reservation: Reservation, nowMs: number): void {
     this.#linked?.send(produce);
     for (const append of produce.appends) {

@@ -1,33 +1,26 @@
 /**
  * Fetch (key 1), versions 4-18.
  *
- * Behaviour: long poll on events (no polling, no timer per fetch); incremental sessions (KIP-227); topic ids from v13; leader epochs
- * (KIP-320); min and max bytes with the first batch whole (KIP-74); a partition that cannot be read gets KAFKA_STORAGE_ERROR without
- * affecting the others. Only durable records are visible; read_committed sees up to the last stable offset, with the aborted transactions
- * that overlap the returned records (KIP-98).
- *
- * A partition that cannot be opened gets KAFKA_STORAGE_ERROR too, but does not end the long poll. The others are served meanwhile.
- *
- * Unlike in Kafka, a FindCoordinator on the same connection ends the long poll (`server/request-queue.ts`).
- *
- * Equal requests without a session share one encoded response (`repeated-fetches.ts`).
- *
- * Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics an offset below the log start is in range.
- *
- * zstd batches go to every version, as from Kafka 4.4: a client that cannot read a codec says so itself (case U2).
- *
- * A client that names a replica id is served like a consumer: Weir has no followers.
- *
- * ACLs are checked for every topic of a session, and again each time that a waiting fetch reads. On a full network, a consumer that is
- * behind gets its share (`flow/catch-up-share.ts`). Only bytes that are sent count for it. A client above its quota gets an empty response
- * with the throttle time, before anything is read.
- *
- * While the event loop is busy, a consumer that is up to date gets fewer and larger responses (`flow/fetch-interval.ts`).
- *
- * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader
- * (`relay/relayed-fetch.ts`).
- *
- * Not done: followers' fields (log start offset, directory id, high watermark).
+ * - Long poll: events of the logs end it. There is no polling, and no timer for each fetch. Unlike in Kafka, a FindCoordinator on the same
+ *   connection ends it too (`server/request-queue.ts`).
+ * - Supported: incremental sessions (KIP-227), topic ids from v13, leader epochs (KIP-320), and size limits that the first batch may exceed
+ *   (KIP-74).
+ * - Visibility: only durable records are returned. read_committed sees up to the last stable offset, with the aborted transactions that
+ *   overlap the returned records (KIP-98).
+ * - Errors: a partition that cannot be read gets KAFKA_STORAGE_ERROR, without affecting the others. A partition that cannot be opened gets
+ *   that error too, but does not end the long poll.
+ * - Equal requests without a session share one encoded response (`repeated-fetches.ts`).
+ * - Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics, an offset below the log start is in range.
+ * - zstd batches are sent with every Fetch version, as in Kafka from 4.4. A client that cannot read a codec reports that itself (case U2).
+ * - ACLs are checked for every topic of a session, and again each time that a waiting fetch reads.
+ * - Quotas: a client above its quota gets an empty response with the throttle time, before anything is read.
+ * - Overload: on a saturated network, a lagging consumer gets a share of the bandwidth (`flow/catch-up-share.ts`). Only bytes that are sent
+ *   count towards it. While the event loop is busy, a consumer that is up to date gets fewer and larger responses
+ *   (`flow/fetch-interval.ts`).
+ * - Zones: for a relayed topic, the leader sends a client in another zone to the zone proxy there (KIP-392). The proxy fetches from the
+ *   leader (`relay/relayed-fetch.ts`).
+ * - Followers: Weir has none. A client that sends a replica id is served like a consumer. The fields for followers (log start offset,
+ *   directory id, high watermark) are ignored.
  */
 
 import { toOwnerName } from "../../flow/state/state-owners.ts";
@@ -69,7 +62,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   readonly api: typeof fetchApi;
   readonly minVersion = 4;
   readonly maxVersion = 18;
-  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  /** The request's buffer can be reused after the response. Only unknown tagged fields refer to it, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
   readonly #counts: RecordCounts;
   readonly #sessions: FetchSessions;
@@ -107,7 +100,10 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     return this.#repeated.serve(repeated, context, Math.min(request.maxBytes, this.#maxBytes, room.maxBytes));
   }
 
-  /** False if the response depends on a session, on the client's zone, or on its share of a full network. */
+  /**
+   * Returns whether equal requests can share one response. They cannot if it depends on a fetch session, on the client's zone, or on the
+   * client's share of a saturated network.
+   */
   #mayShare(request: FetchRequest, context: RequestContext): boolean {
     const { relay, storage } = this.services;
     const { sessionId, sessionEpoch } = request;
@@ -172,7 +168,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.services;
     if (fetch.kind === "incremental") {
-      // The broker that serves a partition's reads can change without an event of its log, so with relays every fetch reads all partitions.
+      // With zone proxies (relays), every fetch reads all partitions of its session. The broker that should serve a partition can then
+      // change without any event of the log that would wake the partition.
       if (services.relay?.routes.isInUse !== true) return readWhenEnough(services, fetch, options);
       fetch.session.partitions.wakeAll();
     }
@@ -198,7 +195,10 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     }
   }
 
-  /** Undefined: the client reads all of this broker's partitions here. */
+  /**
+   * Returns a function that gives the preferred read replica for a topic, which is a zone proxy. Returns undefined if the client should
+   * read all of this broker's partitions here.
+   */
   #chooseReplicas({ rackId }: FetchRequest, context: RequestContext): FetchReadOptions["findReplica"] {
     const { relay, config } = this.services;
     if (relay?.routes.isInUse !== true || context.apiVersion < REPLICAS_FROM_VERSION) return undefined;
@@ -232,7 +232,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
     for (const { log, slice, topic } of read.reads) {
-      // The leader counts the records that this broker relays.
+      // Records that this broker only relays have no local log. Their leader counts them.
       if (slice !== undefined && log !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice));
     }
     return response;
@@ -255,10 +255,13 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   }
 }
 
-/** `listBehind` does not know whether the reader of a relayed partition is at its end. */
+/**
+ * Returns whether this broker has read the partition as a zone proxy. `listBehind` cannot tell whether the consumer lags in such a
+ * partition.
+ */
 const isRelayed = ({ ends }: TargetRead): boolean => ends !== undefined;
 
-/** The logs whose end the response does not reach. Undefined: there are none. */
+/** Lists the logs in which the consumer still lags, because the response does not reach their end. Returns undefined if there are none. */
 function listBehind({ reads }: FetchRead): PartitionLog[] | undefined {
   let logs: PartitionLog[] | undefined;
   for (const { log, slice, replica, errorCode, fromOffset, seenEnd } of reads) {

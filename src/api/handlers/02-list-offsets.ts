@@ -1,10 +1,16 @@
 /**
  * ListOffsets (key 2), versions 1-11.
  *
- * Behaviour: by timestamp to the exact record, inside compressed batches too; -1 latest (high watermark; last stable offset for
- * read_committed), -2 earliest, -3 greatest timestamp. Weir's segment objects are Kafka's remote tier: -4 is the first offset that ring or
- * WAL device still hold, -5 the last in a segment object that the metadata log names, -6 the one after it. What lies at or above what the
- * reader may see is "not found": offset -1 without an error, never 0 (case B2).
+ * A search by timestamp finds the exact record, also inside compressed batches. Segment objects play the role of Kafka's remote tier. The
+ * special timestamps are:
+ * - -1: the high watermark, or the last stable offset for read_committed.
+ * - -2: the log start offset.
+ * - -3: the record with the greatest timestamp.
+ * - -4: the first offset that is still in memory or on the WAL device.
+ * - -5: the last offset in a segment object that the metadata log lists.
+ * - -6: the offset after that one.
+ *
+ * A record that the consumer may not see yet counts as not found. The result is then offset -1 without an error, and never 0 (case B2).
  */
 
 import { messageOf } from "../../base/trouble.ts";
@@ -129,7 +135,8 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
   ): Promise<ListOffsetsPartitionResponse> {
     try {
       const record = await this.#findRecord(log, timestamp, isReadCommitted);
-      // A deleted topic has no ranges any more, so a search that was in progress has skipped them.
+      // The topic may have been deleted during the search. The search has then skipped its segment objects, so the result cannot be
+      // trusted.
       const isDeleted = this.services.metadata.image.getTopicById(topic.topicId) === undefined;
       return isDeleted ? describeError(partitionIndex, ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION) : describeRecord(partitionIndex, record);
     } catch (error) {

@@ -1,14 +1,14 @@
 /**
  * Metadata (key 3), versions 0-13.
  *
- * Behaviour: null topics (v0: empty) means all, empty means none; topics by id from v12; unknown topics are created when broker and request
- * both allow it, and the response already has their partitions with a leader. `replicas.ts` says which replicas a partition lists. For a
- * relayed topic the response depends on the client's zone (`relay/client-routes.ts`).
+ * A null list of topics means all topics, and an empty list means none. In v0, an empty list means all. Topics can be requested by id from
+ * v12. Unknown topics are created if both the broker and the request allow it, and the response already has their partitions with a leader.
+ * `replicas.ts` says which replicas a partition lists. For a relayed topic, the response depends on the client's zone
+ * (`relay/client-routes.ts`).
  *
- * A name is neither looked up nor created before the client's permissions to it are known. Where all topics are asked for, those without
- * DESCRIBE are left out.
+ * ACLs are checked before a topic is described or created. A request for all topics leaves out those on which the client lacks DESCRIBE.
  *
- * Not done: creation of Kafka's internal topics.
+ * Unlike in Kafka, this request never creates an internal topic.
  */
 
 import { messageOf } from "../../base/trouble.ts";
@@ -74,7 +74,8 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
   }
 
   /**
-   * Catches up with the metadata log, because another broker may just have created a topic. A topic's name is used only if it has no id.
+   * If the request has an unknown topic, this catches up with the metadata log, because another broker may just have created it. Topics
+   * that are still unknown are then auto-created, if that is allowed.
    */
   async #awaitUnknown(request: MetadataRequest, context: RequestContext): Promise<void> {
     const { clock, metadata } = this.services;
@@ -138,7 +139,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
 
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
     const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, topic) : undefined;
-    // Without a leader, producers and consumers retry with their usual backoff.
+    // A topic that is being restored is listed without leaders, so that producers and consumers retry with their usual backoff.
     const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
     const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {
       const usual = replicas.describe(topic, partitionIndex);
@@ -165,7 +166,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
       const plan = planTopic(this.services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs: [] });
       if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
     });
-    // A link is about to copy such a topic.
+    // A topic is not auto-created if a link is about to copy a topic of that name from another cluster.
     const reserved = this.services.links.commands.findReserved([...plans.keys()]);
     if (reserved !== undefined) for (const name of (await reserved).keys()) plans.delete(name);
     if (plans.size === 0) return;

@@ -1,10 +1,11 @@
 /**
  * OffsetCommit (key 8), versions 2-10.
  *
- * Behaviour: responds when durable; fenced by generation or member epoch, member and instance id; topic ids from v10 (KIP-848); a retention
- * of the client's own in v2-4. Offsets are the client's: any int64 is kept as it is.
+ * The response is sent when the offsets are durable. A commit is checked against the generation or member epoch, the member id and the
+ * instance id. Topics are named by id from v10 (KIP-848). In v2-4, the client may choose its own retention time. Offsets are not validated,
+ * so any int64 is stored as it is.
  *
- * Commits of one connection are appended in order and share durable writes, because a consumer may send one after each poll without
+ * Offset commits of one connection are appended in order and share durable writes, because a consumer may send one after each poll without
  * waiting.
  */
 
@@ -26,7 +27,7 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
   readonly api = offsetCommitApi;
   readonly minVersion = 2;
   readonly maxVersion = 10;
-  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  /** The request's buffer can be reused after the response. Only unknown tagged fields refer to it, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
   readonly mayOverlap = true;
 

@@ -1,9 +1,12 @@
 /**
  * OffsetFetch (key 9), versions 1-10.
  *
- * Behaviour: only durable offsets are returned; when stable ones are required (KIP-447), a partition that a transaction is about to change
- * is UNSTABLE_OFFSET_COMMIT. Several groups from v8, topic ids from v10. What was never committed, or was committed for a deleted topic of
- * the same name, is -1, never 0 (case B2). From v9 members of consumer groups receive offsets only under their epoch (KIP-848).
+ * Only durable offsets are returned. If the request requires stable offsets (KIP-447), a partition whose offset a transaction is about to
+ * change gets UNSTABLE_OFFSET_COMMIT. The offset is -1, and never 0, if none was committed, or if it was committed for a deleted topic of
+ * the same name (case B2).
+ *
+ * A request can have several groups from v8, and topic ids from v10. From v9, a member of a consumer group receives offsets only with a
+ * valid member epoch (KIP-848).
  */
 
 import type { FetchedOffset, TopicOffsetsWanted } from "../../group/group-coordinator.ts";
@@ -36,7 +39,7 @@ const FIRST_WITH_TOP_LEVEL_ERROR = 2;
 const FIRST_WITH_GROUPS = 8;
 const FIRST_WITH_TOPIC_IDS = 10;
 
-/** These three types fit all versions. */
+/** The next three types describe topics and groups in a form that fits all versions of OffsetFetch. */
 type AskedTopic = OffsetFetchRequestTopic & { readonly topicId?: string };
 type AskedGroup = Omit<OffsetFetchRequestGroup, "topics"> & { readonly topics: readonly AskedTopic[] | null };
 type TopicAnswer = Lazy<OffsetFetchResponseTopics>;
@@ -65,7 +68,10 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
     return { ...newOffsetFetchResponse(), groups: lazyList(request.groups, (group) => only ?? describe(group)) };
   }
 
-  /** The topics of one group, or its error code. Refused topics come last. */
+  /**
+   * Returns the committed offsets of one group by topic, or the group's error code. Topics that are unauthorized or have an unknown id come
+   * last.
+   */
   async #fetch(
     { groupId, topics, memberId, memberEpoch }: AskedGroup,
     requireStable: boolean,
@@ -120,7 +126,7 @@ function fetcherOf(memberId: string | null, memberEpoch: number): OffsetFetcher 
   return memberId === null && memberEpoch < 0 ? undefined : { memberId: memberId ?? "", memberEpoch };
 }
 
-/** The fields are the same in all versions. */
+/** Builds the response for one partition. Its fields are the same in all versions. */
 function describePartition({ partition, committed, isUnstable }: FetchedOffset) {
   return {
     partitionIndex: partition,
@@ -138,7 +144,7 @@ function refusePartitions(partitions: readonly number[], errorCode: number) {
   }));
 }
 
-/** Names the topic as the client did. */
+/** Builds an error response for all requested partitions of a topic. It repeats the name or id that the client has sent. */
 function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic, errorCode: number): TopicAnswer {
   return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode) };
 }

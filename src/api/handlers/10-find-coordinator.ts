@@ -1,10 +1,10 @@
 /**
  * FindCoordinator (key 10), versions 0-6.
  *
- * Behaviour: for a group, the leader of its partition of __consumer_offsets, for a transactional id of __transaction_state; the topic is
- * created when it is not there. Several keys at once from v4.
+ * A group's coordinator is the leader of its partition of __consumer_offsets. A transactional id's coordinator is the leader of its
+ * partition of __transaction_state. The topic is created if it does not exist. A request can have several keys from v4.
  *
- * From v6 a key of type 2, `group:topicId:partition`, names a share-partition's state in __share_group_state.
+ * From v6, a key of type 2, `group:topicId:partition`, names a share-partition's state in __share_group_state.
  */
 
 import type { GroupError } from "../../group/group-types.ts";

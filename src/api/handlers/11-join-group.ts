@@ -1,10 +1,11 @@
 /**
  * JoinGroup (key 11), versions 0-9.
  *
- * Behaviour: Kafka's classic group (KIP-134 initial delay, KIP-345 static members, KIP-394 member id required from v4, KIP-814 skipped
- * assignment from v9). The response waits until the rebalance has its members; the connection waits with it, as in Kafka.
+ * It implements Kafka's classic group protocol, with the initial delay (KIP-134), static members (KIP-345), required member ids from v4
+ * (KIP-394) and skipped assignments from v9 (KIP-814). The response waits until the members have joined the rebalance. As in Kafka, later
+ * requests on the connection wait too.
  *
- * A group of the consumer protocol answers its classic members too (KIP-848 migration).
+ * A group that uses the consumer protocol also serves this request for its classic members (KIP-848 migration).
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -20,9 +20,12 @@ export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, He
   readonly api = heartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 4;
-  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  /** The request's buffer can be reused after the response. Only unknown tagged fields refer to it, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
-  /** Heartbeats arrive between asynchronous commits. Without overlap, later commits would wait for the write of earlier ones. */
+  /**
+   * Heartbeats may overlap other requests, because they arrive between asynchronous offset commits. Otherwise a commit after a heartbeat
+   * would wait until the commits before it are durable.
+   */
   readonly mayOverlap = true;
 
   async handle(request: HeartbeatRequest, context: RequestContext): Promise<HeartbeatResponse> {

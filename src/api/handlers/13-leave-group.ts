@@ -1,11 +1,11 @@
 /**
  * LeaveGroup (key 13), versions 0-5.
  *
- * Behaviour: one member up to v2, several from v3 (KIP-345), each with its own outcome; a static member can be removed by its instance id
- * alone. A member's leave that is answered with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS is passed on to the coordinator
- * (`group/moves/`).
+ * A request names one member up to v2, and several from v3 (KIP-345), each with its own result. A static member can be removed by its
+ * instance id alone. If the response is NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS, the broker still forwards the member's departure
+ * to the coordinator (`group/moves/`).
  *
- * A group of the consumer protocol answers its classic members too (KIP-848 migration).
+ * A group that uses the consumer protocol also serves this request for its classic members (KIP-848 migration).
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,8 +1,8 @@
 /**
  * ListGroups (key 16), versions 0-5.
  *
- * Behaviour: the groups that this broker coordinates; filters by state from v4 (KIP-518) and by type from v5 (KIP-848), both without regard
- * to case.
+ * It lists the groups that this broker coordinates. They can be filtered by state from v4 (KIP-518), and by type from v5 (KIP-848). Both
+ * filters ignore case.
  */
 
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";

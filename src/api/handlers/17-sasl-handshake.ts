@@ -1,9 +1,9 @@
 /**
  * SaslHandshake (key 17), versions 0 and 1.
  *
- * Behaviour: the client chooses the mechanism of its authentication. Without SASL on the listener, or after authentication, the response
- * is ILLEGAL_SASL_STATE. After version 0 the messages of the authentication come without a header (`server/connection.ts:route`).
- * librdkafka does not authenticate where version 0 is missing.
+ * The client chooses its SASL mechanism. On a listener without SASL, or after authentication, the response is ILLEGAL_SASL_STATE. If the
+ * handshake has version 0, the SASL messages that follow have no request header (`server/connection.ts:route`). Version 0 is served because
+ * librdkafka does not authenticate with a broker that lacks it.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

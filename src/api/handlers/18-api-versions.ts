@@ -1,9 +1,10 @@
 /**
  * ApiVersions (key 18), versions 0-5.
  *
- * Behaviour: lists what is served, and only that (Produce from 0: KAFKA-18659). A version that is not served gets UNSUPPORTED_VERSION and
- * the range, coded as v0 by the dispatcher (KIP-511). Client software names are checked as in Kafka. A v5 client that expects another
- * cluster or node is told to bootstrap again (KIP-1242). Features are those of 4.4, each only once it is served.
+ * It lists only the APIs, versions and Kafka 4.4 features that the broker serves. The exception is Produce, which is listed from version 0
+ * (KAFKA-18659). An unsupported version of ApiVersions gets UNSUPPORTED_VERSION and the supported range, which the dispatcher encodes as v0
+ * (KIP-511). Client software names are checked as in Kafka. A v5 client that expects another cluster or node gets REBOOTSTRAP_REQUIRED
+ * (KIP-1242).
  *
  * A broker without `node.id` often has the address of a broker that has stopped. A client that expects the stopped broker is served, and
  * learns from its next request where the partition or the coordinator is now. A new bootstrap would cost it all its connections.
@@ -40,9 +41,9 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
   readonly api = apiVersionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;
-  /** Every handler of the table, this one too. */
+  /** The handlers of all served APIs, including this one. */
   readonly #handlers: readonly ApiHandler[];
-  /** All responses share it. */
+  /** The cached list of APIs and their versions, which all responses share. */
   #apiKeys: ApiVersionsResponse["apiKeys"] | undefined;
 
   constructor(services: Services, handlers: readonly ApiHandler[]) {
@@ -70,7 +71,8 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
         return newApiVersionsResponse({ errorCode: ErrorCodes.INVALID_REQUEST });
       if (this.#isMeantForAnother(request)) {
         const isServed = context.clientId !== IDENTITY_CHECK_CLIENT_ID && this.#hasEnded(request, connection.listenerName);
-        // Java 4.4 does not close a connection to a coordinator after the refusal, and waits on it for ever.
+        // The broker closes the connection itself. After REBOOTSTRAP_REQUIRED, Java 4.4 does not close a connection to a coordinator, and
+        // waits on it for ever.
         connection.endAfter?.(isServed ? STAND_IN_MS : 0);
         if (!isServed) return newApiVersionsResponse({ errorCode: ErrorCodes.REBOOTSTRAP_REQUIRED });
       }
@@ -85,7 +87,10 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
     return request.clusterId !== metadata.image.clusterId || request.nodeId !== config.nodeId;
   }
 
-  /** A broker that was killed stays registered until its takeover, but it cannot run at the address that this one has. */
+  /**
+   * Returns whether the broker that the client expects is known to have stopped. A killed broker stays registered until its failover. It
+   * counts as stopped if this broker now has its address.
+   */
   #hasEnded({ clusterId, nodeId }: ApiVersionsRequest, listenerName: string): boolean {
     const { metadata, config } = this.services;
     const { image } = metadata;

@@ -1,19 +1,20 @@
 /**
  * CreateTopics (key 19), versions 2-7.
  *
- * Behaviour: Kafka's checks and messages; validateOnly; any replication factor >= 1 or -1 is accepted and answered, also above the number
- * of brokers (`replicas.ts`); manual assignments are stored, and their first brokers own the partitions. Responds when the metadata log
- * holds it.
+ * It uses Kafka's checks and messages, and supports validateOnly. The response is sent when the topics are in the metadata log. Any
+ * replication factor of at least 1, or -1, is accepted and reported, even above the number of brokers (`replicas.ts`). Manual assignments
+ * are stored, and the first broker of each leads the partition.
  *
- * Without DESCRIBE_CONFIGS the response does not say how the topic is set up, and another topic is named in a message only to those who may
- * see it.
+ * Without DESCRIBE_CONFIGS, the response omits the topic's configs. An error message names another topic only if the client may see that
+ * topic.
  *
- * A client above its quota for mutations is rejected from version 6 on, and before that only throttled. A dry run counts too, as in Kafka.
+ * A client above its `controller_mutation_rate` is rejected from version 6 on, and before that only throttled. A dry run counts too, as in
+ * Kafka.
  *
- * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`. Those with `weir.undelete.` bring a deleted
- * one back: `topic-undelete.ts`.
+ * Configs that begin with `weir.fork.` make the topic a fork of another one (`topic-fork.ts`). Those that begin with `weir.undelete.`
+ * restore a deleted topic (`topic-undelete.ts`).
  *
- * Not done: policies.
+ * Kafka's create topic policies are not supported.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";
@@ -62,7 +63,7 @@ const STRICT_SINCE = 6;
 interface Plan extends NewTopic {
   /** Whether the topic is a fork that has not inherited the configs of its source. */
   readonly isWithheld?: boolean;
-  /** As in `PlannedFork`. */
+  /** The table mode of the fork's source, which the fork has not inherited. See `PlannedFork`. */
   readonly leftTable?: string | undefined;
 }
 
@@ -102,7 +103,10 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     return newCreateTopicsResponse({ topics: [...results.values()], throttleTimeMs: quota.throttle() });
   }
 
-  /** Lists the topics that the client may not create. As in Kafka, a name that is invalid in any request gets that error instead. */
+  /**
+   * Lists the topics that ACLs do not let the client create. As in Kafka, a duplicate name and the name of the metadata topic are skipped,
+   * because they get their own errors.
+   */
   #listRefused({ topics }: CreateTopicsRequest, repeated: ReadonlySet<string>, context: RequestContext): ReadonlySet<string> {
     const { topic, any } = PERMISSIONS[19];
     if (isAllowedOnCluster(this.services, context, any, true)) return new Set();
@@ -143,7 +147,7 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
       mayAdopt: () => mayAdoptSchemas(this.services, context, topic.name),
     };
     if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, permissions);
-    // A coordinator would mistake the records for its own state.
+    // An internal topic cannot be forked or undeleted into, because its coordinator would mistake the records for its own state.
     if (isInternalTopicName(topic.name)) {
       return {
         code: ErrorCodes.INVALID_TOPIC_EXCEPTION,
@@ -158,13 +162,14 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     const options = { timeoutMs, isDryRun, mayRead, mayDescribeConfigs, mayDelete };
     const planned = await (isUndelete(wanted) ? planUndelete : planFork)(this.services, wanted, options);
     if ("code" in planned) return planned;
-    // A deleted topic may have grown beyond what one request can create. It is in the image already.
+    // A deleted topic may have more partitions than one request can create. That limit does not apply to an undelete, because the
+    // partitions are already in the metadata.
     const { partitionCount } = planned.request;
     const checkedCount = isUndelete(wanted) ? Math.min(partitionCount, MAX_PARTITIONS_PER_REQUEST) : partitionCount;
     const plan = planTopic(this.services, { ...planned.request, partitionCount: checkedCount }, permissions);
     if (!("code" in plan))
       return { ...plan, partitionCount, fork: planned.fork, isWithheld: planned.settings === "withheld", leftTable: planned.leftTable };
-    // The message of a conflict between settings quotes their values.
+    // An error about conflicting configs quotes their values, so it is replaced if the client may not see the configs of the source topic.
     return planned.settings === "hidden" && plan.code === ErrorCodes.INVALID_CONFIG ? INVALID_WITH_SOURCE : plan;
   }
 

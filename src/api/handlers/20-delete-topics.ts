@@ -1,10 +1,12 @@
 /**
- * DeleteTopics (key 20), versions 1-6: by name, and by id from v6. Responds when the metadata log holds it; records go away later. Order of
- * answers is the order asked for. A client above its quota for mutations is rejected from version 5 on, and before that only throttled.
- * Permissions come before existence: the name of an id is returned only to those who may describe the topic.
+ * DeleteTopics (key 20), versions 1-6.
  *
- * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same permission removes
- * hidden forks.
+ * Topics are deleted by name, or by id from v6. The response is sent when the deletion is in the metadata log, and the records are removed
+ * later. A client above its `controller_mutation_rate` is rejected from version 5 on, and before that only throttled. ACLs are checked
+ * before existence. The name for a topic id is returned only to clients that may describe the topic.
+ *
+ * A deleted topic is retained as a hidden fork, so that `weir topic undelete` can restore it. With the tagged field `PURGE` nothing is
+ * retained, and existing hidden forks of the topic are removed too. That needs the same permission.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";
@@ -119,7 +121,10 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return describe(told, refusalOf(deleteRight));
   }
 
-  /** `purged` holds the topic names of the request, if it is a purge. */
+  /**
+   * Deletes the topics, and adds the results to `responses`. `purged` holds the request's topic names if nothing must be retained for an
+   * undelete.
+   */
   async #delete(
     topics: readonly TopicView[],
     purged: ReadonlySet<string> | undefined,
@@ -146,7 +151,10 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return this.services.metadata.deleteTopics(topics.map(idOf), deadlineMs);
   }
 
-  /** The hidden forks go last, because another request may hide a topic meanwhile. */
+  /**
+   * Deletes the topics and all that was retained of them for an undelete (hidden forks). The hidden forks are removed last, because a
+   * concurrent deletion may create another one meanwhile.
+   */
   async #purge(topics: readonly TopicView[], purged: ReadonlySet<string>, deadlineMs: number): Promise<readonly TopicOutcome[]> {
     const { metadata } = this.services;
     const outcomes = await metadata.deleteTopics(topics.map(idOf), deadlineMs, true);

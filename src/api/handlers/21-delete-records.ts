@@ -1,11 +1,15 @@
 /**
- * DeleteRecords (key 21), versions 0-2: advances a partition's log start offset. Responds when the metadata log holds the new start, so no
- * restart and no other leader brings the records back; the objects that held only them are deleted after their grace period.
+ * DeleteRecords (key 21), versions 0-2.
  *
- * Offset -1 stands for the high watermark. An offset below the present start changes nothing and is answered with it, as in Kafka. Codes in
- * Kafka's order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER,
- * POLICY_VIOLATION (compacted only, or a copy), OFFSET_OUT_OF_RANGE. With the tag `EVEN_COMPACTED`, a compacted topic passes, except that
- * of the schema registry.
+ * It advances a partition's log start offset. The response is sent when the new start is in the metadata log, so neither a restart nor
+ * another leader brings the records back. Objects that held only these records are deleted after their grace period.
+ *
+ * Offset -1 means the high watermark. As in Kafka, an offset below the current log start changes nothing, and the response has the current
+ * start.
+ *
+ * Errors are checked in Kafka's order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics),
+ * NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION and OFFSET_OUT_OF_RANGE. POLICY_VIOLATION is for a topic that is only compacted, or that a link
+ * copies from another cluster. With the tagged field `EVEN_COMPACTED`, a compacted topic is accepted, unless it is the schema registry's.
  */
 
 import { messageOf } from "../../base/trouble.ts";

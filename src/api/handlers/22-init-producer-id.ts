@@ -1,14 +1,17 @@
 /**
- * InitProducerId (key 22), versions 0-5; 6 is not stable in 4.4 and served only with `unstable.api.versions.enable`.
+ * InitProducerId (key 22), versions 0-5. Version 6 is not stable in Kafka 4.4, and is served only with `unstable.api.versions.enable`.
  *
- * Behaviour: without a transactional id a fresh producer id with epoch 0, whatever id and epoch the client had. With one: its producer id
- * under the next epoch, which fences whoever had the last one; an ongoing transaction is aborted first, and the request
- * waits for that; an expected id and epoch are checked (KIP-360). Two-phase commit (KIP-939) as far as 4.4: no timeout, rejected
- * unless `transaction.two.phase.commit.enable`; prepared transactions are not kept (UNSUPPORTED_VERSION).
+ * Without a transactional id, the client gets a new producer id with epoch 0, whatever id and epoch it had. With a transactional id, it
+ * gets that id's producer id with the next epoch, which fences the previous producer. An ongoing transaction is aborted first, and the
+ * request waits for that. An expected producer id and epoch are checked (KIP-360).
  *
- * A new transactional id gets THROTTLING_QUOTA_EXCEEDED if its application keeps adding ids or producers to a full broker (decision 0072).
+ * Two-phase commit (KIP-939) is supported as far as in Kafka 4.4. It needs `transaction.two.phase.commit.enable`, and its transactions have
+ * no timeout. A request to keep a prepared transaction gets UNSUPPORTED_VERSION.
  *
- * With the tag `ONLY_TRANSACTION` it only aborts one transaction.
+ * A new transactional id gets THROTTLING_QUOTA_EXCEEDED if the broker's memory for ids or producers is full, and the client's application
+ * keeps adding them (decision 0072).
+ *
+ * With the tagged field `ONLY_TRANSACTION`, the request only aborts one transaction.
  */
 
 import { messageOf } from "../../base/trouble.ts";

@@ -1,10 +1,12 @@
 /**
  * AddPartitionsToTxn (key 24), versions 0-5.
  *
- * Behaviour: up to v3 a client adds partitions to its transaction; from v4 brokers do so, or only ask whether they are in it, for several
- * transactions at once (KIP-890). When one partition does not exist none is added: the others are OPERATION_NOT_ATTEMPTED. Responds when
- * durable. It waits while the producer's last transaction ends, and a client's request follows a coordinator that has moved.
- * A link's copy takes no transactions (POLICY_VIOLATION).
+ * Up to v3, a client adds partitions to its transaction. From v4, brokers add or only verify partitions, for several transactions at once
+ * (KIP-890). If one partition does not exist, none is added, and the others get OPERATION_NOT_ATTEMPTED. The response is sent when the
+ * change is durable.
+ *
+ * The request waits while the producer's previous transaction is ending. If the coordinator has moved, a client's request is forwarded to
+ * it. A topic that a link copies from another cluster accepts no transactions (POLICY_VIOLATION).
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
@@ -43,7 +45,10 @@ export class AddPartitionsToTxnHandler extends BaseHandler<Services, AddPartitio
   readonly api = addPartitionsToTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;
-  /** Producers send it behind their Produce requests. Later requests wait for its answer, because they may depend on the addition. */
+  /**
+   * The request may begin before the connection's earlier Produce requests are durable. Later requests still wait for its response, because
+   * they may depend on the added partitions.
+   */
   readonly mayOverlap = true;
 
   async handle(request: AddPartitionsToTxnRequest, context: RequestContext): Promise<AddPartitionsToTxnResponse> {

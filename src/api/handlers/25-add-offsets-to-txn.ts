@@ -1,8 +1,9 @@
 /**
  * AddOffsetsToTxn (key 25), versions 0-4.
  *
- * Behaviour: the partition of __consumer_offsets that a group lives in becomes part of the transaction; responds when durable. Clients of
- * transaction.version 2 send none: TxnOffsetCommit v5 does it for them. It waits and follows its coordinator as AddPartitionsToTxn does.
+ * It adds the group's partition of __consumer_offsets to the transaction, and responds when that is durable. With transaction.version 2,
+ * clients do not send it, because TxnOffsetCommit v5 adds the partition. Like AddPartitionsToTxn, it waits while the previous transaction
+ * is ending, and is forwarded to a coordinator that has moved.
  */
 
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -25,7 +26,10 @@ export class AddOffsetsToTxnHandler extends BaseHandler<Services, AddOffsetsToTx
   readonly api = addOffsetsToTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 4;
-  /** Producers send it behind their Produce requests. Later requests wait for its answer, because they may depend on the addition. */
+  /**
+   * The request may begin before the connection's earlier Produce requests are durable. Later requests still wait for its response, because
+   * they may depend on the added partition.
+   */
   readonly mayOverlap = true;
 
   async handle(request: AddOffsetsToTxnRequest, context: RequestContext): Promise<AddOffsetsToTxnResponse> {
@@ -36,7 +40,7 @@ export class AddOffsetsToTxnHandler extends BaseHandler<Services, AddOffsetsToTx
     if (!isAllowed(this.services, context, transaction, transactionalId))
       return newAddOffsetsToTxnResponse({ errorCode: transaction.refusal });
     if (!isAllowed(this.services, context, group, groupId)) return newAddOffsetsToTxnResponse({ errorCode: group.refusal });
-    // The topic is created by the first FindCoordinator for a group. A client that has not sent one may arrive before that.
+    // __consumer_offsets is created by the first FindCoordinator for a group. If no client has sent one yet, it is created now.
     if (groups.partitionOf(groupId) === undefined) await groups.findCoordinator(groupId);
     const partition = groups.partitionOf(groupId);
     const error =

@@ -1,9 +1,9 @@
 /**
  * WriteTxnMarkers (key 27), versions 1-2.
  *
- * Behaviour: writes the ends of transactions into partitions of this broker, responds when durable. Brokers send it to each other;
- * operators send it to end a transaction that hangs (Admin.abortTransaction, coordinator epoch -1). v2 says the transaction's version
- * (KIP-890). With the tag `ONLY_FIRST_OFFSET` a marker ends only one transaction.
+ * It writes commit or abort markers to partitions of this broker, and responds when they are durable. Brokers send it to each other.
+ * Operators send it to end a hanging transaction (Admin.abortTransaction, with coordinator epoch -1). Version 2 has the transaction version
+ * (KIP-890). With the tagged field `ONLY_FIRST_OFFSET`, a marker ends only the transaction that began at that offset.
  */
 
 import type { MarkerResult } from "../../coordinator/marker-writer.ts";

@@ -1,14 +1,16 @@
 /**
  * TxnOffsetCommit (key 28), versions 0-6.
  *
- * Behaviour: offsets that count when the producer's transaction commits; responds when durable. Member and generation, or member epoch
- * (KIP-848), are checked from v3 (KIP-447); up to v4 the group's partition must be part of the transaction (AddOffsetsToTxn), from v5 the
- * request adds it (KIP-890); topic ids from v6.
+ * It stores offsets that take effect when the producer's transaction commits, and responds when they are durable. From v3, the member id
+ * and the generation or member epoch (KIP-848) are checked (KIP-447). Up to v4, the group's partition must already be in the transaction
+ * (AddOffsetsToTxn). From v5, the request adds it (KIP-890). Topics are named by id from v6.
  *
- * It shares a durable write with the Produce requests and commits around it. The next request begins when the offsets are appended.
+ * The request shares a durable write with the Produce requests and offset commits around it. The next request begins when the offsets are
+ * appended.
  *
- * Tenants share the partitions of __consumer_offsets, and producer ids are easy to guess. So a member's commit is always verified, and its
- * producer id must be that of its transactional id. Otherwise it could fence a foreign producer there, or write into its open transaction.
+ * Tenants share the partitions of __consumer_offsets, and producer ids are easy to guess. So a request from a tenant's user is always
+ * verified, and its producer id must be that of its transactional id. Otherwise it could fence another tenant's producer in that partition,
+ * or write into its open transaction.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -43,7 +45,10 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
   readonly minVersion = 0;
   readonly maxVersion = 6;
   readonly mayOverlap = true;
-  /** The transactional ids of members, by producer id. A producer id is never assigned again. */
+  /**
+   * Maps the producer ids of tenants' users to the transactional ids that they were verified to belong to. An entry stays valid, because a
+   * producer id is never assigned again.
+   */
   readonly #proven = new BoundedMap<bigint, string>(MAX_PROVEN_PRODUCERS);
 
   async handle(request: TxnOffsetCommitRequest, context: RequestContext): Promise<TxnOffsetCommitResponse> {
@@ -97,7 +102,10 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
     return groups.commitTransactional(commit, onApplied);
   }
 
-  /** Asks the transaction coordinator once for each producer id. */
+  /**
+   * Verifies that the producer id belongs to the transactional id, and returns an error code. The transaction coordinator is asked only
+   * once for each producer id.
+   */
   async #proveProducer(
     { transactionalId, producerId, producerEpoch, groupId }: TxnOffsetCommitRequest,
     addsPartition: boolean,

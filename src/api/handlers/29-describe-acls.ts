@@ -1,6 +1,6 @@
 /**
- * DescribeAcls (key 29), versions 1-3: the ACLs that a filter matches, by resource. SECURITY_DISABLED without an authorizer, which
- * MirrorMaker 2 accepts.
+ * DescribeAcls (key 29), versions 1-3. It lists the ACLs that match a filter, grouped by resource. Without an authorizer it returns
+ * SECURITY_DISABLED, which MirrorMaker 2 accepts.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
@@ -34,7 +34,7 @@ export class DescribeAclsHandler extends BaseHandler<Services, DescribeAclsReque
     const error = findFilterError(filter);
     if (error !== undefined) return this.refuse(request, error);
     const scope = new AccessScope(this.services, context, PERMISSIONS[29]);
-    // Another broker may have changed them a moment ago.
+    // Catch up with the metadata log, because another broker may have changed ACLs a moment ago.
     await metadata.readOn();
     const { image } = metadata;
     const resources = lazyList(ACLS.resources(image), (stored) => {

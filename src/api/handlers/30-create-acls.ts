@@ -1,6 +1,9 @@
 /**
- * CreateAcls (key 30), versions 1-3. Responds when the metadata log holds them. One that is there already is no error. The first ACL raises
- * the format of the cluster, so that no release without ACLs can serve it; it is rejected while a broker of such a release is registered.
+ * CreateAcls (key 30), versions 1-3. The response is sent when the ACLs are in the metadata log. Creating an ACL that exists is not an
+ * error.
+ *
+ * The first ACL raises the cluster format, so that a release without ACL support cannot serve the cluster. That ACL is rejected while a
+ * broker of such a release is registered.
  */
 
 import {

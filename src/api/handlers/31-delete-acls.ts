@@ -1,6 +1,6 @@
 /**
- * DeleteAcls (key 31), versions 1-3: all that match a filter. Responds when every broker that runs has applied it, so that whoever lost a
- * permission has lost it everywhere.
+ * DeleteAcls (key 31), versions 1-3. It deletes all ACLs that match a filter. The response is sent when every running broker has applied
+ * the deletion, so a revoked permission is then gone everywhere.
  */
 import { runSteps, visitInSteps } from "../../base/work/steps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

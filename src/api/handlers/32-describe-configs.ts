@@ -1,8 +1,10 @@
 /**
- * DescribeConfigs (key 32), versions 1-4: topics, this broker, what is set for all brokers, groups, and subscriptions to client metrics.
- * Values, sources, synonyms, types and documentation are as Kafka returns them. A setting that this server binds when it starts is
- * read-only. Passwords, and settings of unknown names, are returned as null. The loggers of a broker are in `broker-loggers.ts`. Members of
- * tenants get the broker settings of `tenants/broker-settings.ts`.
+ * DescribeConfigs (key 32), versions 1-4.
+ *
+ * It describes the configs of topics, of this broker, of all brokers, of groups, and of client metrics subscriptions. Values, sources,
+ * synonyms, types and documentation are as Kafka returns them. A config that the broker reads only at startup is read-only. Passwords, and
+ * configs with unknown names, are returned as null. `broker-loggers.ts` describes a broker's loggers. A tenant's users see only the broker
+ * configs in `tenants/broker-settings.ts`.
  */
 
 import type { SettingName } from "../../config/settings.ts";
@@ -129,9 +131,9 @@ export class DescribeConfigsHandler extends BaseHandler<Services, DescribeConfig
   }
 
   /**
-   * The brokers give `__transaction_state` and `__share_group_state` their `min.insync.replicas`, also in a cluster that is smaller than
-   * that. It is reported as at most the number of replicas, or Kafka's tools would call every such cluster unhealthy. Another value was set
-   * by a client, and is reported as it is.
+   * Returns a topic's configs, with `min.insync.replicas` capped at the number of replicas for `__transaction_state` and
+   * `__share_group_state`. Brokers create these topics with the configured value, even in a cluster with fewer brokers. Without the cap,
+   * Kafka's tools would report every such cluster as unhealthy. A value that a client has set is reported unchanged.
    */
   #capMinIsr(topic: TopicView, image: ImageView): ReadonlyMap<string, string> {
     const { config } = this.services;

@@ -1,7 +1,8 @@
 /**
- * CreatePartitions (key 37), versions 0-3. Kafka's checks and messages; validateOnly; the first serving broker of an assignment owns the
- * partition. A client above its quota for mutations is rejected from version 3 on, and before that only throttled. A dry run counts too, as
- * in Kafka.
+ * CreatePartitions (key 37), versions 0-3.
+ *
+ * It uses Kafka's checks and messages, and supports validateOnly. The first serving broker of an assignment leads the partition. A client
+ * above its `controller_mutation_rate` is rejected from version 3 on, and before that only throttled. A dry run counts too, as in Kafka.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";
@@ -134,7 +135,10 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
     return { ...growth, owners, assignments: assignments.map(({ brokerIds }) => brokerIds) };
   }
 
-  /** Only uploaded records tell an upsert table that keys may have moved (`metadata/maps/topic-history.ts`). */
+  /**
+   * Uploads the WAL records of topics with an upsert table, before partitions are added. Adding partitions may move keys to other
+   * partitions, and the table notices that only for records that were already uploaded (`metadata/maps/topic-history.ts`).
+   */
   async #uploadKeyed(growths: readonly Growth[], deadlineMs: number): Promise<void> {
     const { admin, clock, metadata } = this.services;
     const isKeyed = (topicId: string) =>

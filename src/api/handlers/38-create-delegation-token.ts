@@ -1,11 +1,11 @@
 /**
  * CreateDelegationToken (key 38), versions 1-3 (KIP-48, KIP-373).
  *
- * Behaviour: a token with which clients can authenticate as its owner. Its HMAC is returned here and by DescribeDelegationToken, and stored
- * nowhere. Responds when the other brokers know the token.
+ * It creates a token with which clients can authenticate as the token's owner. The HMAC is returned here and by DescribeDelegationToken,
+ * and is stored nowhere. The response is sent when the other brokers know the token.
  *
- * Beyond Kafka: one user, or all members of a tenant together, can have asked for at most `MAX_TOKENS` tokens, and names and number of
- * renewers are bounded, because all brokers keep them in memory.
+ * Unlike Kafka, Weir has limits, because all brokers keep the tokens in memory. One user, or all users of a tenant together, can have
+ * requested at most `MAX_TOKENS` tokens. The total length of the owner's and renewers' names is limited too.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

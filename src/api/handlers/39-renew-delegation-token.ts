@@ -1,8 +1,8 @@
 /**
  * RenewDelegationToken (key 39), versions 1-2 (KIP-48).
  *
- * Behaviour: the owner or a renewer moves the expiry of a token, to at most the end of its life. A period that is not positive stands for
- * `delegation.token.expiry.time.ms`, which is also the longest.
+ * The owner or a renewer extends a token's expiry, at most to its maximum lifetime. The renewal period is at most
+ * `delegation.token.expiry.time.ms`. A period of 0 or less means that maximum.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

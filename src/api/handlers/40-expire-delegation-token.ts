@@ -1,8 +1,8 @@
 /**
  * ExpireDelegationToken (key 40), versions 1-2 (KIP-48).
  *
- * Behaviour: the owner or a renewer says in which time a token expires. A negative period removes it at once. Connections that have
- * authenticated with it end with it.
+ * The owner or a renewer sets the time after which a token expires. A negative period removes the token at once. When a token expires or is
+ * removed, the connections that have authenticated with it are closed.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

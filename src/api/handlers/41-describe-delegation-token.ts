@@ -42,7 +42,10 @@ export class DescribeDelegationTokenHandler extends BaseHandler<Services, Descri
     });
   }
 
-  /** An operator may have asked for a member's token. The member does not learn that name. */
+  /**
+   * Lists the tokens whose owner `asker` may see. For a tenant's user, requesters and renewers outside the tenant are hidden, such as an
+   * operator who has requested the token.
+   */
   #listFor(asker: string): (readonly [string, DelegationToken])[] {
     const isKnown = (principal: string): boolean => isWithinReach(this.services, asker, principal);
     return [...this.services.tokens.list()]

@@ -1,9 +1,9 @@
 /**
  * DeleteGroups (key 42), versions 0-3.
  *
- * Behaviour: a group without members is deleted with its offsets, answered when that is durable. As in Kafka, v3 has no message for these
- * errors. A share group loses its state first. If that cannot be finished now, the response is COORDINATOR_NOT_AVAILABLE and the group
- * stays.
+ * A group without members is deleted with its offsets, and the response is sent when that is durable. As in Kafka, errors have no message,
+ * even in v3. A share group's delivery state is deleted first. If that cannot be finished now, the response is COORDINATOR_NOT_AVAILABLE
+ * and the group stays.
  */
 
 import {

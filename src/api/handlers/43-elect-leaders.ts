@@ -1,6 +1,6 @@
 /**
- * ElectLeaders (key 43), versions 0-2. The owner of a partition is always listed as its first replica, which is the preferred leader. So
- * there is never anything to elect: a partition whose owner has stopped gets another one without being asked.
+ * ElectLeaders (key 43), versions 0-2. There is never anything to elect. A partition's leader is always listed as its first replica, so it
+ * is already the preferred leader. If a leader stops, its partitions get new ones automatically.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,8 +1,9 @@
 /**
- * IncrementalAlterConfigs (key 44), versions 0-1: sets, deletes, appends to and subtracts from single settings of topics, of this broker
- * ("" for all brokers), of groups (KIP-339, KIP-1043) and of subscriptions to client metrics (KIP-714). Responds when the metadata log
- * holds it. What each setting does here: docs/configuration.md.
- * The level of a broker logger is not stored (`broker-loggers.ts`).
+ * IncrementalAlterConfigs (key 44), versions 0-1.
+ *
+ * It sets, deletes, appends to and subtracts from individual configs. They can belong to a topic, this broker, all brokers (the name ""), a
+ * group (KIP-339, KIP-1043) or a client metrics subscription (KIP-714). The response is sent when the change is in the metadata log. Only
+ * the level of a broker logger is not stored (`broker-loggers.ts`). docs/configuration.md says what each config does in Weir.
  */
 import { SETTINGS } from "../../config/settings.ts";
 import { getTopicSetting } from "../../config/topic-settings.ts";

@@ -1,14 +1,14 @@
 /**
- * AlterPartitionReassignments (key 45), versions 0-1 (KIP-455): changes the replica lists of partitions, and cancels reassignments that
- * have not ended.
+ * AlterPartitionReassignments (key 45), versions 0-1 (KIP-455). It changes the replica lists of partitions, and cancels ongoing
+ * reassignments.
  *
- * The first broker of a list becomes the owner, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's
- * replication factor from then on. The request is answered when the owner has taken the move. The move goes on in the background, and
- * ListPartitionReassignments shows it until it ends.
+ * The first broker of a list becomes the leader, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's
+ * replication factor from then on. The response is sent when the current leader has accepted the move. The move continues in the
+ * background, and ListPartitionReassignments shows it until it ends.
  *
- * Checks and messages are those of ReplicationControlManager of 4.4. A move to a broker that does not run, is still starting or is leaving
- * is rejected. Kafka waits for such a broker. The rest of a list may name absent brokers, because Metadata lists them. `weir cluster` also
- * cordons brokers with this request.
+ * Checks and messages are those of Kafka 4.4's ReplicationControlManager. A move to a broker that is stopped, starting or leaving is
+ * rejected, whereas Kafka waits for such a broker. The rest of a list may name absent brokers, because Metadata lists them. `weir cluster`
+ * also uses this request to cordon brokers.
  */
 
 import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";
@@ -86,8 +86,9 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
   }
 
   /**
-   * A replica list is stored before its move begins, so that the move makes it effective. A cancelled list is removed after its move has
-   * stopped, because a move whose handover has begun completes anyway.
+   * Stores the replica lists, starts or cancels the moves, and returns each one's error. A list is stored before its move begins, and takes
+   * effect with the move. A cancelled list is removed only after its move has stopped, because a move whose hand-over has begun completes
+   * anyway.
    */
   async #reassign(
     plans: readonly Reassignment[],
@@ -142,8 +143,8 @@ function planReassignment(
 }
 
 /**
- * A client knows either the replication factor or the number of replicas that Metadata lists. They differ in a small cluster, so both are
- * accepted.
+ * Returns an error if the new replica list would change the replication factor. Its length may equal either the factor or the number of
+ * replicas that Metadata lists. These differ in a small cluster, and a client may know only one of them.
  */
 function findFactorChange(image: ImageView, replicas: Replicas, topic: TopicView, partition: number, factor: number): ApiError | undefined {
   const listed = replicas.describe(topic, partition).replicaNodes.length;
@@ -166,21 +167,24 @@ function findTargetError(image: ImageView, toNodeId: number | undefined, ownerNo
     code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT,
     message: `The manual partition assignment begins with broker ${toNodeId}, but that broker is ${status}`,
   });
-  // The owner would drop a move to a broker whose WAL is not open yet.
+  // The current leader would cancel a move to a broker whose WAL is not open yet.
   if (statusOf(target) === "starting") return reject("still starting.");
   if (isLeaving(image, target)) return reject("leaving.");
-  // The partition would not be served there, or would be given back at once.
+  // A broker that is cordoned because of a fault would not serve the partition, or would hand it back at once.
   const mark = FAULT_MARKS.find((each) => hasMark(image, target, each));
   return mark && reject(`marked ${mark}. When the cause is removed, \`weir cluster undrain ${toNodeId}\` ends the mark.`);
 }
 
-/** The broker may have started a moment ago. */
+/**
+ * Returns whether the request moves a partition to a broker that is not serving according to this broker's metadata. That broker may have
+ * started a moment ago.
+ */
 function namesAbsentBroker(image: ImageView, { topics }: AlterPartitionReassignmentsRequest): boolean {
   const isTarget = (nodeId: number) => topics.some(({ partitions }) => partitions.some(({ replicas }) => replicas?.[0] === nodeId));
   return image.brokers().some((broker) => statusOf(broker) !== "serving" && isTarget(broker.nodeId));
 }
 
-/** Undefined: the topic has been deleted meanwhile. */
+/** Computes the change to a partition's stored replica list. Returns undefined if the topic has been deleted meanwhile. */
 function editAssignment(image: ImageView, plan: Reassignment, isOwnerOnly: boolean): AssignmentEdit | undefined {
   const { topicId, partition, toNodeId } = plan;
   const view = image.getPartition(topicId, partition);
@@ -194,7 +198,7 @@ function editAssignment(image: ImageView, plan: Reassignment, isOwnerOnly: boole
     : { topicId, partition, leaderEpoch, replicas, target };
 }
 
-/** A list that names no first broker stays as it is. */
+/** Makes `nodeId` the first replica. A list that begins with the placeholder ANY_BROKER is returned unchanged. */
 function putFirst(replicas: readonly number[], nodeId: number): readonly number[] {
   if (replicas[0] === ANY_BROKER) return replicas;
   return [nodeId, ...(replicas.includes(nodeId) ? replicas.filter((other) => other !== nodeId) : replicas.slice(1))];

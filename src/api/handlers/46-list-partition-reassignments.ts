@@ -1,4 +1,4 @@
-/** ListPartitionReassignments (key 46), version 0 (KIP-455): moves that have not ended, of all brokers that answer. */
+/** ListPartitionReassignments (key 46), version 0 (KIP-455). It lists the ongoing partition moves of all brokers that respond. */
 
 import type { OngoingMove } from "../../cluster/cluster-admin.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";

@@ -1,9 +1,8 @@
 /**
  * OffsetDelete (key 47), version 0 (KIP-496).
  *
- * Behaviour: a group that is in use loses only offsets of topics that it does not subscribe to. Responds when durable.
- *
- * Not done: share and streams groups.
+ * It deletes committed offsets, and responds when that is durable. In a group with members, only offsets of topics that the group does not
+ * subscribe to can be deleted. Share groups and streams groups are not supported.
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";

@@ -71,7 +71,7 @@ function parseFilter(components: readonly ComponentData[]): Map<QuotaEntityType,
   );
 }
 
-/** `isStrict`: the entity has no types that the filter does not name. */
+/** Returns whether a quota's entity matches the filter. With `isStrict`, the entity must have no entity types other than the filter's. */
 function matches(entity: QuotaEntity, filter: Filter, isStrict: boolean): boolean {
   if (isStrict && entity.size !== filter.size) return false;
   return [...filter].every(([type, match]) => {

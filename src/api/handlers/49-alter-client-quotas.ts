@@ -32,7 +32,7 @@ type Services = Pick<ApiServices, "clock" | "config" | "logger" | "metadata">;
 
 const MAX_LONG = 2 ** 63;
 const MAX_INT = 2 ** 31 - 1;
-/** Kafka's tolerance for whole numbers. */
+/** The maximum distance from an integer at which a quota's value still counts as an integer, as in Kafka. */
 const WHOLE_WITHIN = 1e-6;
 
 /** The maximum of each quota that must be an integer. A quota with undefined can be any number. */

@@ -1,11 +1,11 @@
 /**
  * AlterUserScramCredentials (key 51), version 0.
  *
- * Behaviour: one change of each user, in Kafka's order and with its errors. The client hashes the password; what arrives is as good as the
- * password for an authentication, and only keys made from it are stored. Responds when every broker that runs knows the change. Connections
- * of a user without any credential end (`server/login.ts`).
+ * A request may have one change for each user. Checks and errors are Kafka's, in Kafka's order. The client sends the salted password, which
+ * suffices to authenticate, so only keys derived from it are stored. The response is sent when every running broker knows the change. If a
+ * user has no credential left, its connections are closed (`server/login.ts`).
  *
- * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would work until they expire, and only that user could
+ * Unlike in Kafka, that user's delegation tokens are removed too. Otherwise they would work until they expire, and only that user could
  * remove them.
  */
 

@@ -1,17 +1,19 @@
 /**
- * UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-778): raises and lowers the finalised feature levels of the cluster, all that are
- * named or none. Responds when the metadata log holds it; a new level takes effect with the next request, also for existing groups and
- * transactions. Checks and messages are those of FeatureControlManager of 4.4, which never answers FEATURE_UPDATE_FAILED, and takes a
- * downgrade of v0 (`allowDowngrade`) for an upgrade.
+ * UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-778).
+ *
+ * It raises and lowers the cluster's finalized feature levels. Either all updates of a request are applied, or none. The response is sent
+ * when they are in the metadata log. A new level takes effect with the next request, also for existing groups and transactions. Checks and
+ * messages are those of Kafka 4.4's FeatureControlManager. That never returns FEATURE_UPDATE_FAILED, and treats a v0 downgrade
+ * (`allowDowngrade`) as an upgrade.
  *
  * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`). `share.version` and `streams.version`
- * are stored at any format, because tools raise all features at once. If the format keeps them off, the response has no error and a message
- * that says so.
+ * are stored in any cluster format, because tools raise all features at once. If the format is too old for them to take effect, the
+ * response has no error, but a message that says so.
  *
- * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats. Kafka's clients do not see it (`own/format-report.ts`). The
- * response to its raise names the stored ACLs and settings that get another effect (`format-effects.ts`).
+ * `weir.format` is Weir's own feature, which lets an upgraded cluster store newer formats. Kafka's clients do not see it
+ * (`own/format-report.ts`). When it is raised, the response names the stored ACLs and configs whose effect changes (`format-effects.ts`).
  *
- * Where several features of one request are wrong, the first one named is reported (Kafka: the first of a hash table).
+ * If several features of one request are invalid, the first in the request is reported. Kafka reports the first in a hash table.
  */
 
 import type { BrokerReport } from "../../cluster/cluster-admin.ts";
@@ -46,7 +48,10 @@ type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "met
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
 const MAX_LOGGED_ITEMS = 100;
-/** The maximum number of items that the message lists for an effect. The message must fit into a protocol string. */
+/**
+ * The maximum number of ACLs or configs that the response's message lists for each effect of a format upgrade. The message must fit into a
+ * protocol string.
+ */
 const MAX_NOTED_ITEMS = 5;
 const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" } as const;
 
@@ -119,7 +124,8 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     if (level < FIRST_FORMAT || level > NEWEST_FORMAT) return invalid(`This release supports ${FIRST_FORMAT}-${NEWEST_FORMAT}.`);
     if (upgradeType !== UpgradeType.UPGRADE) return invalid("It never goes back.");
     const { metadata, admin, logger } = this.services;
-    // The controller decides. This check names the brokers, and is the only one that a dry run gets.
+    // The controller makes the binding check for brokers of older releases. This earlier check can name them, and is the only one in a dry
+    // run.
     const older = (await admin.describeBrokers(ASK_BROKERS_WITHIN_MS))
       .filter(({ condition, formatLevel = level }) => condition !== "stopped" && condition !== "left" && formatLevel < level)
       .map(({ nodeId }) => nodeId);

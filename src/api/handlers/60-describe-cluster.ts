@@ -1,6 +1,7 @@
 /**
- * DescribeCluster (key 60), versions 0-2: brokers of the listener that was asked, fenced ones from v2 when wanted. There is no controller
- * endpoint. It also carries Weir's own calls (`own/own-calls.ts`).
+ * DescribeCluster (key 60), versions 0-2. It lists the brokers' addresses for the listener that received the request. From v2, it includes
+ * fenced brokers on request. Weir has no controller endpoints. Tagged fields of this request also carry Weir's own admin calls
+ * (`own/own-calls.ts`).
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,6 +1,6 @@
 /**
- * UnregisterBroker (key 64), version 0: forgets a broker that has left the cluster. One that runs, or that partitions wait for, is
- * rejected. Kafka forgets that one too, and leaves its partitions without a leader.
+ * UnregisterBroker (key 64), version 0. It removes a broker that has left the cluster from the metadata. The request is rejected if the
+ * broker is running, or if partitions wait for it. Kafka removes such a broker too, and leaves its partitions without a leader.
  */
 
 import { Trouble } from "../../base/trouble.ts";

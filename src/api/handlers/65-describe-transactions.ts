@@ -1,8 +1,8 @@
 /**
  * DescribeTransactions (key 65), version 0 (KIP-664).
  *
- * Behaviour: the state of transactional ids whose coordinator this broker is; partitions are those that still lack their marker once the
- * transaction ends.
+ * It describes transactional ids that this broker coordinates. While a transaction is committing or aborting, only the partitions that
+ * still lack their marker are listed.
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";

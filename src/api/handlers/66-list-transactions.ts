@@ -1,10 +1,11 @@
 /**
  * ListTransactions (key 66), versions 0-2 (KIP-664).
  *
- * Behaviour: the transactional ids that this broker coordinates; filters by state and producer id, by how long the transaction has been
- * going on (v1), and by a regular expression that the whole id must match (v2). States that nobody knows are named in the response.
+ * It lists the transactional ids that this broker coordinates. They can be filtered by state, by producer id, by the transaction's duration
+ * (v1), and by a regular expression that the whole id must match (v2). Unknown state names in the filter are reported in the response.
  *
- * Expressions are RE2's (`base/linear-pattern.ts`), as Kafka's are; one whose program would be huge is INVALID_REGULAR_EXPRESSION.
+ * As in Kafka, expressions have RE2's syntax (`base/linear-pattern.ts`). One that would compile to a huge program gets
+ * INVALID_REGULAR_EXPRESSION.
  */
 
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";

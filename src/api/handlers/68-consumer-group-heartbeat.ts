@@ -1,9 +1,9 @@
 /**
  * ConsumerGroupHeartbeat (key 68), versions 0-1 (KIP-848).
  *
- * Behaviour: joins (epoch 0), keeps alive, reports what is owned, receives its assignment, leaves (-1, and -2 for static members that will
- * be back). Responds when the state in the response is durable. From v1 the client generates the member id, and may subscribe by a pattern
- * in RE2's syntax.
+ * With this request a member joins its group (epoch 0), keeps its session alive, reports its partitions, and receives its assignment. It
+ * leaves with epoch -1, or with -2 if it is a static member that will return. The response is sent when the state that it shows is durable.
+ * From v1, the client generates the member id, and may subscribe by a pattern in RE2's syntax.
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
@@ -40,9 +40,12 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
   readonly api = consumerGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
-  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  /** The request's buffer can be reused after the response. Only unknown tagged fields refer to it, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
-  /** Heartbeats arrive between asynchronous commits. Without overlap, later commits would wait for the write of earlier ones. */
+  /**
+   * Heartbeats may overlap other requests, because they arrive between asynchronous offset commits. Otherwise a commit after a heartbeat
+   * would wait until the commits before it are durable.
+   */
   readonly mayOverlap = true;
   readonly #assignors = readConsumerAssignors(this.services.config.get("group.consumer.assignors"));
 

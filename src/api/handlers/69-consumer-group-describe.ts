@@ -1,8 +1,8 @@
 /**
  * ConsumerGroupDescribe (key 69), versions 0-1 (KIP-848).
  *
- * Behaviour: groups of the consumer protocol with their members, the current and the target assignment of each; from v1 which protocol a
- * member uses. A classic group is GROUP_ID_NOT_FOUND, as in Kafka: tools ask DescribeGroups then.
+ * It describes groups that use the consumer protocol, with each member's current and target assignment. From v1, it also says which
+ * protocol a member uses. As in Kafka, a classic group gets GROUP_ID_NOT_FOUND, and tools then send DescribeGroups.
  */
 
 import { collectSteps, everyInSteps, type Steps } from "../../base/work/steps.ts";

@@ -1,6 +1,6 @@
 /**
- * PushTelemetry (key 72), version 0 (KIP-714): metrics of a client, which /metrics shows. Responses were compared with Apache Kafka 4.4.
- * See 71.
+ * PushTelemetry (key 72), version 0 (KIP-714). A client pushes its metrics, which /metrics then shows. The responses were compared with
+ * those of Apache Kafka 4.4. See also `71-get-telemetry-subscriptions.ts`.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

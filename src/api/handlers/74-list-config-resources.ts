@@ -1,6 +1,6 @@
 /**
- * ListConfigResources (key 74), versions 0-1 (KIP-1142): topics, brokers and their loggers by name, and groups and subscriptions to client
- * metrics that have settings of their own. Version 0 asks for the latter alone.
+ * ListConfigResources (key 74), versions 0-1 (KIP-1142). It lists the names of all topics, brokers and broker loggers. Groups and client
+ * metrics subscriptions are listed if they have configs of their own. Version 0 lists only the subscriptions.
  */
 
 import type { ImageView } from "../../metadata/cluster-metadata.ts";

@@ -1,6 +1,8 @@
 /**
- * DescribeTopicPartitions (key 75), version 0 (KIP-966): topics in order of name, at most `max.request.partition.size.limit` partitions a
- * response, the rest by cursor. Replicas are those of `replicas.ts`. All that run are in sync, so there are no further eligible leaders.
+ * DescribeTopicPartitions (key 75), version 0 (KIP-966).
+ *
+ * It describes topics in order of name. A response has at most `max.request.partition.size.limit` partitions, and a cursor for the rest.
+ * `replicas.ts` says which replicas are listed. All running replicas count as in sync, so the list of eligible leader replicas is empty.
  */
 
 import { sortInSteps } from "../../base/work/steps.ts";

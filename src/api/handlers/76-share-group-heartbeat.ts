@@ -1,8 +1,9 @@
 /**
  * ShareGroupHeartbeat (key 76), version 1 (KIP-932).
  *
- * Behaviour: joins (epoch 0), keeps alive, receives its assignment, leaves (-1). Responds when the state in the response is durable. As in
- * Kafka, partitions that are new to the group are assigned with a later heartbeat, when they have their state.
+ * With this request a member joins its group (epoch 0), keeps its session alive, receives its assignment, and leaves (epoch -1). The
+ * response is sent when the state that it shows is durable. As in Kafka, partitions that are new to the group are assigned in a later
+ * heartbeat, once their share state is initialized.
  */
 import { isRefusal, LEAVE_EPOCH } from "../../group/members/member-types.ts";
 import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
