@@ -12,13 +12,13 @@ import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Ownership, OwnershipChange } from "./ownership.ts";
 
 /**
- * The guard time after a move. Within it, a batch that the former leader has rejected, or that was in flight to it, is retried at this
- * broker.
+ * How long after a move a partition guards the order of new producers' first batches. Within this time, a batch that the former leader has
+ * rejected, or that was in flight to it, is retried at this broker.
  */
 const AFTER_MOVE_MS = 30_000;
 /**
- * The guard time after a takeover. A lost machine sends no TCP reset. librdkafka waits 60 s for its response, and may then try to connect
- * to it for 30 s.
+ * How long after a failover a partition guards the order of new producers' first batches. A lost machine sends no TCP reset. librdkafka
+ * waits 60 s for its response, and may then try to connect to it for 30 s.
  */
 const AFTER_TAKEOVER_MS = 120_000;
 
@@ -31,13 +31,16 @@ export interface ArrivalsOptions {
 export class Arrivals {
   readonly #options: ArrivalsOptions;
   /**
-   * The end of the guard time for partitions that arrived before this process started. They may have arrived just before, because the image
-   * does not say when a takeover happened.
+   * Until this time, partitions that came to this broker before the process started guard the order of first batches. They may have come
+   * just before the start, because the cluster metadata does not say when a failover happened.
    */
   readonly #startGuardEndMs: number;
-  /** The end of each partition's guard time, in ascending order. Expired entries are dropped at the next change. */
+  /**
+   * For each partition that has moved here, the time until which it guards the order of first batches. The entries are in ascending order.
+   * Expired ones are dropped at the next change of leadership.
+   */
   readonly #guardEndsMs = new Map<StreamKey, number>();
-  /** The WALs in the image whose takeover has ended. */
+  /** The ids of the WALs in the cluster metadata whose failover has ended. */
   #takenOver: ReadonlySet<string> = new Set();
   #takeoverGuardEndMs = 0;
 
@@ -48,7 +51,7 @@ export class Arrivals {
     options.metadata.onChange(() => this.#noteTakeovers());
   }
 
-  /** Returns the end of the partition's guard time, by the monotonic clock. */
+  /** Returns the monotonic time until which the partition guards the order of new producers' first batches. */
   getGuardEndMs(id: StreamId): number {
     return this.#guardEndsMs.get(streamKey(id)) ?? this.#startGuardEndMs;
   }

@@ -65,8 +65,8 @@ function hasTransactions(entry: ProducerSnapshot): boolean {
 }
 
 /**
- * A reused buffer, because an upload encodes a checkpoint for each partition. A view of each new array would cost more than the encoding.
- * Bytes 6 and 7 stay zero.
+ * A reused buffer for encoding checkpoints, because an upload encodes one for each partition. Creating a DataView for each new array would
+ * cost more than the encoding. The header's reserved bytes 6 and 7 are never written, and stay zero.
  */
 const scratch = new Uint8Array(4096);
 const scratchView = viewOf(scratch);

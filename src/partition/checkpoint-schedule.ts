@@ -1,23 +1,28 @@
 /** Decides which uploads of a partition include a checkpoint: a snapshot of its producer state and leader epochs. */
 
 /**
- * The thresholds at which a checkpoint is due. It is due if its size is at most this share of the bytes appended since the last one, so
- * that a new leader reads a checkpoint and almost nothing else. A large checkpoint (many producers) is due after the following numbers of
- * batches, bytes or new producers, if it is also no larger than those bytes. So opening the log reads about as many bytes of batches as
- * of checkpoint, or less, and checkpoints do not outweigh the records.
+ * The thresholds at which an upload includes a checkpoint of the producer state.
+ *
+ * A checkpoint is due if its size is at most CHECKPOINT_SHARE of the bytes appended since the last one. For example, one of 1 KiB is due
+ * after 32 KiB. So a new leader reads a checkpoint and almost nothing else.
+ *
+ * A large checkpoint (many producers) is due after the following numbers of batches, bytes or new producers, if it is also no larger than
+ * the appended bytes. So opening the log reads about as many bytes of batches as of checkpoint, or less, and checkpoints do not outweigh
+ * the records.
  */
 export const CHECKPOINT_SHARE = 1 / 32;
 export const CHECKPOINT_BATCHES = 1_000;
 export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 export const CHECKPOINT_NEW_PRODUCERS = 100;
 /**
- * The number of uploads after which a large checkpoint no longer waits for enough bytes. Opening the log may need a request for each
- * upload above the checkpoint.
+ * After this many uploads without a checkpoint, a due one is taken even if it is larger than the records appended since the last. Opening
+ * the log may need a request for each upload after the checkpoint.
  */
 export const CHECKPOINT_UPLOADS = 64;
 /**
- * The size up to which a compacted partition's checkpoint is taken with every upload. Above the newest checkpoint, log compaction has to
- * keep markers and the headers of removed batches. A checkpoint of this size never waits for enough bytes.
+ * The size up to which a compacted partition's checkpoint is taken with every upload. That helps log compaction, which must keep markers
+ * and the headers of removed batches above the newest checkpoint. In any partition, a due checkpoint up to this size is taken even if it is
+ * larger than the records appended since the last.
  */
 const SMALL_CHECKPOINT_BYTES = 4_096;
 

@@ -43,7 +43,10 @@ export class Flows {
 /** The counts of one partition. */
 export class Flow {
   readonly topicId: string;
-  /** The collector notes here in which row it keeps this partition's counts, and since when. That saves a look-up for each sample. */
+  /**
+   * The row in which the console's collector keeps this partition's counts. `rowEpoch` tells it whether that row is still valid. That saves
+   * a look-up for each sample.
+   */
   row = 0;
   rowEpoch = -1;
   readonly #flows: Flows | undefined;

@@ -35,7 +35,7 @@ export interface HandOverOptions {
   readonly logger: Logger;
 }
 
-/** Where the partitions of a batch go. */
+/** The broker to which a set of partitions is handed over, and why. */
 export interface Destination {
   /** The new leader. If it is undefined, the controller chooses one for each partition. */
   readonly toNodeId?: number | undefined;
@@ -44,11 +44,11 @@ export interface Destination {
   readonly why?: string | undefined;
   /** Returns a partition's load in bytes a second, by which the controller weighs it. */
   readonly getWork?: (id: StreamId) => number;
-  /** For how long appends may wait for the upload, if that is longer than usual. */
+  /** How long appends may be blocked while the last records are uploaded. It applies only if it is above FREEZE_LIMIT_MS. */
   readonly freezeLimitMs?: number | undefined;
 }
 
-/** A batch that is moving or has moved. */
+/** A set of partitions that is being handed over, or was handed over, as the console shows it. */
 export interface HandOverNote {
   readonly toNodeId: number | undefined;
   readonly why: string;
@@ -72,13 +72,16 @@ export interface HandOverResult {
  * hardly pauses longer, and a producer that writes to partitions of two batches pauses twice.
  */
 export const BATCH_PARTITIONS = 500;
-/** The size of the remaining tail at which the partitions are frozen. That rest is uploaded while appends wait. */
+/** When no more than this many bytes are left to upload, appends to the moving partitions are blocked, and the rest is uploaded. */
 const SMALL_REST_BYTES = 1024 * 1024;
-/** The same limit after an upload that has not halved the tail, because producers keep writing. */
+/**
+ * If an upload has not halved the bytes that are left, because producers keep writing, appends are blocked as soon as at most this many are
+ * left.
+ */
 const FAIR_REST_BYTES = 8 * 1024 * 1024;
 /** The maximum number of uploads before the freeze. Producers may write faster than uploads catch up. */
 const MAX_ROUNDS = 12;
-/** The limit for one round of uploads before the freeze. */
+/** The time limit for one round of uploads while producers still append. */
 const UPLOAD_LIMIT_MS = 60_000;
 /** The time limit for the upload during the freeze. If the object store is slower, the hand-over is abandoned and appends resume here. */
 const FREEZE_LIMIT_MS = 2_000;
@@ -91,13 +94,15 @@ interface Batch {
   readonly limitMs: number;
   /** The controller's decision for each partition. It is undefined until the change is sent. */
   answer: Promise<readonly boolean[]> | undefined;
-  /** True if appends have resumed here, so the change must no longer be sent. */
+  /**
+   * True if the hand-over was given up and appends have resumed here. The change of leaders must then no longer be sent to the controller.
+   */
   isAbandoned: boolean;
 }
 
 /**
- * Resolves when the partitions may be frozen, with a function to call when the move has ended. Returns undefined if there is nothing to
- * wait for.
+ * A hook that runs before appends to moving partitions are blocked. It resolves when they may be blocked, with a function to call when the
+ * move has ended. It returns undefined if there is nothing to wait for.
  */
 export type BeforeFreeze = (partitions: readonly StreamId[]) => Promise<() => void> | undefined;
 
@@ -114,14 +119,14 @@ export class HandOver {
     this.#beforeFreeze = hold;
   }
 
-  /** The last batches, the newest first. */
+  /** The most recent hand-overs, newest first. */
   get notes(): readonly HandOverNote[] {
     return this.#notes;
   }
 
   /**
-   * Moves one batch, whose partitions pause together. Rejects with a Trouble if nothing was moved, for example because the object store is
-   * unavailable. All partitions are then served here as before.
+   * Moves one batch of partitions, whose appends pause together. Rejects with a Trouble if nothing was moved, for example because the
+   * object store is unavailable. All partitions are then served here as before.
    */
   async handOver(partitions: readonly StreamId[], destination: Destination = {}): Promise<HandOverResult> {
     const { toNodeId, cause, why = "the broker is leaving" } = destination;
@@ -165,7 +170,7 @@ export class HandOver {
     const batch: Batch = { frozen: registry.freeze(ready), destination, limitMs, answer: undefined, isAbandoned: false };
     const accepted = await this.#finish(batch);
     const moved = batch.frozen.filter((_, index) => accepted[index]);
-    // The end of the freeze would let such a log append again.
+    // The log of a moved partition must be closed by now. Otherwise it would accept appends again when the freeze ends.
     const isLeftOpen = ({ id, leaderEpoch }: FrozenPartition) => registry.getOpen(id.topicId, id.partition)?.leaderEpoch === leaderEpoch;
     assert(!moved.some(isLeftOpen), "a partition has a new owner, and its log is still open here");
     for (const { id, leaderEpoch } of moved) storage.endStream(id, leaderEpoch);
@@ -205,8 +210,8 @@ export class HandOver {
   }
 
   /**
-   * Uploads the rest and sends the change. Returns for each frozen partition whether it has a new leader. If it fails before the change is
-   * sent, it ends the freeze and rejects.
+   * Uploads the last records of the frozen partitions, and sends the change of leaders to the controller. Returns for each partition
+   * whether it has a new leader. If it fails before the change is sent, it ends the freeze and rejects.
    */
   async #finish(batch: Batch): Promise<readonly boolean[]> {
     const { partitions: registry, storage } = this.#options;
@@ -221,7 +226,7 @@ export class HandOver {
     } catch (error) {
       // If the change was already sent, only its response says who leads the partitions.
       if (batch.answer === undefined) {
-        // The upload itself continues.
+        // Only the hand-over is abandoned. The upload continues in the background.
         batch.isAbandoned = true;
         registry.unfreeze(batch.frozen);
         throw error;
@@ -229,11 +234,13 @@ export class HandOver {
     }
     try {
       const accepted = await this.#submit(batch);
-      // The time limit had passed when the last commit was acknowledged, and storage has not processed that response yet.
+      // Bytes can still count as waiting if the upload's time limit passed just as its metadata commit was acknowledged. This waits until
+      // storage has processed that response.
       if (storage.getWaitingBytes(ids) > 0) await storage.flushStreams(ids, () => {}, new AbortController().signal);
       return accepted;
     } catch (error) {
-      // Only this failure proves that the change was not sent. After any other failure this broker is about to stop.
+      // Only "metadata-busy" proves that the change of leaders was not sent, so appends may resume. After any other failure this broker is
+      // about to stop.
       if (error instanceof Trouble && error.code === "metadata-busy") registry.unfreeze(batch.frozen);
       throw error;
     }

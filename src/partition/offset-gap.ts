@@ -17,17 +17,22 @@ import { MAX_EMPTY_OFFSETS, NO_TIMESTAMP } from "./batch/empty-batch.ts";
 import type { EpochEnd, LeaderEpochStart } from "./leader-epochs.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "./producer-state.ts";
 
-/** The length of a gap. It is more than a WAL can hold of one partition, and more than a partition grows during one transaction. */
+/**
+ * The number of offsets that a partition skips after its WAL was lost. It is more than a WAL can hold of one partition, and more than a
+ * partition grows during one transaction.
+ */
 export const SKIPPED_OFFSETS = SHORTEST_GAP;
 
-/** The length of the gap that a partition gets if its tail is lost now. */
+/** Returns how many offsets a partition skips if the records that are only in its leader's WAL are lost now. */
 export function countSkippedOffsets(image: ClusterImage, topicId: string, partition: number): number {
   const entry = LINKED_TOPICS.get(image, topicId);
-  // A copy fetches the lost records again, at the same offsets. A restore sends them again.
+  // No offsets are skipped if the lost records come back at the same offsets. A cluster link fetches them again, and a restore sends them
+  // again.
   if (hasOnlyCopies(entry) || isRestoring(image.getTopicById(topicId))) return 0;
   const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
   if (state !== "failed-over") return SKIPPED_OFFSETS;
-  // The WAL may have held copies up to the source's end, the gap of the failover, and records after it.
+  // The topic has failed over from a link's source. The lost WAL may have held copied records up to the source's end, the offsets that the
+  // failover skipped, and new records after them. The gap must cover all three.
   const behind = Math.max(0, (sourceEnds?.[partition] ?? 0) - image.getPartition(topicId, partition)!.committedEndOffset);
   return (2 + Math.ceil(behind / SKIPPED_OFFSETS)) * SKIPPED_OFFSETS;
 }
@@ -37,8 +42,8 @@ export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: 
 }
 
 /**
- * Returns whether the range holds only a gap, or half of one. An upload assigns a timestamp to batches without one, so the size is checked
- * too.
+ * Returns whether an uploaded range holds only the empty batches of a gap of skipped offsets, or of half a gap. Those batches have no
+ * timestamp, but an upload assigns one, so the range is also recognized by its size.
  */
 export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }: Omit<CommittedRange, "objectKey">): boolean {
   const batchCount = (endOffset - baseOffset) / MAX_EMPTY_OFFSETS;
@@ -46,8 +51,8 @@ export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }:
 }
 
 /**
- * Returns whether a leader epoch with `length` offsets is a gap. A failed-over topic skips a multiple of the usual length, and markers may
- * follow.
+ * Returns whether a leader epoch that spans `length` offsets is a gap of skipped offsets. A failed-over topic skips a multiple of the usual
+ * length, and transaction markers may follow in the same epoch.
  */
 function isGapLength(length: number): boolean {
   return length >= SKIPPED_OFFSETS && length % SKIPPED_OFFSETS <= MAX_PRODUCERS_PER_PARTITION;
@@ -69,14 +74,15 @@ export interface EpochLog {
 }
 
 /**
- * The gaps of a partition. `log` is what the registry finds. Its leader epochs show gaps that a large page hides. They miss those that a link
- * has copied, which have no epoch of their own.
+ * Returns the ranges of offsets that a partition has skipped. Two sources are compared, and the one that shows more is used. The cluster
+ * metadata (`view`) misses gaps inside a large page of old ranges. The leader epochs of an open `log` miss gaps that a cluster link has
+ * copied, which have no epoch of their own.
  */
 export function findGaps(log: EpochLog | string | undefined, view: Pick<PartitionView, "gaps" | "committedEndOffset"> | undefined): Gaps {
   if (typeof log !== "object") return view?.gaps;
   const { logStartOffset, highWatermark } = log;
   const tailStart = view?.committedEndOffset ?? highWatermark;
-  // A tail of at least `GAP_STEP` offsets is a gap, because no WAL holds that number of records of a partition.
+  // If the offsets that are not uploaded yet number at least `GAP_STEP`, they are a gap. No WAL holds that many records of a partition.
   const stored = highWatermark - tailStart < GAP_STEP ? view?.gaps : [...(view?.gaps ?? []), [tailStart, highWatermark] as const];
   const ofEpochs = tryListGaps(log);
   const count = (gaps: Gaps): number => countRecords(logStartOffset, highWatermark, gaps);

@@ -11,8 +11,8 @@ export interface OwnershipChange {
   readonly gained: readonly StreamId[];
   readonly lost: readonly StreamId[];
   /**
-   * The partitions that this broker still leads, under a new leader epoch. The cause is a renewal, or another leader in between that this
-   * broker has not seen.
+   * The partitions that this broker still leads, but under a new leader epoch. Either the broker has handed them over to itself, or another
+   * broker led them in between without this one seeing it.
    */
   readonly newLeaderEpoch: readonly StreamId[];
 }
@@ -27,7 +27,10 @@ const NOT_OWN = -1;
 export class Ownership {
   readonly #options: OwnershipOptions;
   readonly #listeners: ((change: OwnershipChange) => void)[] = [];
-  /** By topic id: the leader epoch of each partition, NOT_OWN for those of others. The listeners have received these. */
+  /**
+   * The leader epoch of each partition by topic id, as last reported to the listeners. It is NOT_OWN for a partition that another broker
+   * leads.
+   */
   readonly #leaderEpochs = new Map<string, number[]>();
   /** The image from which `#leaderEpochs` was computed. */
   #image: ImageView;
@@ -67,8 +70,8 @@ export class Ownership {
     const change = { gained: [] as StreamId[], lost: [] as StreamId[], newLeaderEpoch: [] as StreamId[] };
     const before = this.#image;
     this.#image = image;
-    // Every slot has commits of other brokers, so only changed partitions are compared. A change of this broker's own registration can also
-    // affect partitions that no metadata record names.
+    // Only changed partitions are compared, because every slot of the metadata log has other brokers' uploads. All are compared if this
+    // broker's own registration has changed, because that can affect partitions that no metadata record names.
     const isAll = topicIds.has("*") || this.#describeSelf(before) !== this.#describeSelf(image);
     for (const topicId of changed) this.#compare(topicId, isAll ? undefined : image.listChangedPartitions(before, topicId), change);
     if (change.gained.length + change.lost.length + change.newLeaderEpoch.length === 0) return;

@@ -43,7 +43,8 @@ export class PartitionFaults {
     partitions.onFailure(({ topicId, partition }, offset) => {
       const key = streamKey({ topicId, partition });
       const known = this.#suspects.get(key);
-      // A read can only fail in a log that was open before, and a second failed read adds nothing.
+      // A partition keeps its first recorded failure, except that a failure to reach the log replaces a failed read. A read can only fail
+      // in a log that was open before, and a second failed read adds nothing.
       if (known === undefined || (offset === undefined && known.offset !== undefined))
         this.#suspects.set(key, { ...known, topicId, partition, offset });
       this.#retries.wake();

@@ -10,9 +10,9 @@ export interface PartitionLogOptions {
   readonly logStartOffset: number;
   readonly crc32c: Crc32c;
   readonly flows?: Flows;
-  /** As in `Traffic`. */
+  /** Is called at the partition's first append or fetch since its traffic was last collected. */
   readonly onBusy?: () => void;
-  /** Default CHECKPOINT_BATCHES. */
+  /** The number of batches after which a checkpoint is due. The default is CHECKPOINT_BATCHES. */
   readonly checkpointBatches?: number | undefined;
   /** `transaction.partition.verification.enable`; default true. */
   readonly isVerificationEnabled?: () => boolean;

@@ -85,7 +85,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isServing = false;
   #isFrozen = false;
   #isHandedOver = false;
-  /** The boot time until which a partition that came from another broker expects the first batches of new producers. */
+  /**
+   * The time until which a partition that came from another broker guards the order of new producers' first batches
+   * (`expectsFirstBatches`).
+   */
   #guardEndMs: number | undefined;
   readonly #unreleased = new UnreleasedBatches();
   /** The last stable offset when the waiters were last notified, and whether it was below the high watermark then. */
@@ -124,7 +127,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#logStartOffset;
   }
 
-  /** See `forgetAborted`. */
+  /** The offset below which log compaction has removed the records of aborted transactions (see `forgetAborted`). */
   get purgedEndOffset(): number {
     return this.#purgedEndOffset;
   }
@@ -150,8 +153,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * The last stable offset as far as uploaded markers decide it. Log compaction stays below it: a transaction whose marker is lost with a
-   * WAL can be aborted, and then the records that it has superseded are needed again.
+   * The last stable offset if only transaction markers in the object store count. Log compaction stays below it. A transaction whose commit
+   * marker is lost with a WAL can still be aborted, and then the records that it has superseded are needed again.
    */
   get uploadedStableOffset(): number {
     const first = this.#transactions.findFirstWithoutUploadedMarker(this.stream.committedEndOffset);
@@ -235,8 +238,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {
         const lastSequence = batch.baseSequence < 0 ? NO_SEQUENCE : addToSequence(batch.baseSequence, batch.lastOffset - batch.baseOffset);
-        // This includes a batch that log compaction has emptied. Its records can be restored, and its marker stays while it is above the
-        // checkpoint.
+        // A batch that log compaction has emptied counts as transactional too. Its records can be restored, and its marker is kept while it
+        // is above the checkpoint.
         const isTransactional = (batch.attributes & TRANSACTIONAL_BIT) !== 0;
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
@@ -244,7 +247,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#checkpoints.countBatch(batch.end - batch.start);
   }
 
-  /** Everything replayed so far belongs to the topic that this one was forked from (`forking.ts`). */
+  /**
+   * Resets the producer state when the replay reaches the fork point. The batches before it belong to the topic that this one was forked
+   * from (`forking.ts`).
+   */
   leaveSource(): void {
     this.#producers.leaveSource();
   }
@@ -256,10 +262,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#noteMarker({ producerId, producerEpoch, ...marker }, batch.baseOffset, maxTimestampMs, nowMs);
   }
 
-  /** `guardEndMs`: see `arrivals.ts`. It counts only if the partition came from another broker. `memory` is charged until `close`. */
+  /**
+   * Makes the loaded log serve clients. If the partition came from another broker, it guards the order of new producers' first batches
+   * until `guardEndMs` (`arrivals.ts`). The producer state is charged to `memory` until `close`.
+   */
   startServing(guardEndMs: number, memory?: ProducerMemory): void {
     this.#producers.chargeTo(memory);
-    // After a gap, a producer that is not known may have lost its first batches for good.
+    // If the log ends with the gap of a lost WAL, first batches are not awaited. An unknown producer may have lost them for good.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
     if (this.leaderEpoch > (this.#epochs.latest ?? 0) && !endsWithGap) this.#guardEndMs = guardEndMs;
     this.#transactions.onDurable(this.highWatermark, this.stream.committedEndOffset);
@@ -274,10 +283,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   // --- appending ---
 
   /**
-   * The synchronous section of a produce. `batch` has passed `validateFramedBatch`; the caller holds a reservation that covers its bytes.
-   * The batch is patched in place and copied before the call returns. `guard` is the result of `startVerification`, once the coordinator
-   * has verified the transaction. A batch with a producer id and without sequences is a coordinator's (offsets within a transaction).
-   * A new producer's entry is charged to `owner`.
+   * Appends a batch. This is the synchronous section of a produce request. `batch` must have passed `validateFramedBatch`, and
+   * `reservation` must cover its bytes. The batch is patched in place and copied before the call returns. `guard` is the result of
+   * `startVerification`, once the coordinator has verified the transaction. A batch with a producer id but without sequences comes from the
+   * group coordinator, and has transactional offsets. A new producer's entry is charged to `owner`.
    */
   append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD, owner?: StateOwner): AppendOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
@@ -454,7 +463,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    */
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
-    // No transaction of this cluster has records in a copy, and only the source ends the others.
+    // A cluster link's copy ignores the marker. No transaction of this cluster has records in it, and only the source ends the copied
+    // transactions.
     if (this.#copy !== undefined) return this.isCopy ? { kind: "appended", offset: NO_OFFSET } : NOT_OWNER;
     const { producerId, producerEpoch } = marker;
     const knownEpoch = this.#producers.getEpoch(producerId);
@@ -521,12 +531,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.stream.tryRead(fromOffset, limits);
   }
 
-  /** Rejects with a Trouble. */
+  /** Reads batches, from the WAL or the object store if they are not in memory. Rejects with a Trouble. */
   read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice> {
     return this.stream.read(fromOffset, limits, signal);
   }
 
-  /** Announces that a `read` with these arguments will follow soon. */
+  /** Tells storage that a `read` with these arguments will follow soon, so that it can prefetch the blocks from the object store. */
   announceRead(fromOffset: number, limits: ReadLimits): void {
     this.stream.announceRead(fromOffset, limits);
   }

@@ -37,7 +37,7 @@ export interface FrozenPartition {
 
 export interface PartitionRegistryOptions extends PeriodicOptions, LogSources {
   readonly ownership: Ownership;
-  /** Undefined in a process that serves no clients. It neither counts nor forgets producers. */
+  /** The broker's memory budgets. It is undefined in a process that serves no clients, which neither counts nor expires producers. */
   readonly clientState: Pick<ClientState, "budgets"> | undefined;
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange" | "advanceLogStarts">;
 }
@@ -59,13 +59,13 @@ const HOLD_MS = 1_000;
 export class PartitionRegistry {
   readonly flows = new Flows();
   readonly #options: PartitionRegistryOptions;
-  /** By topic id, then partition. */
+  /** The open logs, by topic id and then by partition. */
   readonly #logs = new Map<string, Map<number, PartitionLog>>();
   readonly #byStream = new Map<Stream, PartitionLog>();
   readonly #busy = new Set<PartitionLog>();
   readonly #loader: LogLoader;
   readonly #openings: RunningOpenings<Lookup>;
-  /** By `streamKey`. */
+  /** The partitions whose appends are blocked for a hand-over, by `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
@@ -82,7 +82,7 @@ export class PartitionRegistry {
     this.#loader = new LogLoader({
       ...options,
       flows: this.flows,
-      // A cold read can end after its log was closed.
+      // A closed log is not listed as busy. A read from the object store can end, and count as traffic, after its log was closed.
       onBusy: (log) => {
         if (log.isServing || this.isCurrent(log)) this.#busy.add(log);
       },
@@ -126,7 +126,7 @@ export class PartitionRegistry {
     for (const listener of this.#failureListeners) listener(id, offset);
   }
 
-  /** The log starts of copies follow their sources only as far as `hold` allows. */
+  /** Keeps the log start offsets of a cluster link's copies from passing records that an Iceberg table still needs. */
   holdCopies(hold: RecordHold): void {
     this.#copies.hold = hold;
   }
@@ -219,7 +219,7 @@ export class PartitionRegistry {
     if (found !== undefined) return Promise.resolve(found);
     if (!isForClient) return this.#openings.join(id);
     const opening = this.#openings.joinForClient(id);
-    // An opening that is stuck may never fail.
+    // The failure is reported here too, because a stuck opening rejects only for its clients, and may itself never fail.
     opening.catch(() => this.#noteFailure(id));
     return opening;
   }
@@ -295,7 +295,8 @@ export class PartitionRegistry {
       const leaderEpoch = ownership.leaderEpochOf(topicId, partition);
       if (leaderEpoch === undefined || this.#isClosed) return "not-owner";
       const log = await this.#loader.load({ topicId, partition }, view);
-      // The source ends the transactions of a copy, or its failover does.
+      // Transactions that were open at a fork point are aborted below, except in a cluster link's copy. There the source or the failover
+      // ends them.
       const forkedEnd = this.#copies.isLinked(log) ? undefined : this.#options.ranges.getForkedEnd({ topicId, partition });
       const orphans = log.listOrphans(forkedEnd ?? 0);
       const room = orphans.length === 0 ? undefined : await this.#reserveMarkers(log, orphans.length);
@@ -304,7 +305,8 @@ export class PartitionRegistry {
         room?.release();
         this.#options.storage.closeStream({ topicId, partition });
         await hold.ended;
-        // A freeze can last longer than its hold, and then `ended` does not wait any more.
+        // `ended` also resolves after HOLD_MS. If the partition is still frozen then, the opening gives up, because the loop would no
+        // longer wait.
         if (this.#frozen.get(streamKey({ topicId, partition })) === hold) return "not-owner";
         continue;
       }
@@ -405,7 +407,8 @@ export class PartitionRegistry {
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {
     log.advanceLogStart(logStartOffset);
     if (compaction === undefined) return;
-    // The ring buffer and the WAL may still hold the aborted records, whichever broker has compacted them.
+    // The WAL and its in-memory cache may still hold aborted records that log compaction has removed from the object store, on whichever
+    // broker it ran. So storage is told.
     this.#options.storage.noteCompacted(log, compaction.purgedEndOffset);
     log.forgetAborted(compaction.purgedEndOffset);
   }

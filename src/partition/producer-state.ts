@@ -23,7 +23,10 @@ const NO_EPOCH = -1;
 /** The value of `transactionFirstOffset` while no transaction is open. */
 export const NO_OFFSET = -1;
 
-/** The limit for the sequence numbers that a producer may skip after a gap. It is half of all. A greater distance means an old batch. */
+/**
+ * The most sequence numbers that a producer may skip after its batches were lost with a WAL. It is half of all sequence numbers. They wrap
+ * around, so a greater distance means an old batch.
+ */
 const MAX_LOST_SEQUENCES = 2 ** 30;
 
 /** A copy of a producer's entry, as a checkpoint holds it. */
@@ -81,7 +84,7 @@ export class ProducerState {
     return this.#table.batchCount;
   }
 
-  /** Counts the entries against a broker's budget. Without an argument it ends that. */
+  /** Charges the producer entries to a broker's memory budget. Without an argument, it releases the charge. */
   chargeTo(memory?: ProducerMemory): void {
     this.#table.chargeTo(memory);
   }
@@ -97,7 +100,7 @@ export class ProducerState {
     return { length: table.size, get: (row) => toSnapshot(table, row) };
   }
 
-  /** Makes an object. The methods below read one field without that. */
+  /** Returns a copy of the producer's entry. That allocates an object, which the getters of single fields below avoid. */
   get(producerId: number): ProducerSnapshot | undefined {
     const row = this.#table.find(producerId);
     return row === NO_ROW ? undefined : toSnapshot(this.#table, row);
@@ -127,7 +130,7 @@ export class ProducerState {
     return row === NO_ROW || table.getEpoch(row) !== epoch || table.countBatches(row) === 0 ? NO_SEQUENCE : table.getLastSequence(row);
   }
 
-  /** Batches below `endOffset` may have been lost with a WAL (`offset-gap.ts`). */
+  /** Records a gap of skipped offsets that ends at `endOffset`. Batches below it may have been lost with a WAL (`offset-gap.ts`). */
   noteGap(endOffset: number): void {
     this.#gapEndOffset = Math.max(this.#gapEndOffset, endOffset);
   }
@@ -189,9 +192,9 @@ export class ProducerState {
     const table = this.#table;
     const hasBatch = row !== NO_ROW && table.countBatches(row) > 0;
     if (verification !== undefined) {
-      // KIP-890: with an epoch per transaction each one begins at 0, so nothing else may be a producer's first batch here.
+      // With an epoch for each transaction (KIP-890), sequences restart at 0. So a producer's first batch here must have sequence 0.
       if (verification.supportsEpochBump && !hasBatch && firstSequence !== 0) return false;
-      // A lower sequence was seen and not yet appended: this one would overtake it.
+      // A batch with a lower sequence is still being verified, and this batch must not overtake it.
       if (firstSequence > verification.lowestSequence) return false;
     }
     if (row === NO_ROW || table.getEpoch(row) === NO_EPOCH) return true;

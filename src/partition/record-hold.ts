@@ -4,7 +4,7 @@
  */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 
-/** "retention" moves the log start. These values are stored. */
+/** The way in which records are removed. "retention" advances the log start offset. These strings are stored, so they must not change. */
 export type Removal = "retention" | "compaction";
 
 export interface RecordHold {

@@ -50,7 +50,8 @@ function findRecord(
 ): FoundRecord | undefined {
   const { leaderEpoch } = batch;
   const isLogAppendTime = (batch.attributes & LOG_APPEND_TIME_BIT) !== 0;
-  // Log compaction may have removed the first records.
+  // With LogAppendTime all records have the batch's timestamp, so they need not be read. That works only for a complete batch, because log
+  // compaction may have removed the first records.
   if (isLogAppendTime && batch.recordCount === batch.lastOffset - batch.baseOffset + 1) {
     const record = { offset: Math.max(batch.baseOffset, fromOffset), timestampMs: batch.maxTimestampMs, leaderEpoch };
     return isWanted(record) ? record : undefined;
@@ -93,7 +94,10 @@ export async function findByTimestamp(
 /** The first record with the greatest timestamp below the high watermark. Rejects with a Trouble. */
 export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress): Promise<FoundRecord | undefined> {
   let fromOffset = log.logStartOffset;
-  /** The best record of a batch whose greatest timestamp is that of a deleted record. */
+  /**
+   * If the record with a batch's max timestamp is below the log start, this is the record with the greatest timestamp in the rest of that
+   * batch.
+   */
   let rest: FoundRecord | undefined;
   for (let attempt = 0; attempt < MAX_TIMESTAMP_ATTEMPTS; attempt++) {
     const batch = await log.stream.findMaxTimestampBatch(fromOffset, log.highWatermark);

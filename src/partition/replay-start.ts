@@ -20,6 +20,7 @@ export function findReplayStart(
 ): ReplayStart {
   const checkpointEnd = checkpoint?.endOffset ?? 0;
   const replayStart = Math.max(checkpointEnd, Math.min(findFirstKept(checkpointEnd), logStartOffset));
-  // Without a checkpoint, merging may have removed the source's batches below the log start, even all of a range.
+  // Without a checkpoint, the replay of a fork's source begins at the log start. The merging of objects may have removed the source's
+  // batches below it, even a whole range.
   return { replayStart, sourceStart: checkpoint === undefined ? logStartOffset : replayStart };
 }

@@ -14,7 +14,7 @@ import type { BatchRules } from "./batch/batch-validation.ts";
 export interface TopicRules extends BatchRules {
   /** `cleanup.policy` contains "delete". */
   readonly isDeleted: boolean;
-  /** -1 means no limit. A value above 2^53 is a limit that nothing reaches. */
+  /** `retention.ms` and `retention.bytes`. -1 means no limit. A value above 2^53 is a limit that nothing reaches. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly compaction: CompactionRules;
@@ -68,7 +68,10 @@ function parseTarget(get: GetValue): Pick<BatchRules, "targetCodec" | "compressi
   return { targetCodec: TARGET_CODECS.get(type), compressionLevel: hasLevel ? get(`compression.${type}.level`) : undefined };
 }
 
-/** Kafka also rolls a segment whose time index is full. That index gets at most one entry for each batch. */
+/**
+ * Returns the size at which Kafka would roll a segment. Besides `segment.bytes`, Kafka also rolls when the time index is full. That index
+ * gets at most one entry for each batch.
+ */
 function parseSegmentBytes(get: GetValue): number {
   const indexedBytes = (get("segment.index.bytes") / TIME_INDEX_ENTRY_BYTES) * Math.max(get("index.interval.bytes"), BATCH_HEADER_BYTES);
   return Math.min(get("internal.segment.bytes") ?? get("segment.bytes"), indexedBytes);
@@ -115,7 +118,8 @@ export class TopicRulesCache {
     return {
       relay: isInternal ? "none" : get("weir.zone.relay"),
       ...parseSchemaDemands(topicName, get),
-      // The records of share groups are deltas. Retention would remove the snapshots that they apply to.
+      // Retention never applies to __share_group_state. Its records are deltas, and retention would remove the snapshots that they apply
+      // to.
       isDeleted: policies.includes("delete") && topicName !== SHARE_STATE_TOPIC,
       retentionMs: get("retention.ms"),
       retentionBytes: get("retention.bytes"),

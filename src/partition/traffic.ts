@@ -11,8 +11,8 @@ export const FIXED_BYTES = 12 * 1024;
 export const READ_WEIGHT = 0.5;
 
 /**
- * The difference in record age from which a producer counts as having waited. It is longer than producers linger, and shorter than a broker
- * waits for missing clients.
+ * If a producer's records arrive this much older than its later ones, it counts as having held them back. The time is longer than producers
+ * linger, and shorter than a broker waits for missing clients.
  */
 const WAITED_FROM_MS = 5_000;
 
@@ -30,7 +30,7 @@ export class Traffic {
   #uses = 0;
   readonly #onBusy: (() => void) | undefined;
 
-  /** `onBusy` is called at the first work after `take`. */
+  /** `onBusy` is called at the first append or fetch after each `take`. */
   constructor(onBusy?: () => void) {
     this.#onBusy = onBusy;
   }
@@ -61,7 +61,7 @@ export class Traffic {
     return uses;
   }
 
-  /** The work since the last call. */
+  /** Returns the partition's load since the last call, in weighted bytes, and resets it. */
   take(): number {
     const work = this.#work;
     this.#work = 0;

@@ -19,11 +19,17 @@ export interface TransactionMarker {
   readonly coordinatorEpoch: number;
   /** With version 2, markers have the bumped epoch, and a marker with the epoch of an open transaction's batches is rejected (KIP-890). */
   readonly transactionVersion: 0 | 1 | 2;
-  /** The time of the coordinator's PrepareCommit record. By it, a backup recognizes the markers of one transaction. Release 0.1 sends none. */
+  /**
+   * The time of the coordinator's PrepareCommit record. A backup uses it to recognize the markers of one transaction. Brokers of release
+   * 0.1 do not send it.
+   */
   readonly commitMs?: number | undefined;
   /** If set, the marker ends only the transaction that began at this offset. A coordinator never sets it. */
   readonly onlyFirstOffset?: number;
-  /** Set by an operator's abort. It must not decide a transaction that is open at a gap, whose commit may be lost. */
+  /**
+   * Set by an operator's abort. The marker is then rejected if the transaction began before the gap of a lost WAL, because its commit
+   * marker may be among the lost records.
+   */
   readonly waitsAtGap?: boolean;
 }
 
@@ -51,7 +57,7 @@ export interface MarkerLog {
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome;
 }
 
-/** A control batch with one end-transaction record: 61 + 1 + (1 + 1 + 1 + 1 + 4 + 1 + 6 + 1), rounded up. */
+/** The WAL space to reserve for a marker. It is the batch header of 61 bytes and the record of 17 bytes, rounded up. */
 export const MARKER_BATCH_BYTES = 96;
 
 export interface TransactionPartition {
@@ -67,7 +73,7 @@ export interface VerificationRequest {
   readonly partitions: readonly TransactionPartition[];
   /** "add": the partitions become part of the ongoing transaction (transaction.version 2); "verify": they must be part already. */
   readonly mode: "verify" | "add";
-  /** For "add". The default is 2. It is 0 for a client's own AddPartitionsToTxn or AddOffsetsToTxn. */
+  /** The transaction version for the mode "add". The default is 2. It is 0 for a client's own AddPartitionsToTxn or AddOffsetsToTxn. */
   readonly transactionVersion?: 0 | 2;
 }
 

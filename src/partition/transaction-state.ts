@@ -73,7 +73,10 @@ export class TransactionState {
     this.#aborted.push({ producerId, firstOffset, lastOffset: markerOffset, lastStableOffset: nextOpen ?? markerOffset + 1 });
   }
 
-  /** Markers below `durableEndOffset` are durable, and those below `committedEndOffset` are uploaded. */
+  /**
+   * Advances the last stable offset past transactions whose markers have become durable. Markers below `durableEndOffset` are durable, and
+   * those below `committedEndOffset` are uploaded.
+   */
   onDurable(durableEndOffset: number, committedEndOffset: number): void {
     let count = 0;
     while (count < this.#ended.length && (this.#ended[count] as EndedTransaction).markerOffset < durableEndOffset) count += 1;

@@ -10,7 +10,10 @@
 /** The value for "no verification guard". The transaction was already open, or the coordinator was not asked. */
 export const NO_GUARD = 0;
 
-/** The maximum number of verifications of a request whose guard markers invalidate. A coordinator that has moved writes a marker again. */
+/**
+ * How often a request's transaction is verified at most. A marker that arrives during a verification invalidates it, and that can happen
+ * repeatedly, because a coordinator that has moved writes a marker again.
+ */
 export const MAX_VERIFICATIONS = 3;
 
 export interface Verification {

@@ -48,7 +48,10 @@ export function writeInt64(view: DataView, at: number, value: number): void {
 
 type NewHeader = Pick<StoredBatch, "attributes" | "maxTimestampMs" | "producerId" | "producerEpoch" | "baseSequence" | "recordCount">;
 
-/** Creates a batch of the broker's own, with one timestamp. Its offsets, leader epoch, records and CRC are still zero. */
+/**
+ * Creates a batch that the broker itself writes, such as a marker, with one timestamp. Its offsets, leader epoch, records and CRC are still
+ * zero.
+ */
 export function newBatch(sizeBytes: number, header: NewHeader): Uint8Array {
   const bytes = new Uint8Array(sizeBytes);
   setInt32(bytes, LENGTH_AT, sizeBytes - BATCH_LOG_OVERHEAD);

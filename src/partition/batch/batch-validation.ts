@@ -46,10 +46,16 @@ export type { Decompress };
 /** The topic configs that apply to appends. */
 export interface BatchRules {
   readonly maxMessageBytes: number;
-  /** Describes `maxMessageBytes` if it is the broker's own limit, which a higher `max.message.bytes` does not raise. */
+  /**
+   * A description of `maxMessageBytes` for error messages. It is set only if that is the broker's own limit, which a higher
+   * `max.message.bytes` does not raise.
+   */
   readonly brokerLimit?: string | undefined;
   readonly isLogAppendTime: boolean;
-  /** Kafka's limits are Java longs. A value beyond 2^53 is inexact here, and is a bound that no valid timestamp reaches. */
+  /**
+   * `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`. They are Java longs, so a value beyond 2^53 is inexact here.
+   * That is harmless, because no valid timestamp reaches such a bound.
+   */
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
   readonly isCompacted: boolean;
@@ -74,9 +80,15 @@ export interface ValidationContext {
   readonly isZstdAllowed: boolean;
 }
 
-/** The smallest uncompressed batch that the addon scans. A smaller one is walked here in less time than the call into the addon takes. */
+/**
+ * The size from which an uncompressed batch is validated by the native addon. JavaScript validates a smaller one in less time than the call
+ * into the addon takes.
+ */
 const SCANNED_FROM_BYTES = 1024;
-/** The fewest records for which the addon scans an uncompressed batch. The walk skips values, so it is fast for few records. */
+/**
+ * The fewest records for which the native addon validates an uncompressed batch. The JavaScript code skips over values, so it is fast for
+ * few records.
+ */
 const SCANNED_FROM_RECORDS = 8;
 
 export interface RecordError {
@@ -96,7 +108,9 @@ export interface BatchRefusal {
    */
   readonly stage: "request" | "framing" | "log" | "records";
   readonly recordErrors: readonly RecordError[];
-  /** The response has `message` at any stage, because the client cannot know this limit. */
+  /**
+   * If set, the response includes `message` whatever the `stage`. It is used for the broker's own size limit, which the client cannot know.
+   */
   readonly isExplained?: true;
   readonly cause?: ErrorCause;
 }
@@ -118,7 +132,10 @@ export interface CheckedBatch {
   readonly hasKeys?: boolean;
 }
 
-/** Describes the batch that is being validated. The scan or the walk sets it for `finish`, which saves an object for each batch. */
+/**
+ * Whether any record of the batch that is being validated has a key. It is passed to `finish` in this variable, which saves an object for
+ * each batch.
+ */
 let hasKeys = false;
 
 function nameOf(context: Pick<ValidationContext, "topicName" | "partition">): string {
@@ -129,7 +146,10 @@ function refuse(reason: RefusalReason, message: string, stage: BatchRefusal["sta
   return { kind: "refused", reason, message, stage, recordErrors: [] };
 }
 
-/** `message` is Kafka's, for a batch above `max.message.bytes`. */
+/**
+ * Rejects a batch as too large. `message` is Kafka's text for a batch above `max.message.bytes`. It is replaced if the broker's own limit
+ * applies.
+ */
 function refuseSize(sizeBytes: number, message: string, { brokerLimit }: BatchRules, context: ValidationContext): BatchRefusal {
   if (brokerLimit === undefined) return refuse("too-large", message, "request");
   const explained = `The record batch for ${nameOf(context)} has ${sizeBytes} bytes, which is above ${brokerLimit}.`;
@@ -416,7 +436,7 @@ function describeTimeType(record: WalkedRecord, timestamp: bigint, isSkimmed: bo
 
 const MAX_LONG = 2n ** 63n - 1n;
 
-/** The nearest double of 2^63 - 1 is 2^63. */
+/** Converts a config value to a Java long. The result is capped, because Long.MAX_VALUE (2^63 - 1) rounds up to 2^63 as a double. */
 function toJavaLong(value: number): bigint {
   const exact = BigInt(value);
   return exact > MAX_LONG ? MAX_LONG : exact;

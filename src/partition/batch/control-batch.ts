@@ -18,7 +18,10 @@ import { nextRecord, startWalk } from "./record-walk.ts";
 
 const ABORT = 0;
 const COMMIT = 1;
-/** Length 16, attributes, timestamp delta, offset delta, key of 4 bytes, value of 6 bytes, no headers: all varints take one byte. */
+/**
+ * The size of a marker's record. Its length, attributes, timestamp delta, offset delta, key length, value length and header count take one
+ * byte each. The key has 4 bytes, and the value 6.
+ */
 const RECORD_BYTES = 17;
 export const MARKER_BYTES = BATCH_HEADER_BYTES + RECORD_BYTES;
 const KEY_AT = 5;

@@ -11,7 +11,10 @@ export const MAX_EMPTY_OFFSETS = 2 ** 31;
 /** The timestamp of an empty batch. No search by timestamp finds it. */
 export const NO_TIMESTAMP = -1;
 
-/** The base sequence of an empty batch with `isLoss`. Nothing else reads the sequence of a batch without a producer. */
+/**
+ * The base sequence that identifies an empty batch as standing for records that a cluster link could not copy (`isLoss`). The field is free
+ * for that, because nothing else reads the sequence of a batch without a producer.
+ */
 const LOSS_SEQUENCE = -2;
 
 export interface EmptyBatch {

@@ -6,7 +6,7 @@
  * Neighbours: `batch-validation.ts` (what clients send), `record-search.ts` (time look-ups).
  */
 
-/** Where the last read stopped. */
+/** The byte position at which the next field of a record is read. */
 let cursor = 0;
 let isBroken = false;
 

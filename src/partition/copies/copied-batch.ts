@@ -24,7 +24,10 @@ export const MAX_COPIED_OFFSET = 2 ** 52;
 
 export interface CopyContext {
   readonly crc32c: Crc32c;
-  /** `SizeLimits.largestBatchBytes`. The topic's `max.message.bytes` does not count, because the source has accepted the batch. */
+  /**
+   * The size limit of a copied batch (`SizeLimits.largestBatchBytes`). The topic's `max.message.bytes` does not apply, because the source
+   * has accepted the batch.
+   */
   readonly largestBatchBytes: number;
 }
 
@@ -95,7 +98,10 @@ function findHeaderFault({
   return refuseCopy("producer-id-unsupported", "A batch of the source has a producer id beyond 2^53.", WITHOUT_BATCH);
 }
 
-/** Log compaction may have emptied a marker. */
+/**
+ * Rejects a control batch that is not a transaction marker. One without records is accepted, because log compaction may have emptied a
+ * marker.
+ */
 function findControlFault(batch: CopiedBatch, view: DataView): CopyRefusal | undefined {
   const { attributes, baseOffset, lastOffset, recordCount, producerId } = batch;
   if ((attributes & CONTROL_BIT) === 0 || recordCount === 0) return undefined;

@@ -1,6 +1,7 @@
 /**
- * Maintains the open logs of topics that a cluster link copies. It ends the copying at a promotion or failover, and advances the log start
- * to the source's, as far as an Iceberg table allows. It completes that after the switch. Without such logs it has no timer.
+ * Maintains the open logs of topics that a cluster link copies. It ends the copying at a promotion or failover. It advances each log start
+ * offset to the source's, but not past records that an Iceberg table still needs. After the topic has switched to this cluster, it goes on
+ * until the source's last log start is reached. Without such logs it has no timer.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -30,7 +31,10 @@ const CHANGE_DEADLINE_MS = 60_000;
 export class CopyUpkeep {
   readonly #options: CopyUpkeepOptions;
   readonly #logs = new Set<PartitionLog>();
-  /** For switched topics: the source's log start at the switch, until the log has reached it. */
+  /**
+   * For topics that have switched from a link's source to this cluster: the source's log start offset at the switch, until the local one
+   * has reached it.
+   */
   readonly #lastStarts = new Map<PartitionLog, number>();
   readonly #failingOver = new Set<PartitionLog>();
   readonly #following: PeriodicTask;
@@ -53,12 +57,13 @@ export class CopyUpkeep {
   }
 
   /**
-   * Returns whether the log is treated as a link's copy. A failed-over partition is one until `add` has found its failover complete. A
-   * partition that was added to the topic later has a lower leader epoch.
+   * Returns whether the log is treated as a cluster link's copy. A failed-over partition counts as a copy until `add` has found its
+   * failover complete. A partition that was added to the topic after the failover does not count, and is recognized by its lower leader
+   * epoch.
    */
   isLinked({ topicId, leaderEpoch }: PartitionLog): boolean {
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, topicId);
-    // An ordinary topic that a resync has stopped has the first leader epoch 0, and no copied records.
+    // `firstTerm` is 0 for an ordinary topic whose writes a link's resync has stopped. Such a topic has no copied records.
     if (entry?.state === "failed-over") return entry.firstTerm > 0 && leaderEpoch >= entry.firstTerm;
     return isCopy(entry);
   }
@@ -70,7 +75,10 @@ export class CopyUpkeep {
     else if (this.isLinked(log)) log.beginCopy(LINKED_TOPICS.get(this.#options.metadata.image, log.topicId)!.firstTerm);
   }
 
-  /** The log of a restore is a copy until it is closed, and needs no upkeep. */
+  /**
+   * Returns the mark of a topic that is being restored from a backup, or undefined. Its log stays a copy until it is closed, and this class
+   * does nothing more for it.
+   */
   #findRestoreMark({ topicId }: PartitionLog) {
     return findRestoreMark(this.#options.metadata.image.getTopicById(topicId));
   }
@@ -95,7 +103,7 @@ export class CopyUpkeep {
     if (token === this.#linksToken) return;
     this.#linksToken = token;
     for (const log of this.#logs) this.#followState(log);
-    // A resync stops an ordinary topic.
+    // A link's resync can turn an ordinary topic into a copy, so logs that are already open may have to become copies.
     for (const log of open) {
       if (log.isCopy || findCopy(this.#options.metadata.image, log.topicId) === undefined) continue;
       this.#failingOver.delete(log);

@@ -18,7 +18,8 @@ import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refu
 import { ReadersAhead } from "./readers-ahead.ts";
 
 /**
- * "known" means that the batch is entirely below the log end offset. "not-owner" means that the log is closed, frozen or no longer a copy.
+ * The result of appending a copied batch. "known" means that the batch is entirely below the log end offset. "not-owner" means that the log
+ * is closed, frozen for a move, or no longer a copy.
  */
 export type CopyOutcome = "appended" | "known" | "not-owner" | CopyRefusal;
 
@@ -57,7 +58,8 @@ export class LogCopy {
   constructor(log: CopiedLog, access: CopyAccess, firstTerm: number) {
     this.#log = log;
     this.#access = access;
-    // The gap of a failover lies in the epoch below the leader epoch.
+    // A failover skips a range of offsets, and stores that gap under the epoch before the leader epoch. So that epoch belongs to this
+    // cluster too.
     this.#firstOwnEpoch = firstTerm - 1;
   }
 
@@ -69,7 +71,10 @@ export class LogCopy {
     return this.#isFailingOver;
   }
 
-  /** Returns an unbounded end for the newest epoch and later ones, because a consumer may have read further at the source. */
+  /**
+   * Returns where a leader epoch of the copy ends, if it is the newest epoch or a later one. That end is unbounded, because a consumer may
+   * have read further at the source. Returns undefined for older epochs.
+   */
   findOpenEpoch(epoch: number): EpochEnd | undefined {
     return epoch >= (this.#access.epochs.latest ?? 0) ? { epoch, endOffset: Number.MAX_SAFE_INTEGER } : undefined;
   }
@@ -82,7 +87,8 @@ export class LogCopy {
       const message = `The source's leader epoch ${leaderEpoch} has reached the epochs of this cluster, which begin at ${this.#firstOwnEpoch}.`;
       return refuseCopy("epoch-too-high", message, "Run `weir link resync` for the topic.");
     }
-    // A batch may begin below the end if the source's log start lies inside it.
+    // A batch may begin below this log's end, if the source's log start offset lies inside it. It is rejected only if it overlaps copied
+    // records.
     if (baseOffset < logEndOffset && this.#hasRecordsFrom(baseOffset)) {
       const message = `The source's batch from offset ${baseOffset} to ${lastOffset} overlaps records that were copied before.`;
       return refuseCopy("source-diverged", message, "Run `weir link resync` for the topic.");
@@ -97,8 +103,8 @@ export class LogCopy {
   }
 
   /**
-   * Advances the log end to `offset`. One empty batch at the last offset covers any distance. It is too short to be mistaken for the gap of
-   * a lost WAL.
+   * Advances the log end to `offset`, without records. It appends one empty batch for the single offset before that, whatever the distance.
+   * So the batch cannot be mistaken for the long gap that follows a lost WAL.
    */
   skipTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     const { logEndOffset } = this.#log;
@@ -130,15 +136,16 @@ export class LogCopy {
     this.#access.store(readStoredBatch(viewOf(bytes), 0), bytes, reservation, nowMs);
   }
 
-  /** Stops the copying. */
+  /** Stops the copying from the source, because the topic fails over to this cluster. */
   beginFailover(): void {
     this.#isFailingOver = true;
   }
 
   /**
-   * Appends the missing parts of a failover: the gap of `offset-gap.ts`, and an abort marker for each open transaction of the source. The
-   * log itself shows how far an earlier leader has come. Returns false if `reserve` had no room for a marker, and the call must be
-   * repeated. The source has reached `sourceEndOffset`, so a log that is far below it skips there first.
+   * Completes a failover from a link's source. It appends what is still missing of the gap of skipped offsets (`offset-gap.ts`), and an
+   * abort marker for each open transaction of the source. The log itself shows how much of that an earlier leader has done. A log that is
+   * far below `sourceEndOffset`, the source's end, skips there first. Returns false if `reserve` had no room in the WAL, and the call must
+   * be repeated.
    */
   tryFailOver(reserve: () => Reservation | undefined, nowMs: number, sourceEndOffset = 0): boolean {
     const log = this.#log;

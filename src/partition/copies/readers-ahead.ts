@@ -5,8 +5,8 @@
  */
 
 /**
- * The time for which a consumer may be beyond the source's end. The high watermark of a new leader at the source can be too low for a
- * moment.
+ * How long a consumer's fetch offset may be beyond the end offset of the link's source, before it is out of range. The high watermark of a
+ * new leader at the source can be too low for a moment.
  */
 const PATIENCE_MS = 2_000;
 const MAX_OFFSETS = 256;

@@ -26,7 +26,7 @@ export interface RestoreStep {
   readonly config: Config;
   readonly clock: Clock;
   readonly crc32c: Crc32c;
-  /** As in `Storage.reserve`. */
+  /** An object that identifies the client to admission control when WAL space is reserved (see `Storage.tryReserve`). */
   readonly sender: object;
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
@@ -52,7 +52,8 @@ export async function appendRestored(parts: readonly RestoredPart[], step: Resto
   const nowMs = clock.latestWallMs();
   let shareBytes = 0;
   for (const { log, fromOffset, endOffset, bytes } of parts) {
-    // The log has lost batches with a broker's memory or WAL. An append would turn them into a gap.
+    // Earlier batches of the restore are missing, because a broker has lost its memory or its WAL. This part is skipped, because appending
+    // it would turn the missing offsets into a permanent gap.
     if (log.logEndOffset < fromOffset) continue;
     for (let at = 0; at < bytes.length; ) {
       const batch = checkCopiedBatch(bytes, at, context);
@@ -86,7 +87,8 @@ async function store(
 }
 
 /**
- * Uploads each complete log with its checkpoint, and advances its log start offset. It returns false and rejects as `appendRestored` does.
+ * Uploads each completely restored log with its checkpoint, and advances its log start offset. Returns false if a log is closed or frozen,
+ * or if its checkpoint or log start was not stored. Rejects as `appendRestored` does.
  */
 export async function storeCheckpoints(all: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
   const { storage, metadata, signal, deadlineMs } = step;
@@ -94,7 +96,8 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
   for (const part of parts) {
     const { log } = part;
     log.copy!.restoredState = readState(part, step.crc32c);
-    // Another command may already have been told that the restore succeeded. A further batch could then be recovered without this state.
+    // Nothing is appended if the checkpoint is already stored. Another restore command may have reported success by now, and a further
+    // batch could then be recovered without the restored state.
     if (await isStored(part, step)) continue;
     const isAppended = await store(BATCH_HEADER_BYTES, step, (room) => {
       log.requireCheckpoint();

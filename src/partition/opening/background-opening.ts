@@ -34,7 +34,7 @@ export interface BackgroundOpeningOptions extends PeriodicOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Default `MEMORY_BYTES`. */
+  /** The memory limit for logs that are opened in the background. The default is `MEMORY_BYTES`. */
   readonly memoryBytes?: number;
 }
 
@@ -45,14 +45,17 @@ interface Candidate extends StreamId {
 
 const BUSY_MS = 10_000;
 /**
- * The number of partitions in a round. A broker thus opens at most 100 partitions a second, so that a whole cluster that starts at once
- * stays within the bucket's request rate.
+ * The number of partitions that are opened together in the background. A broker thus opens at most 100 partitions a second, so that a whole
+ * cluster that starts at once stays within the bucket's request rate.
  */
 export const ROUND_SIZE = 10;
 const ROUND_PAUSE_MS = 100;
-/** The first round waits for about a second, in which clients ask for the partitions that they need. */
+/**
+ * The pause before background opening begins, and after failures. The first pause is about a second, so that partitions which clients ask
+ * for are opened first.
+ */
 const BACKOFF: Backoff = { firstPauseMs: 1_500, maxPauseMs: 30_000, shares: [0.5, 1] };
-/** Estimates of an open log without its state, and of each producer or aborted transaction in it. */
+/** The estimated memory of an open log without its producer state, and of each producer or aborted transaction in it. */
 export const LOG_BYTES = 6 * 1024;
 export const ENTRY_BYTES = 256;
 /** The memory limit for logs that are opened in the background. It is enough for about 5,000 partitions with a few producers each. */
@@ -63,11 +66,11 @@ export class BackgroundOpening {
   readonly #options: BackgroundOpeningOptions;
   readonly #tasks: PeriodicTasks;
   readonly #rounds: PeriodicTask;
-  /** The partitions that have arrived since the last round. */
+  /** The partitions whose leader this broker has become since the last round of background opening. */
   #arrived: Iterable<StreamId>[] = [];
   /** The partitions to open. The last one is opened next. */
   #queue: Candidate[] = [];
-  /** The estimated bytes of the logs that rounds have opened, until they are closed. */
+  /** The estimated memory of each log that was opened in the background. An entry is removed when the log is closed. */
   readonly #charged = new Map<string, number>();
   #freeBytes: number;
   #failedRounds = 0;
@@ -86,7 +89,7 @@ export class BackgroundOpening {
       if (this.#tasks.isClosed) return;
       for (const id of [...lost, ...newLeaderEpoch]) this.#release(id);
       if (gained.length > 0) this.#openAtOnceIfBusy(gained).catch(options.onBug);
-      // The partitions of a new topic need no round.
+      // The partitions of a new topic have no uploaded records to read, so they are not opened in the background.
       for (const ids of [gained, newLeaderEpoch]) if (ids.some((id) => options.ranges.getCommittedEnd(id) > 0)) this.#arrived.push(ids);
       this.#rounds.wake();
     });
@@ -153,7 +156,7 @@ export class BackgroundOpening {
     if (this.#arrived.length > 0) await this.#enqueueArrived();
     if (this.#tasks.isClosed) return;
     if (partitions.openingCount === 0 && !bandwidth.wasFull) {
-      // While the bucket fails, one partition is enough to notice its return.
+      // While requests to the bucket fail, only one partition is tried in each round. That is enough to notice when the bucket works again.
       const round = this.#takeRound(Math.min(this.#failedRounds === 0 ? ROUND_SIZE : 1, this.#waitingCount));
       const ended = await Promise.all(round.map((candidate) => this.#open(candidate)));
       this.#failedRounds = round.length === 0 || ended.includes(true) ? 0 : this.#failedRounds + 1;
@@ -199,7 +202,8 @@ export class BackgroundOpening {
       if (this.#tasks.isClosed) return true;
       const topic = this.#options.metadata.image.getTopicById(topicId)?.name ?? topicId;
       this.#options.logger.warn("partition.open-failed", `a partition log could not be opened: ${message}`, { topic, partition, code });
-      // Corruption is not transient. `partition-faults.ts` reports it, and notices a repair.
+      // Only failures of the object store and lack of memory are retried. Corruption is not transient. `partition-faults.ts` reports it,
+      // and notices a repair.
       if (!code.startsWith("store-") && code !== "catch-up-busy") return true;
     }
     this.#queue.unshift(candidate);

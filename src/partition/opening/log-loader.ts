@@ -47,16 +47,16 @@ type LogPlace = Pick<PartitionView, "leaderEpoch" | "logStartOffset" | "committe
  * the checkpoints of a thousand partitions that have moved here, and pings would wait until all of them are open.
  */
 const OPENED_AT_ONCE = 32;
-/** The name of this work, as in `noteWork`. */
+/** The label under which the time spent on opening partitions is reported (`noteWork`). */
 export const OPENING = "opening partitions";
 /** Bytes read at once while producer state is rebuilt. */
 const REBUILD_READ_BYTES = 4 * 1024 * 1024;
-/** The maximum number of ranges whose sizes are added up to size one read. */
+/** The most uploaded ranges whose sizes are added up to choose the size of one read. With more, REBUILD_READ_BYTES is used. */
 const SIZED_RANGES = 64;
 
 export class LogLoader {
   readonly #options: LogLoaderOptions;
-  /** Each log that is being loaded has at most one task here. */
+  /** The openings that wait to continue in a later event-loop iteration. Each log has at most one entry. */
   readonly #waiting: TaskQueue<() => void>;
   #loadingCount = 0;
   #stepCount = 0;
@@ -136,8 +136,8 @@ export class LogLoader {
   }
 
   /**
-   * Returns whether the next upload must take a checkpoint. That frees a fork from its source's checkpoint. For a restated checkpoint, it
-   * also corrects the end offset in the metadata log.
+   * Returns whether the next upload must take a checkpoint. A fork needs one, so that it no longer depends on its source's checkpoint. A
+   * partition also needs one if the metadata log gives its checkpoint a higher end offset than the checkpoint itself has.
    */
   #lacksOwnCheckpoint(id: StreamId, checkpointEnd: number): boolean {
     const { ranges } = this.#options;
@@ -159,7 +159,10 @@ export class LogLoader {
     }
   }
 
-  /** Returns an upper bound for the offsets that log compaction has touched. A run may rewrite a range beyond the end that it records. */
+  /**
+   * Returns an upper bound for the offsets that log compaction has touched. It is the end of all uploaded records, because compaction may
+   * rewrite a range beyond the end offset that it records.
+   */
   #findCompactedEnd(id: StreamId): number {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
   }
@@ -191,8 +194,9 @@ export class LogLoader {
   }
 
   /**
-   * Returns the size limit for the next read. A read holds its whole limit of the catch-up memory while it waits for the bucket. With 4 MiB
-   * each, only 16 logs could be loaded at a time, although most quiet partitions have a few hundred bytes to read.
+   * Returns the size limit for the next read of batches to replay. A read reserves its whole limit of the catch-up memory while it waits
+   * for the bucket. With 4 MiB each, only 16 logs could be loaded at a time, although most partitions with little traffic have a few
+   * hundred bytes to read.
    */
   #findReadBytes(id: StreamId, fromOffset: number, endOffset: number): number {
     let bytes = 0;
@@ -205,7 +209,10 @@ export class LogLoader {
     return Math.min(Math.max(bytes, 1), REBUILD_READ_BYTES);
   }
 
-  /** After a start, thousands of logs may wait for the catch-up memory. That is no failure as long as any of them makes progress. */
+  /**
+   * Reads batches, and retries while the catch-up memory is full. After a start, thousands of logs may wait for that memory. That is no
+   * failure as long as any of them makes progress.
+   */
   async #read(stream: Stream, fromOffset: number, limits: ReadLimits): Promise<RecordsSlice> {
     for (;;) {
       const { progress } = this;
@@ -217,7 +224,10 @@ export class LogLoader {
     }
   }
 
-  /** Log compaction may remove the last batches below the point of a fork. The next stored batch proves that. */
+  /**
+   * Returns whether an empty read is explained by log compaction, which may remove the last batches below the point of a fork. It is if the
+   * next stored batch begins at or after `endOffset`.
+   */
   async #isCompactedAway(stream: Stream, fromOffset: number, endOffset: number): Promise<boolean> {
     if (endOffset >= this.#findCompactedEnd(stream.id)) return false;
     const next = await stream.read(fromOffset, { endOffset: stream.nextOffset, maxBytes: 1, atLeastOneBatch: true });
@@ -231,7 +241,7 @@ export class LogLoader {
     return topic !== undefined && this.#options.topicRules.get(topic).isLogAppendTime;
   }
 
-  /** The coordinators rewrite their topics by themselves. */
+  /** Returns whether log compaction runs on the topic. It does not on internal topics, which their coordinators rewrite themselves. */
   #isCompacted(topicId: string): boolean {
     const topic = this.#options.metadata.image.getTopicById(topicId);
     return topic !== undefined && !topic.isInternal && this.#options.topicRules.get(topic).isCompacted;

@@ -42,7 +42,7 @@ export class RecoveredOpening {
   private totalCount = 0;
   private leftCount = 0;
   private runningCount = 0;
-  /** The newest trouble of each item that has failed and is not open. */
+  /** The latest failure of each partition that could not be opened yet. */
   private readonly troubles = new Map<Item, Trouble>();
   readonly #progress: PeriodicTasks;
   private startedMs = 0;
@@ -69,7 +69,7 @@ export class RecoveredOpening {
     return this.ended.promise;
   }
 
-  /** How many are not open yet, and the trouble of one of them. */
+  /** The number of recovered partitions that are not open yet, and the failure of one of them. */
   get left(): { readonly count: number; readonly trouble: Trouble | undefined } {
     return { count: this.leftCount, trouble: this.troubles.values().next().value };
   }

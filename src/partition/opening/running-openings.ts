@@ -33,7 +33,7 @@ interface Opening<Result> {
 
 interface Failure {
   readonly error: unknown;
-  /** The monotonic time until which no client causes another attempt. */
+  /** The monotonic time until which clients get this error at once, without a new attempt to open the partition. */
   readonly pauseEndMs: number;
 }
 
@@ -45,10 +45,14 @@ const TICK_MS = 250;
  */
 export const SILENT_MS = 6_000;
 /**
- * The minimum age of a stuck opening. One that needs no read, or a few quick ones, ends within this time. The first tick may come at once.
+ * The minimum time before an opening can count as stuck. One that needs no read, or a few quick ones, ends within it. It is two ticks,
+ * because the first tick may come at once.
  */
 export const GRACE_MS = 2 * TICK_MS;
-/** The duration from which a failed retry causes a pause. A quicker failure blocks no connection, so the next request may try again. */
+/**
+ * If a repeated attempt to open a partition fails after at least this time, clients' attempts pause for RETRY_PAUSE_MS. A quicker failure
+ * blocks no connection, so the next request may try again.
+ */
 export const SLOW_FAILURE_MS = 100;
 export const RETRY_PAUSE_MS = 2_000;
 

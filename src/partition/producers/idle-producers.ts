@@ -17,14 +17,23 @@ import type { PartitionLog } from "../partition-log.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "../producer-state.ts";
 import type { ProducerMemory } from "./producer-table.ts";
 
-/** Twice the longest default delivery timeout. Java's producer retries for 2 minutes, and librdkafka for 5. */
+/**
+ * The minutes for which a producer's state is kept after its last write, so that retries are recognized. It is twice the longest default
+ * delivery timeout. Java's producer retries for 2 minutes, and librdkafka for 5.
+ */
 export const RETRY_MINUTES = 10;
 const MINUTE_MS = 60_000;
-/** Producers are forgotten in these steps, until there is room. So those that have been idle for longest go first. */
+/**
+ * The idle times, in minutes, from which producers are forgotten when memory is short. They are tried in this order until there is room, so
+ * the producers that have been idle for longest go first.
+ */
 const IDLE_MINUTES = [640, 320, 160, 80, 40, 20, RETRY_MINUTES];
-/** Room is made from this share of the limit on, so that an application with a steady rate of new producers is not rejected. */
+/**
+ * When producer state takes this share of its memory limit, idle producers are forgotten early. So an application with a steady rate of new
+ * producers is not rejected.
+ */
 const CROWDED_SHARE = 7 / 8;
-/** The producers of an application stay if it has less than this share of what the largest application has. */
+/** An application's idle producers are not forgotten early if their memory is less than this share of the largest application's. */
 const SPARED_SHARE = 1 / 4;
 
 /** Returns for how long the state of a producer's last batches must be kept, whatever clocks and timestamps say. */

@@ -29,7 +29,10 @@ import { type StateOwner, UNKNOWN_OWNER } from "../../flow/state/state-owners.ts
 /** The number of batches that are remembered for each producer. It equals the most that an idempotent client keeps in flight. */
 export const DUPLICATE_WINDOW = 5;
 export const NO_ROW = -1;
-/** What the budget is charged for a row with its share of the index and of the last page, and for older batches that are objects. */
+/**
+ * The bytes that the memory budget is charged for one producer, including its share of the index and of unused rows. IRREGULAR_BYTES is
+ * added if its older batches are stored as objects.
+ */
 export const PRODUCER_ENTRY_BYTES = 136;
 const IRREGULAR_BYTES = 320;
 
@@ -70,7 +73,9 @@ export interface RememberedBatch {
 /** What the tables of a broker's serving partitions share (`idle-producers.ts`). */
 export interface ProducerMemory {
   readonly budget: Pick<StateBudget, "add">;
-  /** Rises by one after at least a minute, whatever the wall clock does. */
+  /**
+   * A counter of minutes, for measuring how long producers are idle. It rises by one after at least a minute, whatever the wall clock does.
+   */
   readonly minute: number;
 }
 
@@ -87,12 +92,12 @@ export class ProducerTable {
   #pages: DataView[] = [];
   /** The first row of each hash. The length is a power of two, and at least the number of rows. */
   #buckets: Int32Array | undefined;
-  /** Older batches by producer id, oldest first. */
+  /** The older batches of producers for which they do not fit into the row, by producer id, oldest first. */
   #irregular: Map<number, readonly RememberedBatch[]> | undefined;
   #memory = UNCOUNTED;
   #size = 0;
   #batchCount = 0;
-  /** An append asks for the same producer several times. */
+  /** The producer id and the row of the last `find`. They are cached, because an append looks up the same producer several times. */
   #foundId = -1;
   #foundRow = NO_ROW;
 
@@ -247,7 +252,7 @@ export class ProducerTable {
     return this.#page(row).getFloat64(startOf(row) + LAST_TIMESTAMP, true);
   }
 
-  /** Returns a lower bound for the minutes since the last use. It starts over after 45 days. */
+  /** Returns a lower bound for the minutes since the producer's last write. The 16-bit counter wraps to 0 after 45 days. */
   getIdleMinutes(row: number): number {
     return Math.max(0, ((this.#memory.minute - this.#page(row).getUint16(startOf(row) + MINUTE, true)) & 0xffff) - 1);
   }
@@ -342,7 +347,10 @@ export class ProducerTable {
     if (this.#isIrregular(row) || !this.#tryPack(row, batch)) this.#repack(row, [...this.listBatches(row), batch].slice(-DUPLICATE_WINDOW));
   }
 
-  /** Returns false, and changes nothing, if the row's newest batch cannot be expressed by its distances to this one. */
+  /**
+   * Stores a batch as the row's newest. The previous one is kept as 32-bit distances of offset and timestamp to it. Returns false, and
+   * changes nothing, if those do not fit, or if the sequences are not consecutive.
+   */
   #tryPack(row: number, { firstSequence, lastSequence, lastOffset, maxTimestampMs }: RememberedBatch): boolean {
     const page = this.#page(row);
     const at = startOf(row);

@@ -9,7 +9,10 @@ export interface FetchWaiter {
   readonly isReadCommitted: boolean;
   /** Called when `sizeBytes` have become readable in a partition that the fetch waits for. */
   addBytes(sizeBytes: number): void;
-  /** Called for a change that ends no wait. Only the high watermark has risen, or the log is being handed over. */
+  /**
+   * Called for a change that does not end the fetch's wait: the high watermark has risen but not the last stable offset, or the log is
+   * being handed over.
+   */
   noteChange?(): void;
   /** Called for any other change, after which the fetch must check its partitions again. */
   wake(): void;
@@ -56,7 +59,8 @@ export class WaiterList<Waiter = FetchWaiter> {
     else next.previous = previous;
     place.waiter = undefined;
     place.previous = undefined;
-    // A place in the collector's old generation would keep all later ones alive.
+    // The link is cleared unless an iteration needs it. A removed entry in the garbage collector's old generation would keep all later ones
+    // alive.
     if (this.#walkCount === 0) place.next = undefined;
     this.#size -= 1;
   }

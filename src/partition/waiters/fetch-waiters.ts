@@ -18,7 +18,7 @@ import { type FetchWaiter, WaiterList, type WaiterPlace } from "./fetch-waiter.t
 /** The granularity of deadlines. A wait may end late by this time, so that one timer serves many waits. */
 const TICK_MS = 5;
 
-/** A log, or something that passes on the events of several logs. */
+/** What a fetch can wait for: one log, or a `JointLogs` that forwards the events of several. */
 export type Awaitable = Pick<PartitionLog, "waiters">;
 
 interface Resumable {
@@ -74,12 +74,18 @@ class Waiter implements FetchWaiter {
 export class FetchWaiters {
   readonly #clock: Clock;
   readonly #woken: TaskQueue<Waiter>;
-  /** A waiter in this queue is still in the lists of its logs. If records arrive, it is in both queues, and the faster one ends it. */
+  /**
+   * The fetches whose deadline has passed. They are still in the waiter lists of their logs. If records arrive, a fetch is also in
+   * `#woken`, and the faster queue ends its wait.
+   */
   readonly #expired: TaskQueue<Waiter>;
   readonly #buckets = new Map<number, WaiterList<Waiter>>();
-  /** Ticks that have a bucket, as a binary heap, the nearest first. */
+  /** The pending deadlines in units of TICK_MS, as a binary heap with the nearest first. Each has a list of waiters in `#buckets`. */
   readonly #ticks: number[] = [];
-  /** A connection's fetches share a signal. It keeps one listener, because adding and removing one costs more than the rest of a wait. */
+  /**
+   * The waiters of each abort signal. A connection's fetches share a signal. It gets one permanent listener, because adding and removing
+   * one costs more than the rest of a wait.
+   */
   readonly #bySignal = new WeakMap<Signal, WaiterList>();
   #timer: TimerHandle | undefined;
   #timerTick = Number.POSITIVE_INFINITY;
@@ -176,7 +182,7 @@ export class FetchWaiters {
       this.#buckets.delete(tick);
       bucket?.forEach((waiter) => void this.#expired.add(waiter));
     }
-    // Buckets whose waiters all left early cost no further timer.
+    // Deadlines whose fetches have all ended early are dropped, so that no timer is set for them.
     for (let tick = this.#ticks[0]; tick !== undefined && this.#buckets.get(tick)?.size === 0; tick = this.#ticks[0]) {
       popTick(this.#ticks);
       this.#buckets.delete(tick);
