@@ -27,8 +27,9 @@ interface VerifyBody extends VerificationRequest {
   /** The highest coordinator epoch of the producer's markers in these partitions, or -1. It is absent if the sender does not know it. */
   readonly markerEpoch?: number;
   /**
-   * True if the coordinator may hold the request. The sender then verifies again if a marker invalidates its verification guard meanwhile.
-   * A broker of release 0.2 does not, and would give the producer the fatal INVALID_TXN_STATE for its offsets.
+   * True if the coordinator may delay its reply until the producer's previous transaction has ended. The sender then verifies again if a
+   * marker invalidates its verification guard meanwhile. A broker of release 0.2 does not verify again, and would give the producer the
+   * fatal INVALID_TXN_STATE for its offsets. So it does not set this field.
    */
   readonly mayBeHeld?: boolean;
 }
@@ -36,10 +37,7 @@ interface VerifyBody extends VerificationRequest {
 /** The reply has a Kafka error code for each partition, in the order of the request. */
 export const VERIFY = peerCall<VerifyBody, readonly number[]>("verify");
 
-/**
- * The timeout of a verification at another broker. Producers wait for the response, and retry a batch that was rejected for the lack of
- * one.
- */
+/** The timeout of a verification at another broker. The producer waits meanwhile. After a timeout its batch is rejected, and it retries. */
 const ANSWER_WITHIN_MS = 5_000;
 const MOVING_CODES: readonly number[] = [ErrorCodes.NOT_COORDINATOR, ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS];
 /**
@@ -69,7 +67,10 @@ export class ClusterGate implements TransactionGate {
     );
   }
 
-  /** Retries here while the coordinator moves. A producer that got the error would back off, and then send each partition separately. */
+  /**
+   * Asks the transaction's coordinator, and retries for a while if the coordinator is moving. A producer that got that error would back
+   * off, and then send each partition separately.
+   */
   async verify(request: VerificationRequest): Promise<readonly number[]> {
     const { clock, metadata } = this.options;
     const endMs = clock.monotonicMs() + MOVE_WITHIN_MS;
@@ -82,7 +83,7 @@ export class ClusterGate implements TransactionGate {
     }
   }
 
-  /** Returns undefined if the coordinator cannot be reached. */
+  /** Sends one verification to the transaction's coordinator. Returns undefined if the coordinator cannot be reached. */
   async #ask(request: VerificationRequest): Promise<readonly number[] | undefined> {
     const { local, metadata, peers, nodeId } = this.options;
     // A verification does not create the topic __transaction_state.
@@ -105,12 +106,12 @@ export class ClusterGate implements TransactionGate {
   }
 
   /**
-   * Returns whether a successful reply is safe without a confirmation that this broker was not taken over.
+   * Returns whether a successful verification may be sent without first confirming that no failover has replaced this broker. Without this
+   * shortcut, a producer that sends one request for each partition would wait for one confirmation after another.
    *
    * A verification succeeds only because of a durable record, so a successor of this coordinator ends the transaction with a marker in each
-   * verified partition. That marker has a higher coordinator epoch. If none had arrived when the verification was sent, it comes later, and
-   * then it invalidates the verification or ends the batch's transaction. Without this rule, a producer that sends one request for each
-   * partition would wait for one confirmation after another.
+   * verified partition. That marker has a higher coordinator epoch. If no such marker had arrived when the verification was requested, it
+   * comes later. It then invalidates the verification, or ends the batch's transaction.
    */
   #isSafeIfStale({ transactionalId, markerEpoch }: VerifyBody, codes: readonly number[]): boolean {
     const { metadata, nodeId } = this.options;

@@ -9,7 +9,10 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import { answerConfirmed, type Confirmations } from "../storage/wal/confirmations.ts";
 
 export interface PeerCalls extends Pick<PeerNetwork, "request" | "getState"> {
-  /** `isSafeIfStale` returns true for a reply that does no harm even if the broker was taken over. Such a reply is sent at once. */
+  /**
+   * Registers the handler of a request from other brokers. Its replies wait until this broker has confirmed that no failover has replaced
+   * it. `isSafeIfStale` returns true for a reply that is harmless even after a failover. Such a reply is sent at once.
+   */
   handle<Request, Reply>(
     call: PeerCall<Request, Reply>,
     handler: NoInfer<PeerHandler<Request, Reply>>,

@@ -1,4 +1,7 @@
-/** The transactions that this coordinator has aborted without their producer. The producer's later errors do not say why. */
+/**
+ * Remembers the transactions that this coordinator has aborted without a request of their producer. The errors that the producer gets
+ * afterwards do not tell the cause.
+ */
 import { BoundedMap } from "../base/collections/bounded-map.ts";
 
 const MAX_ABORTS = 1_000;
@@ -9,7 +12,7 @@ export interface ForcedAbort {
   /** The epoch that the producer had. The abort has made it invalid. */
   readonly producerEpoch: number;
   readonly timeoutMs: number;
-  /** By the monotonic clock. */
+  /** The monotonic time of the abort. */
   readonly atMs: number;
 }
 

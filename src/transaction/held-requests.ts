@@ -9,15 +9,18 @@ import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 
 /**
- * The maximum time for which a request is held. It is below the 5 s that a broker waits for another one, and that the documentation
- * recommends for clients.
+ * The longest time for which a request waits here for its transactional id to become free. It is below the 5 s that a broker waits for
+ * another one, and that the documentation recommends as a timeout for clients.
  */
 export const HOLD_MS = 3_000;
 
 export class HeldRequests {
   readonly #clock: Clock;
   readonly #isBusy: (transactionalId: string) => boolean;
-  /** The promise of each transactional id's next change. Each held request belongs to a connection, or is counted by `hold-limit.ts`. */
+  /**
+   * For each transactional id with waiting requests, a promise for its next change of state. The size is bounded, because each waiting
+   * request belongs to a client's connection, or is counted by `hold-limit.ts`.
+   */
   readonly #changes = new Map<string, PromiseWithResolvers<void>>();
 
   /** `isBusy` returns true while a change of the transactional id is in progress. `wake` is called after that change. */

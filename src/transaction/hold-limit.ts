@@ -1,13 +1,16 @@
 /**
- * Limits the number of verifications that a coordinator may hold (`held-requests.ts`), for each other broker and direction.
- * The limit is half of what the connection allows, so the other half stays free for verifications that need not wait. Above the limit, a
- * busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
+ * Limits how many transaction verifications may wait at a coordinator for a busy transactional id (`held-requests.ts`). The limit applies
+ * to each other broker and direction. It is half of the open requests that the connection allows, so the other half stays free for
+ * verifications that need not wait. Above the limit, a busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
  */
 import { OPEN_TRANSACTION_CALLS_MAX } from "../peer/open-calls.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 
 export const HELD_MAX = OPEN_TRANSACTION_CALLS_MAX / 2;
-/** The limit for a broker of release 0.3, which stops reading at 256 open requests of all kinds, and then responds to no ping. */
+/**
+ * The most waiting verifications if the other broker runs release 0.3. That release stops reading at 256 open requests of all kinds, and
+ * then responds to no ping.
+ */
 export const HELD_WITH_SHARED_LIMIT_MAX = 128;
 
 export class HoldLimit {

@@ -51,12 +51,15 @@ export function isIdle({ isPending, fields }: TransactionEntry): boolean {
   return !isPending && IDLE_STATES.includes(fields.state);
 }
 
-/** Returns whether a record can hold the entry. Records of another server may list partitions in an idle state. */
+/**
+ * Returns whether the entry can be packed into the buffer of idle ids, which has no room for partitions or a next producer id. State
+ * written by another server may list partitions although it is idle.
+ */
 export function fitsRecord(entry: TransactionEntry): boolean {
   return isIdle(entry) && entry.fields.partitions.size === 0 && entry.fields.nextProducerId === NO_PRODUCER_ID;
 }
 
-/** Returns the memory of an idle id, with its share of the index and of the free space. */
+/** Returns the bytes of memory that an idle transactional id takes, with its share of the hash index and of the buffer's free space. */
 export function measureIdleId(transactionalId: string): number {
   return Math.ceil((ID + Buffer.byteLength(transactionalId)) * 1.125) + 4;
 }
@@ -69,7 +72,7 @@ function hashOf(text: string): number {
 }
 
 export interface IdleIdFilter {
-  /** The current or the previous one. */
+  /** Only transactional ids whose current or previous producer id is in this set are listed. */
   readonly producerIds?: ReadonlySet<number>;
   readonly updatedUntilMs?: number;
 }
@@ -89,7 +92,7 @@ export class IdleIds {
     return this.#counts[IDLE_STATES.indexOf(state)] ?? 0;
   }
 
-  /** The entry must pass `fitsRecord`, and its id must not be here. */
+  /** Stores an idle transactional id. The entry must pass `fitsRecord`, and its id must not be stored yet. */
   add({ transactionalId, fields, owner, beginCount }: TransactionEntry): void {
     const length = Buffer.byteLength(transactionalId);
     if (this.#end + ID + length > this.#bytes.length) this.#rebuild(ID + length);

@@ -48,7 +48,8 @@ export class LocalMarkerWriter implements MarkerWriter {
       const topicId = metadata.image.getTopic(topic)?.topicId;
       return topicId === undefined || metadata.image.getPartition(topicId, partition) === undefined ? undefined : topicId;
     };
-    // Another broker may have just created the partition. Without its marker, the transaction would stay open there for ever.
+    // Before the partition counts as deleted, the newest metadata is read, because another broker may have just created it. Without its
+    // marker, the transaction would stay open there for ever.
     if (findTopicId() === undefined && (await metadata.readOn()) === false) return "not-now";
     const topicId = findTopicId();
     if (topicId === undefined) return "gone";

@@ -25,7 +25,7 @@ interface Known {
   readonly producerId: number;
   readonly isEnding: boolean;
   readonly ageMs: number;
-  /** Earlier releases leave it out. */
+  /** The wall-clock start of the transaction. Brokers of earlier releases leave it out. */
   readonly startTimestampMs?: number;
   readonly timeoutMs: number;
   readonly partitions: readonly TopicPartition[];
@@ -157,7 +157,7 @@ export class OpenTransactions {
     }
     const topic = metadata.image.getTopic(TRANSACTIONS_TOPIC);
     if (topic === undefined || isLoading) return { known, searched: [] };
-    // A partition that nobody has written to is never loaded.
+    // A partition of __transaction_state without any records counts as searched too, because it is never loaded.
     const searched = [...Array(topic.partitionCount).keys()].filter((partition) => {
       const view = metadata.image.getPartition(topic.topicId, partition);
       return view?.ownerNodeId === nodeId && (view.committedEndOffset === 0 || shards.some((shard) => shard.partition === partition));

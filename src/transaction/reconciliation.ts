@@ -60,17 +60,17 @@ interface Doubt {
 export const REVIEW = peerCall<ReviewRequest, ReviewAnswer>("review");
 
 const ANSWER_WITHIN_MS = 10_000;
-/** The time after its newest record for which a partition counts as in use. It is the default of transaction.max.timeout.ms. */
+/** A partition counts as in use for this long after its newest record. The value is the default of `transaction.max.timeout.ms`. */
 const IN_USE_MS = 900_000;
 const RETRIES = { firstPauseMs: 20, maxPauseMs: 1_000 } as const;
-/** The number of failed attempts that are not logged. After a start, coordinators need a moment to load. */
+/** The number of failed attempts to end a transaction before a warning is logged. After a start, coordinators need a moment to load. */
 const QUIET_FAILURES = 10;
 
 export class Reconciliation {
   readonly #options: ReconciliationOptions;
   readonly #tasks: PeriodicTasks;
   readonly #resolving: PeriodicTask;
-  /** The transactions in doubt, by partition and first offset. */
+  /** The open transactions whose outcome a lost WAL may have made uncertain, by partition and first offset. */
   readonly #doubts = new Map<string, Doubt>();
   readonly #ended: Readonly<Record<"commit" | "abort", Counter>>;
   #image: ImageView;
@@ -107,8 +107,8 @@ export class Reconciliation {
   }
 
   /**
-   * Opens the partitions that may have a transaction at an offset gap. They do not wait for a client's request, because the coordinator's
-   * log loses its history when it is rewritten.
+   * Opens the partitions that may have an open transaction from before the offset gap of a lost WAL. They are opened without waiting for a
+   * client, because the coordinator's log loses the transaction's outcome when it is compacted.
    */
   async #openBehindGaps(ids: readonly StreamId[]): Promise<void> {
     const { clock, metadata, partitions, ranges } = this.#options;
@@ -119,7 +119,8 @@ export class Reconciliation {
       if (committedEnd <= SKIPPED_OFFSETS || ranges.getForkedEnd(id) === committedEnd) continue;
       const newest = ranges.findRange(id, committedEnd - 1);
       if (newest === undefined) continue;
-      // A producer may be in a transaction whose records an earlier release has added to one that is open at the gap.
+      // A partition is opened if its newest uploaded range is a gap, or if it was written recently. In the second case, an earlier release
+      // may have let a producer add records of its current transaction to one that was open before the gap.
       const isInUse = clock.earliestWallMs() - newest.maxTimestampMs < IN_USE_MS;
       if (!isInUse && committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
       // If this fails, the first client request tries again and reports the cause.
@@ -127,7 +128,10 @@ export class Reconciliation {
     }
   }
 
-  /** Notices a WAL that is abandoned while this broker runs. */
+  /**
+   * Detects partitions that have just skipped offsets because a WAL was given up as lost, and aborts the ongoing transactions that include
+   * them.
+   */
   #followGaps(topicIds: ReadonlySet<string>): void {
     const { metadata, partitions, transactions } = this.#options;
     const before = this.#image;
@@ -136,7 +140,8 @@ export class Reconciliation {
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
-      // A linked topic can have gaps of its source or of a failover. Those may be uploaded after the switch, and are not from a lost WAL.
+      // A topic of a cluster link can have offset gaps from its source, or from a failover. They may be uploaded after the topic has
+      // switched to this cluster, and must not be mistaken for a lost WAL.
       const entry = LINKED_TOPICS.get(image, topicId) ?? LINKED_TOPICS.get(before, topicId);
       if (entry !== undefined && entry.hasLostWal !== true) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
@@ -168,7 +173,7 @@ export class Reconciliation {
     return failures === 0 ? 0 : longestPauseMs(RETRIES, failures);
   }
 
-  /** A transaction that has to wait does not hold up the others. */
+  /** Tries to end each transaction that a lost WAL has left in doubt. One that fails is retried later, and does not hold up the others. */
   async #resolveAll(): Promise<void> {
     for (const [key, doubt] of [...this.#doubts]) {
       if (this.#tasks.isClosed) return;
@@ -187,7 +192,9 @@ export class Reconciliation {
     }
   }
 
-  /** Rejects with a Trouble if it must be tried again. */
+  /**
+   * Asks the coordinators for the outcome of one open transaction, and writes its marker. Rejects with a Trouble if it must be tried again.
+   */
   async #resolve({ log, firstOffset }: Doubt): Promise<void> {
     const { partitions, ranges } = this.#options;
     const { topicId, partition } = log;

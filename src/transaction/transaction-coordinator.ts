@@ -50,7 +50,10 @@ const VERSION_FEATURE = "transaction.version";
 export interface TransactionCoordinatorOptions extends CoordinatorOptions {
   readonly markers: MarkerWriter;
   readonly clientState: Pick<ClientState, "budgets">;
-  /** While a WAL may be lost, the log's history may be needed to end transactions (`reconciliation.ts`). */
+  /**
+   * Tells whether the coordinator's log must keep its old records for now. If a WAL may be lost, they may be needed to find out how
+   * transactions ended (`reconciliation.ts`).
+   */
   readonly keepsHistory?: LogRewritesOptions["keepsHistory"];
   readonly onBug: (error: unknown) => void;
 }
@@ -162,7 +165,10 @@ export class TransactionCoordinator implements TransactionGate {
     this.#shards.loadOwned();
   }
 
-  /** A shard that waits for its log does not delay the others, or the next check. */
+  /**
+   * Starts the abort of timed-out transactions in every shard. It does not await them, so a slow shard delays neither the others nor the
+   * next check.
+   */
   #abortTimedOut(): void {
     for (const shard of this.#shards.all()) if (shard.state === "active") shard.abortTimedOut().catch(this.#options.onBug);
   }
@@ -235,7 +241,10 @@ export class TransactionCoordinator implements TransactionGate {
 
   // --- after a lost WAL (`reconciliation.ts`) ---
 
-  /** Searches the partitions that this broker has loaded. Rejects with a Trouble. */
+  /**
+   * Finds out what this broker's coordinators know of a producer's transactions in one partition, after a lost WAL. Rejects with a Trouble
+   * if the request must be retried.
+   */
   async review(request: ReviewRequest): Promise<ReviewAnswer> {
     const length = this.#options.metadata.image.getTopic(TRANSACTIONS_TOPIC)?.partitionCount ?? 0;
     const shards = await Promise.all(Array.from({ length }, (_, partition) => this.#shards.shardAt(partition)));
@@ -275,7 +284,8 @@ export class TransactionCoordinator implements TransactionGate {
     const includes = makeFilter(filter, this.#options.clock.wallMs());
     if (includes === undefined) return "invalid-pattern";
     const transactions: ListedTransaction[] = [];
-    // A shard that moves between two event-loop iterations is still listed completely, because a closed shard keeps its ids.
+    // The listing yields to the event loop, so a partition may move away meanwhile. Its ids are still listed completely, because a closed
+    // shard keeps them.
     const entries = [...this.#shards.all()].values().flatMap((shard) => [...shard.entries()]);
     const steps = visitInSteps(entries, (entry) => {
       const { producerId, state } = entry.fields;

@@ -77,8 +77,8 @@ export interface TransactionFields {
 }
 
 /**
- * The maximum by which an update's timestamp is moved ahead of the clock. Each commit of an id has a later timestamp than the one before,
- * and is identified by it. Only a clock that was set back by more than this breaks that rule.
+ * How far an update's timestamp may be set ahead of the clock. Each transaction commit of an id gets a later timestamp than the one before,
+ * because the timestamp identifies it. Only a clock that was set back by more than this breaks that rule.
  */
 const MAX_AHEAD_MS = 10_000;
 /** The maximum number of partitions that are carried over to the next transaction as `expected`. It bounds memory and record size. */
@@ -170,7 +170,8 @@ export class TransactionEntry {
   }
 
   /**
-   * True if partitions may be added now. CompleteCommit is prepared with the decision, but is appended to the log only when all markers are
+   * True if partitions may be added now. They may if no change is pending, or if all pending changes have been appended to the log and the
+   * last is Ongoing, CompleteCommit or CompleteAbort. The latter two are prepared early, but are appended only when all markers are
    * durable.
    */
   get takesAddition(): boolean {
@@ -216,7 +217,8 @@ export class TransactionEntry {
     return this.#prepare({
       state: "Ongoing",
       partitions: withPartitions(partitions, added),
-      // Before version 2, `transaction-history.ts` counts on a marker in each partition that a record lists.
+      // The previous transaction's partitions are listed in advance only with transaction version 2. With earlier versions,
+      // `transaction-history.ts` relies on a marker in each partition that a record lists.
       expected: clientVersion === 2 ? this.#lastPartitions : undefined,
       startTimestampMs: state === "Ongoing" ? startTimestampMs : nowMs,
       lastUpdateTimestampMs: nowMs,
@@ -224,7 +226,7 @@ export class TransactionEntry {
     });
   }
 
-  /** Adds partitions that the durable record lists already. */
+  /** Adds partitions to the ongoing transaction without a write, because its durable record already lists them. */
   takeExpected(added: readonly TopicPartition[]): void {
     const { state, partitions } = this.#fields;
     assert(!this.isPending && state === "Ongoing" && listsAll(this.#fields, added), "the log has these partitions");

@@ -32,7 +32,10 @@ export interface EarlierCount {
 export const NOT_COUNTED: EarlierCount = { atLeast: 0, atMost: Number.POSITIVE_INFINITY };
 
 const READ_BYTES = 4 * 1024 * 1024;
-/** The size of a partition above which its markers are not counted, because consumers wait for the verdict. */
+/**
+ * The most bytes of a partition that are read to count a producer's markers. A larger partition is not read, because consumers wait until
+ * the open transaction is decided.
+ */
 const MAX_COUNTED_BYTES = 256 * 1024 * 1024;
 
 /** Collects how the transactions of one producer and epoch in one partition ended, from the records of the coordinator's log in order. */
@@ -73,7 +76,10 @@ export class TransactionHistory {
     this.#isComplete = producerEpoch > epoch;
   }
 
-  /** Notes that records may be missing at this position. Later records prove nothing, because an epoch may have been assigned twice. */
+  /**
+   * Notes that records of the coordinator's log may be missing at this position. Later records prove nothing, because a producer epoch may
+   * have been assigned twice.
+   */
   noteGap(): void {
     if (this.#last === undefined || this.#isComplete) return;
     this.#endings.push("unknown");
@@ -85,7 +91,10 @@ export class TransactionHistory {
   }
 }
 
-/** Passes a partition of __transaction_state to the histories. Rejects with a Trouble. */
+/**
+ * Reads a partition of __transaction_state from its start, and passes each record to the `histories`. Rejects with a Trouble if the read
+ * fails.
+ */
 export async function readHistories(log: PartitionLog, histories: readonly TransactionHistory[], decompress: Decompress): Promise<void> {
   const noteGap = (): void => {
     for (const history of histories) history.noteGap();
@@ -99,7 +108,10 @@ export async function readHistories(log: PartitionLog, histories: readonly Trans
   }
 }
 
-/** Returns the outcomes of all transactions that may be the open one. */
+/**
+ * Returns the possible outcomes of the transaction that is open in a partition. `endings` has the outcomes of the producer's transactions
+ * there, in order. For example, if 1 to 2 transactions ended before the open one, it is the second or the third.
+ */
 export function listCandidates(endings: readonly Ending[], { atLeast, atMost }: EarlierCount): readonly Ending[] {
   const knownCount = endings.includes("unknown") ? endings.indexOf("unknown") : endings.length;
   return atMost < knownCount ? endings.slice(atLeast, atMost + 1) : endings.slice(Math.min(atLeast, knownCount));
@@ -113,7 +125,10 @@ export interface JudgeStep {
   readonly wasCompacted: boolean;
 }
 
-/** As `listCandidates`. The partition is read only if that can change the verdict. Rejects with a Trouble. */
+/**
+ * Returns the possible outcomes of the open transaction. The partition is read, to count the producer's earlier transactions, only if
+ * `endings` differ. Rejects with a Trouble if the read fails.
+ */
 export async function findCandidates(endings: readonly Ending[], step: JudgeStep): Promise<readonly Ending[]> {
   return listCandidates(endings, new Set(endings).size > 1 ? await countEarlier(step) : NOT_COUNTED);
 }
@@ -155,7 +170,10 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
   return hasGap || firstSequence === undefined || firstSequence > 0 ? NOT_COUNTED : count;
 }
 
-/** Returns whether the offsets have too many bytes to read. A page is measured by its member ranges, so that paging changes no verdict. */
+/**
+ * Returns whether the partition has more than MAX_COUNTED_BYTES between these offsets. A page of old ranges is measured by the ranges that
+ * it lists, so that moving ranges into a page does not change the result.
+ */
 async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {
   let sizeBytes = 0;
   for (let at = startOffset; at <= lastOffset && sizeBytes <= MAX_COUNTED_BYTES; ) {

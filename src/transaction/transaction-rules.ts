@@ -46,7 +46,7 @@ const refuse = (error: TransactionError): Decision => ({ kind: "refused", error 
 export interface InitRule {
   readonly timeoutMs: number;
   readonly expected: ProducerIdentity | undefined;
-  /** The cluster's version, which the coordinator uses when it aborts. */
+  /** The cluster's `transaction.version`, which the coordinator uses if it must abort an ongoing transaction. */
   readonly serverVersion: TransactionVersion;
 }
 
@@ -125,7 +125,7 @@ export function decideAdd(entry: TransactionEntry, request: AddPartitionsRequest
   if (state === "PrepareCommit" || state === "PrepareAbort") return refuse("concurrent-transactions");
   if (state !== "Ongoing" || !listsAll(entry.latest, request.partitions))
     return { kind: "append", next: entry.prepareAdd(request.partitions, request.transactionVersion, nowMs) };
-  // The record that lists them may not be durable yet.
+  // The latest record already lists the partitions, but it may not be durable yet.
   if (entry.isPending) return refuse("concurrent-transactions");
   entry.takeExpected(request.partitions);
   return DONE;

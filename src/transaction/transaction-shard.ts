@@ -122,7 +122,10 @@ export type ProducerAnswer = ProducerIdentity | TransactionError;
 const MARKER_RETRY_MS = 100;
 /** The interval for polling whether a change of a transactional id is durable. */
 const PENDING_RETRY_MS = 2;
-/** The number of expired ids whose removal is written at a time. They are unpacked meanwhile. */
+/**
+ * The most expired transactional ids whose tombstones are written at a time. Until those are durable, each id is an object, which takes
+ * more memory than an idle id.
+ */
 const EXPIRED_AT_ONCE = 2_000;
 
 export class TransactionShard implements LogShard {
@@ -131,7 +134,7 @@ export class TransactionShard implements LogShard {
   readonly #options: TransactionShardOptions;
   readonly #log: ShardLog;
   readonly #rewrite: LogRewrite<TransactionRecord>;
-  /** Transactional ids that were forgotten at a gap, by the producer id that they had. */
+  /** The transactional ids that were forgotten because a lost WAL left a gap in this log, by the producer id that they had. */
   readonly #forgotten = new Map<number, string>();
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
@@ -167,12 +170,12 @@ export class TransactionShard implements LogShard {
     return this.#entries.count(state);
   }
 
-  /** The entries are only for reading, and the iteration must end within its synchronous section. */
+  /** Lists the entries of the transactional ids. They must not be changed, and the iteration must end before the caller awaits anything. */
   entries(filter?: IdleIdFilter): Iterable<TransactionEntry> {
     return this.#entries.list(filter);
   }
 
-  /** The entry is only for reading, and may not show later changes. */
+  /** Returns the entry of a transactional id. It must not be changed, and may be a copy that does not show later changes. */
   get(transactionalId: string): TransactionEntry | undefined {
     return this.#entries.get(transactionalId);
   }
@@ -260,7 +263,8 @@ export class TransactionShard implements LogShard {
       created = this.#entries.use(transactionalId);
       if (created === undefined) {
         if (!budgets.transactional_ids.admit(owner, measureIdleId(transactionalId))) return { kind: "refused", error: "too-many-ids" };
-        // Its markers would add producer entries, and a marker cannot be rejected.
+        // A new transactional id also needs room for producer state. Its markers would add producer entries to partitions, and a marker
+        // cannot be rejected.
         if (!budgets.producers.admit(owner, PRODUCER_ENTRY_BYTES)) return { kind: "refused", error: "too-many-producers" };
         if (context.freshProducerId === undefined) return { kind: "needs-producer-id" };
         created = new TransactionEntry(transactionalId, newTransactionFields(context.freshProducerId, timeoutMs, context.nowMs), owner);
@@ -345,7 +349,10 @@ export class TransactionShard implements LogShard {
     return isNew || typeof ended === "string" ? ended : NOBODY;
   }
 
-  /** As `#decide`, for an id that exists. Each run gets the entry again, because it may have been packed meanwhile. */
+  /**
+   * Runs a decision on an existing transactional id, as `#decide` does. Each run looks the entry up again, because the id may have been
+   * moved to the buffer of idle ids meanwhile.
+   */
   async #decideFor(
     { transactionalId }: { readonly transactionalId: string },
     unknownError: TransactionError,
@@ -356,7 +363,7 @@ export class TransactionShard implements LogShard {
       entry = this.#entries.use(transactionalId);
       return entry === undefined ? { kind: "refused", error: unknownError } : decide(entry, context);
     });
-    // Only a refusal comes without an entry.
+    // The cast is safe, because the entry is undefined only if the request was rejected.
     return [decided, entry as TransactionEntry] as const;
   }
 
@@ -449,7 +456,10 @@ export class TransactionShard implements LogShard {
 
   // --- after a lost WAL ---
 
-  /** Returns undefined if the producer is not known here. Rejects with a Trouble if the request must be retried. */
+  /**
+   * Reports how a producer's transactions in one partition ended, after a lost WAL. Returns undefined if the producer is not known here.
+   * Rejects with a Trouble if the request must be retried.
+   */
   async review(request: ReviewRequest): Promise<ProducerReview | undefined> {
     const { producerId, isAtGap, abortsOngoing } = request;
     const [entry] = this.#entries.list({ producerIds: new Set([producerId]) });
@@ -484,7 +494,10 @@ export class TransactionShard implements LogShard {
     }
   }
 
-  /** Resolves when the transaction is no longer ongoing, durably. Rejects with a Trouble. */
+  /**
+   * Aborts a transaction that may have lost records with a WAL. Resolves when it is durably no longer ongoing. Rejects with a Trouble if it
+   * cannot be aborted now.
+   */
   async #abortAfterLoss(entry: TransactionEntry, isAffected: () => boolean): Promise<void> {
     const isOngoing = (): boolean => entry.fields.state === "Ongoing" && isAffected();
     while (isOngoing()) {
@@ -509,11 +522,14 @@ export class TransactionShard implements LogShard {
 
   // --- housekeeping ---
 
-  /** Aborts the transactions that have been open for longer than their producer's timeout, and packs the idle ids. */
+  /**
+   * Aborts the transactions that have been open for longer than their producer's timeout. It also moves idle ids to a compact buffer
+   * (`idle-ids.ts`).
+   */
   async abortTimedOut(): Promise<void> {
     const { logger, metrics } = this.#options;
     for (const entry of this.#entries.listInUse()) {
-      // An id may stay unused for days, and keeps no partitions in memory meanwhile.
+      // An id without a transaction forgets the partitions of its last one. That saves memory, because it may stay unused for days.
       if (!entry.isPending && entry.fields.state !== "Ongoing") entry.expectNothing();
       this.#entries.pack(entry);
       if (!this.#timeouts.isOver(entry)) continue;

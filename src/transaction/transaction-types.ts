@@ -77,23 +77,29 @@ export interface TransactionDescription extends ProducerIdentity {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** The owner of a partition asks about a transaction that is open there (`reconciliation.ts`). */
+/**
+ * A request from a partition's leader to the coordinators, about a transaction that a lost WAL may have left open there
+ * (`reconciliation.ts`).
+ */
 export interface ReviewRequest extends ProducerIdentity, TopicPartition {
   readonly isAtGap: boolean;
   /** If true, an ongoing transaction of the producer that includes the partition is aborted before the response. */
   readonly abortsOngoing: boolean;
 }
 
-/** "unknown" stands for any number of transactions in a part of the coordinator's log that was lost or rewritten. */
+/**
+ * How a transaction ended, according to the coordinator's log. "unknown" stands for any number of transactions in a part of that log that
+ * was lost or compacted.
+ */
 export type Ending = "commit" | "abort" | "ongoing" | "unknown";
 
 export interface ProducerReview {
   readonly transactionalId: string;
-  /** The coordinator will send a marker of the producer to the partition. */
+  /** True if the producer's current transaction includes the partition, so that the coordinator will send a marker there. */
   readonly isActive: boolean;
   /**
-   * The outcomes of this epoch's transactions in that partition, in order. They are not read for an active transaction that is not at a
-   * gap.
+   * The outcomes of the transactions that the producer epoch had in the partition, in order. The list is empty if `isActive` is true and
+   * the partition has no offset gap after the transaction's start.
    */
   readonly endings: readonly Ending[];
 }

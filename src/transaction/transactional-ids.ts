@@ -9,14 +9,17 @@ import type { StateBudget } from "../flow/state/state-budget.ts";
 import { fitsRecord, type IdleIdFilter, IdleIds, isIdle, measureIdleId } from "./idle-ids.ts";
 import type { TransactionEntry, TransactionState } from "./transaction-entry.ts";
 
-/** What an entry with a few partitions takes beyond its packed form. */
+/** The bytes that a transactional id in use, with a few partitions, takes in addition to those of an idle one. */
 const IN_USE_BYTES = 640;
 
 export class TransactionalIds {
   readonly #inUse = new Map<string, TransactionEntry>();
   #idle = new IdleIds();
   #budget: Pick<StateBudget, "add"> | undefined;
-  /** What each application is charged here. A closing shard returns it without reading its ids. */
+  /**
+   * The memory that each application is charged for this shard's ids. With these totals, a closing shard can release the charges without
+   * reading its ids.
+   */
   readonly #charges = new Map<number, { items: number; bytes: number }>();
 
   constructor(budget: Pick<StateBudget, "add">) {
@@ -38,7 +41,7 @@ export class TransactionalIds {
     return this.#inUse.get(transactionalId) ?? this.#idle.get(transactionalId);
   }
 
-  /** Returns the entry for a change. */
+  /** Returns the entry of a transactional id so that it can be changed. An idle id is turned back into an object. */
   use(transactionalId: string): TransactionEntry | undefined {
     const known = this.#inUse.get(transactionalId);
     if (known !== undefined) return known;
@@ -65,7 +68,10 @@ export class TransactionalIds {
     yield* this.#idle.list(filter);
   }
 
-  /** Returns up to `maxCount` idle ids that were last changed at or before that time, as `use` does. */
+  /**
+   * Returns up to `maxCount` idle ids that were last changed at or before `updatedUntilMs`. Their entries may be changed, like those from
+   * `use`.
+   */
   useExpired(updatedUntilMs: number, maxCount: number): TransactionEntry[] {
     const expired = this.list({ updatedUntilMs }).filter(isIdle).take(maxCount).toArray();
     return expired.map(({ transactionalId }) => this.use(transactionalId)!);
@@ -77,7 +83,7 @@ export class TransactionalIds {
     this.#charge(entry, 1, measureIdleId(entry.transactionalId) + IN_USE_BYTES);
   }
 
-  /** Packs the entry if it is idle, and is still the id's entry. */
+  /** Moves the entry to the compact buffer of idle ids, if it has no transaction and is still the id's current entry. */
   pack(entry: TransactionEntry): void {
     if (!fitsRecord(entry) || this.#inUse.get(entry.transactionalId) !== entry) return;
     this.#inUse.delete(entry.transactionalId);
@@ -98,7 +104,7 @@ export class TransactionalIds {
     this.#idle = new IdleIds();
   }
 
-  /** Ends the charges. The ids stay readable for a listing that has begun. */
+  /** Releases the memory charges of all ids. The ids stay readable for a listing that has begun. */
   close(): void {
     this.#returnCharges();
     this.#budget = undefined;
