@@ -11,7 +11,9 @@ export interface Room {
   isUnused: boolean;
   /** True if `records` is an exact limit. Otherwise the last batch is acquired to its end (KIP-1206). */
   readonly isRecordLimit: boolean;
-  /** The number of records from which an acquired range ends at the next batch boundary. */
+  /**
+   * Once a range of acquired offsets in the response has this many records, it ends at the next batch boundary (the request's BatchSize).
+   */
   readonly batchSize: number;
 }
 
@@ -83,9 +85,9 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
 }
 
 /**
- * Returns the maximum number of records in the next delivery attempt, or undefined if there is no limit. A record that crashes its consumer
- * must not take its neighbours to the delivery limit. So from half the limit on, an attempt has half as many records as the one before, and
- * the last attempt has one.
+ * Returns the most records that the next delivery attempt may have, or undefined if there is no limit. A record that crashes its consumer
+ * must not drive the records beside it to the delivery count limit. So from half that limit on, an attempt has half as many records as the
+ * one before, and the last attempt has one.
  */
 function limitSuspects({ deliveryCount, firstOffset, lastOffset, lock }: Deliverable, deliveryLimit: number): number | undefined {
   if (deliveryCount < Math.max(2, Math.ceil(deliveryLimit / 2))) return undefined;

@@ -86,7 +86,10 @@ export class BatchReader {
     return slice.nextOffset < endOffset ? bytes : slice.sizeBytes;
   }
 
-  /** Returns the bytes loaded. `tryGet` may still fail, if the log has changed meanwhile. Rejects if the batch cannot be read. */
+  /**
+   * Loads batches from `offset` on into memory, and returns their bytes. `tryGet` may still fail, if the log has changed meanwhile. Rejects
+   * if the batch cannot be read.
+   */
   async load(offset: number, maxBytes: number, signal: AbortSignal): Promise<number> {
     const log = this.#log;
     const { purgedEndOffset } = log;
@@ -94,7 +97,8 @@ export class BatchReader {
     const limits = { endOffset: this.endOffset, maxBytes, atLeastOneBatch: true, emptyBatchBytes: BATCH_HEADER_BYTES };
     const slice = await log.read(offset, limits, signal);
     const bytes = await copySlice(slice).finally(() => slice.release());
-    // The log forgets aborted transactions below its start and where log compaction has purged them (case R4). A closed log notices neither.
+    // The batches are discarded if the log may no longer know which of them were aborted. It forgets aborted transactions below its start,
+    // and where log compaction has purged them (case R4). A closed log learns of neither.
     const isPurged = log.purgedEndOffset !== purgedEndOffset && offset < log.purgedEndOffset;
     if (signal.aborted || !log.isServing || offset < log.logStartOffset || isPurged || isReadCommitted !== this.#isReadCommitted) return 0;
     // An empty read does not prove that the offsets have no records.

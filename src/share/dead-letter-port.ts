@@ -11,8 +11,9 @@ export interface DeadLetterPort {
   /** Returns true if `share.version` is 2 and the group names a dead-letter topic. Otherwise records are archived at once. */
   isEnabled(groupId: string): boolean;
   /**
-   * Resolves when the dead letters are durable, and never rejects. Transient errors are retried until `signal` aborts, which gives
-   * "aborted". "dropped" means that a setting is wrong. That has been logged and counted, and the records are archived anyway.
+   * Writes a range of records to the group's dead-letter topic. Resolves when they are durable there, and never rejects. Transient errors
+   * are retried until `signal` aborts, which gives "aborted". "dropped" means that a setting is wrong. That has been logged and counted,
+   * and the records are archived anyway.
    */
   send(key: SharePartitionKey, range: StateRange, cause: DeadLetterCause, signal: AbortSignal): Promise<"sent" | "dropped" | "aborted">;
 }

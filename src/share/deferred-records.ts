@@ -25,13 +25,16 @@ const NONE = Number.POSITIVE_INFINITY;
 
 export class DeferredRecords {
   readonly #ofBroker: { count: number };
-  /** A binary heap, the earliest first. */
+  /** The records that are not due yet, as a binary heap with the earliest due time first. */
   #byTime: Entry[] = [];
-  /** The entries from `#head` on are in ascending order of offset. The entry at `#head` is never one that was taken. */
+  /**
+   * The same records in ascending order of offset, from index `#head` on. Removed records stay in it with `isTaken` set, but the one at
+   * `#head` is never such a record.
+   */
   #byOffset: Entry[] = [];
   #head = 0;
 
-  /** `ofBroker` is shared by all share-partitions. */
+  /** `ofBroker` counts the deferred records of all share-partitions of this broker. */
   constructor(ofBroker: { count: number }) {
     this.#ofBroker = ofBroker;
   }
@@ -55,7 +58,7 @@ export class DeferredRecords {
     return this.#byTime[0]?.dueMs ?? NONE;
   }
 
-  /** Offsets must rise from call to call. */
+  /** Defers the record at `offset` until `dueMs`. Offsets must rise from call to call. */
   add(offset: number, dueMs: number): void {
     const entry = { offset, dueMs, isTaken: false };
     const heap = this.#byTime;

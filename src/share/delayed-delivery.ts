@@ -13,9 +13,15 @@ import type { Window } from "./window.ts";
 
 /** The number of records or bytes after which the read-ahead yields to other requests. */
 const STRETCH = { records: 4_096, bytes: 2 * 1024 * 1024 };
-/** The minimum room for deferred records at which the read-ahead continues a batch. A batch is not decompressed again for fewer records. */
+/**
+ * The read-ahead decompresses a batch only if there is room to defer all its remaining records, or at least this many. So a large batch is
+ * not decompressed again for just a few records.
+ */
 const MIN_ROOM = 1_024;
-/** The longest polling interval. A poll is needed because the wall clock can jump, and another share-partition can free room. */
+/**
+ * The longest interval between two checks for due records. Polling is needed because the wall clock can jump, and because another
+ * share-partition can free room for deferred records.
+ */
 const CHECK_INTERVAL_MS = 250;
 const PRELOAD = { aheadMs: 1_000, records: 4_096, bytes: MAX_LOADED_BYTES / 4, atOnce: 8 };
 
@@ -83,7 +89,9 @@ export class DelayedDelivery {
     }
   }
 
-  /** Returns a measure of the work done, in records. */
+  /**
+   * Reads the due times of a batch's records, and defers each record or makes it available. Returns a measure of the work done, in records.
+   */
   #sort({ bytes, baseOffset, lastOffset }: Batch, wallMs: number): number {
     const { window, deferred, parts, onMalformed } = this.#options;
     if (bytes === undefined) {
@@ -119,7 +127,7 @@ export class DelayedDelivery {
         const batch = batches.tryGet(offset);
         batch?.bytes?.release();
         if (batch !== undefined) continue;
-        // The delivery reads the batch again, and reports why that fails.
+        // A failed preload is not reported here. The delivery reads the batch again, and reports why that fails.
         const bytes = await batches.load(offset, 0, signal).catch(() => PRELOAD.bytes);
         loadedBytes += bytes;
       }

@@ -26,11 +26,15 @@ export interface StateLoad {
   readonly signal: AbortSignal;
 }
 
-/** Retries until `signal` aborts. Only then is the result "not-now". */
+/**
+ * Loads a share-partition's stored state, and retries while the share coordinator is unavailable. The result is "not-now" only after
+ * `signal` has aborted.
+ */
 export async function loadState(parts: ShareParts, load: StateLoad): Promise<ShareState | ShareStateRefusal | "unreadable"> {
   const { state, clock, random, logger } = parts;
   const { key, holder, log, reset, signal } = load;
-  // Take the log end as the first member found it, however long the share coordinator takes to respond.
+  // The log end for `share.auto.offset.reset=latest` is read first. So records that arrive while the share coordinator responds are not
+  // skipped.
   const endOffset = log.highWatermark;
   for (let failures = 1; !signal.aborted; failures++) {
     const stored = await state.read(key, holder);

@@ -8,9 +8,9 @@ const SWEEP_MS = 2_000;
 
 export interface LoadedRun {
   readonly sizeBytes: number;
-  /** True if the run was used since the last sweep. */
+  /** True if these loaded batches were used since the last periodic check for unused ones. */
   isUsed: boolean;
-  /** Tells the run's owner to drop its reference. */
+  /** Tells the reader that has loaded these batches to drop its reference to them. */
   evict(): void;
 }
 

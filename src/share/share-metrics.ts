@@ -33,7 +33,7 @@ interface Position {
   readonly key: SharePartitionKey;
   readonly log: PartitionLog;
   readonly oldest: { readonly offset: number; readonly dueMs: number };
-  /** False if the oldest record was not read yet. With delayed delivery, it may then not be due. */
+  /** False if the oldest unfinished record has not been read yet. With delayed delivery, it may then not be due. */
   readonly hasDue: boolean;
 }
 
@@ -183,7 +183,7 @@ export class ShareMetrics {
       log
         .read(offset, limits)
         .then((read) => copySlice(read).finally(() => read.release()))
-        // The next scrape tries again.
+        // A failed read is ignored, because the next scrape tries again.
         .then(note, () => {})
         .finally(() => this.#openReads--)
         .catch(this.#parts.onBug);

@@ -16,7 +16,7 @@ interface Query {
   readonly topicId: string;
   readonly partition: number;
   readonly groupId?: string;
-  /** The owner also measures the age of this group's records. Earlier releases ignore it. */
+  /** If set, the leader also starts to measure the age of this group's oldest unfinished record. Earlier releases ignore the field. */
   readonly watchedGroupId?: string;
 }
 

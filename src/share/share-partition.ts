@@ -27,7 +27,7 @@ export type ShareFailure = "ended" | "gone" | "not-initialized" | "unreadable";
 export type AcknowledgeResult = WriteResult | AcknowledgeRefusal | "unchanged" | "renewal-disabled";
 
 export interface WaitingMember {
-  /** True if the fetch's maximum wait has passed, and it only waits for state or records that are being loaded. */
+  /** True if the fetch's maximum wait has passed, so that it only waits for state or records that are being loaded. */
   readonly isOverdue: boolean;
   readonly memberId: string;
   check(first: SharePartition): void;
@@ -77,7 +77,10 @@ export class SharePartition implements FetchWaiter {
   #loaded: { readonly window: Window; readonly writer: StateWriter; readonly delays: DelayedDelivery } | undefined;
   #settings: ShareSettings;
   #sessionCount = 0;
-  /** The reads for members, and those that read ahead for delayed delivery. One of each runs at a time. */
+  /**
+   * The kinds of log reads that are in progress: "deliver" for members, and "ahead" for delayed delivery. At most one of each runs at a
+   * time.
+   */
   readonly #reads = new Set<"deliver" | "ahead">();
   #openLetters = 0;
   #isWoken = false;
@@ -206,9 +209,9 @@ export class SharePartition implements FetchWaiter {
   }
 
   /**
-   * Shortens the waiting fetches of members that hold locks while the in-flight window is full. A member that prefetches cannot acknowledge
-   * until that fetch returns, and every member would wait for that. So its fetch waits only as long as it has held its records, which
-   * doubles the wait each time.
+   * Shortens the waiting fetches of members that hold acquired records, while the limit of in-flight records is reached. A member that
+   * prefetches cannot acknowledge until its fetch returns, and all other members would wait for that. So its fetch waits only as long as it
+   * has already held its records. That doubles the wait with each fetch.
    */
   shortenWaitsOfHolders(): void {
     const { window, waiting } = this;
@@ -347,7 +350,7 @@ export class SharePartition implements FetchWaiter {
     this.#lockTimer.cancel();
     this.#frozenTimer.cancel();
     this.#loaded?.delays.close();
-    // The last write must still count the deferred records as unfinished.
+    // The writer is closed before the deferred records are dropped below, because its last write must still count them as unfinished.
     const lastWrites = this.#loaded === undefined ? this.#options.after : this.#loaded.writer.close();
     this.#options.onEnded(lastWrites, isUnused);
     this.#deferred.dropBelow(Number.POSITIVE_INFINITY);

@@ -107,7 +107,10 @@ export class ShareSessions {
     return this.#sessions.get(keyOf({ groupId, memberId }));
   }
 
-  /** OPENING_EPOCH empties the member's session and keeps its locks. After CLOSING_EPOCH the caller calls `end`. */
+  /**
+   * Finds or creates the member's share session for a request, and checks the request's session epoch. OPENING_EPOCH empties an existing
+   * session, and the member keeps its acquired records. After CLOSING_EPOCH the caller must call `end`.
+   */
   enter(groupId: string, memberId: string, epoch: number, { principal, closed }: SessionClient): ShareSession | SessionRefusal {
     const key = keyOf({ groupId, memberId });
     let session = this.#sessions.get(key);

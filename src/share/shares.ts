@@ -15,7 +15,10 @@ import { type Demand, type FetchResults, WaitingFetch } from "./waiting-fetch.ts
 
 /** The maximum number of share-partitions that are loaded only to measure the age of their oldest record. */
 const MAX_WATCHED = 1_000;
-/** The time for which such a share-partition stays loaded. It is longer than the pause between two rounds of the group coordinator. */
+/**
+ * How long a share-partition stays loaded only to measure the age of its oldest record. It is longer than the pause between two lag
+ * measurements of the group coordinator.
+ */
 const WATCH_MS = 120_000;
 
 export class Shares {
@@ -94,7 +97,7 @@ export class Shares {
     if (this.#watched.delete(partition)) partition.release();
   }
 
-  /** Never rejects. The caller releases the deliveries. */
+  /** Starts a ShareFetch that waits for records. It never rejects. The caller must release the batches in the results. */
   fetch(session: ShareSession, demand: Demand): Promise<FetchResults> {
     session.waiting = new WaitingFetch(demand, this.#timers);
     return session.waiting.results;

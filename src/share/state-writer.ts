@@ -12,7 +12,10 @@ import type { Window } from "./window.ts";
 /** The maximum number of writes in flight. Further changes share the next write. */
 const MAX_OPEN_WRITES = 3;
 
-/** With "unconfirmed", the wait timed out. With "ended", the share-partition has ended. In both cases the change may still be stored. */
+/**
+ * The result of waiting for a change of delivery state to be stored. With "unconfirmed", the wait timed out. With "ended", the
+ * share-partition has ended. In both cases the change may still be stored.
+ */
 export type WriteResult = "stored" | "unconfirmed" | "ended";
 
 export interface StateWriterOptions {

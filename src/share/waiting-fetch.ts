@@ -24,7 +24,10 @@ export interface Demand {
   mayRead(partition: SharePartition): boolean;
 }
 
-/** The results omit partitions without records or a failure. "loading" means that the start offset may not be stored yet. */
+/**
+ * The result of a ShareFetch for each partition that has records or a failure. "loading" means that the share-partition's state is still
+ * being loaded, so its start offset may not be stored yet.
+ */
 export type FetchResults = Map<SharePartition, Delivery | ShareFailure | "forbidden" | "loading">;
 
 export class WaitingFetch implements WaitingMember {
@@ -106,7 +109,7 @@ export class WaitingFetch implements WaitingMember {
     for (const partition of partitions) {
       if ((room?.records ?? records) <= 0) return;
       if (partition.findWork() === undefined) {
-        // The partition may have just ended, and this wait with it.
+        // `findWork` may have ended the share-partition, which also ends this fetch.
         if (this.#isDone) return;
         continue;
       }

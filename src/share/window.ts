@@ -49,11 +49,11 @@ interface OpenRange {
   state: DeliveryState;
   deliveryCount: number;
   lock: Lock | undefined;
-  /** The number of the first change that includes this state, or 0 once the state is stored. */
+  /** The number of the first state write that includes this range's current state, or 0 once that state is stored. */
   change: number;
   /** The wall-clock time before which the range is not delivered. */
   dueMs: number;
-  /** The cause of a dead letter whose sending has not begun yet. */
+  /** Why the range goes to the dead-letter topic. It is set only until the write to that topic begins. */
   cause: DeadLetterCause | undefined;
 }
 
@@ -89,7 +89,10 @@ function newRange(firstOffset: number, lastOffset: number, state: DeliveryState,
 export class Window {
   readonly #host: WindowHost;
   readonly #deferred: DeferredRecords;
-  /** The open ranges. They are disjoint, and in ascending order. */
+  /**
+   * The ranges that are available, acquired, on their way to the dead-letter topic, or changed and not yet stored. They are disjoint, and
+   * in ascending order.
+   */
   #open: OpenRange[] = [];
   #openCount = 0;
   /** The unread ranges in descending order, so the next one to read is last. The first one has no upper bound. */
@@ -124,8 +127,8 @@ export class Window {
   }
 
   /**
-   * True if more records may be open. A group with delayed delivery limits the number of open records. Other groups limit the span of
-   * offsets, as in Kafka.
+   * True if fewer records are in flight than `share.partition.max.record.locks`. That is the limit for a group with delayed delivery. Other
+   * groups limit the span of offsets instead, as in Kafka (`spanEnd`).
    */
   get hasRoom(): boolean {
     return this.#openCount < this.#host.rules.maxLocks;
@@ -170,7 +173,10 @@ export class Window {
 
   // --- delivering ---
 
-  /** The lowest offsets from `fromOffset` on that may be acquired. Unread ones can lie above the log's end and above `spanEnd`. */
+  /**
+   * Returns the lowest range of offsets from `fromOffset` on that a member may acquire. A range that was never delivered can extend beyond
+   * the log's end and beyond `spanEnd`.
+   */
   findDeliverable(fromOffset: number, wallMs: number): Deliverable | undefined {
     const unread = this.#unread.at(-1)!;
     const mayRead = !this.#host.rules.isDelayed && unread.firstOffset >= fromOffset;
@@ -203,7 +209,10 @@ export class Window {
     }
   }
 
-  /** Finishes offsets that have nothing to deliver. They begin the next unread range, or lie in an available one. */
+  /**
+   * Archives offsets that have no record to deliver, such as transaction markers. They must be the next unread offsets, or lie in an
+   * available range.
+   */
   pass(firstOffset: number, lastOffset: number): void {
     const index = this.#claim(firstOffset, lastOffset);
     this.#change(this.#open[index]!, ARCHIVED);
@@ -377,7 +386,10 @@ export class Window {
 
   // --- storing ---
 
-  /** Returns every change that is not known to be stored, with the resulting start offset. So a later change replaces all earlier ones. */
+  /**
+   * Returns the next state write: every change that is not known to be stored, and the resulting start offset. So a later write replaces
+   * all earlier ones.
+   */
   takeChange(): { readonly number: number; readonly change: StateChange } {
     const ranges: { -readonly [Field in keyof StateRange]: StateRange[Field] }[] = [];
     let startOffset = Math.min(this.nextUnread, this.#deferred.firstOffset);

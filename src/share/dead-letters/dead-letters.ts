@@ -51,12 +51,15 @@ interface Queue {
 type Bundle = readonly (readonly [Job, Letter])[];
 
 const RETRIES = { firstPauseMs: 50, maxPauseMs: 5_000, shares: [0.5, 1] } as const;
-/** The number of failures in a row that are not logged. A move of the target partition costs a few attempts. */
+/**
+ * The number of consecutive failed writes to the dead-letter topic before a warning is logged. A move of its partition costs a few
+ * attempts.
+ */
 const QUIET_FAILURES = 4;
 const MAX_BUNDLE_LETTERS = 1_000;
-/** The size limit for the copied keys and values of a bundle. The copy that reaches it is the bundle's last. */
+/** The size limit for the keys and values in one write to the dead-letter topic. The record that reaches it is the last one included. */
 const BUNDLE_COPY_BYTES = 1024 * 1024;
-/** The maximum number of concurrent bundles with copied records. Each holds memory that no budget counts. */
+/** The most concurrent writes to dead-letter topics that include the records' keys and values. Each holds memory that no budget counts. */
 const MAX_COPYING = 8;
 
 const REFUSALS: Partial<Record<LetterFate, string>> = {
@@ -157,7 +160,7 @@ export class DeadLetters implements DeadLetterPort {
     this.#queues.delete(name);
   }
 
-  /** Sends the next bundle of the queue. Rejects with a Trouble. */
+  /** Writes the next group of waiting records to the dead-letter topic. Rejects with a Trouble if that must be retried. */
   async #sendNext(queue: Queue): Promise<void> {
     const { key, source } = queue;
     const isCopied = this.#targets.getSetting(key.groupId, "errors.deadletterqueue.copy.record.enable").toLowerCase() === "true";

@@ -45,8 +45,8 @@ export interface LetterBundle {
 }
 
 /**
- * The result for one letter. With "headers", the copy was too large, so only the headers were written. With "no-key" and "too-large", the
- * topic cannot accept the letter.
+ * What happened to one record for the dead-letter topic. With "headers", its key and value were too large, so only the headers were
+ * written. With "no-key" and "too-large", the topic cannot accept the record.
  */
 export type LetterFate = "whole" | "headers" | "no-key" | "too-large";
 
@@ -54,7 +54,9 @@ export type LetterFate = "whole" | "headers" | "no-key" | "too-large";
 export const DEAD_LETTERS = peerCall<LetterBundle, readonly LetterFate[]>("dead-letters");
 
 const ANSWER_WITHIN_MS = 30_000;
-/** The maximum wait for space in the WAL. It is below `ANSWER_WITHIN_MS`, so a waiting bundle fails before its sender retries it. */
+/**
+ * The longest wait for space in the WAL. It is below `ANSWER_WITHIN_MS`, so a waiting write fails before the broker that sent it retries.
+ */
 const ROOM_WITHIN_MS = 10_000;
 
 export class LetterAppender {
@@ -66,7 +68,10 @@ export class LetterAppender {
     options.peers.handle(DEAD_LETTERS, (_from, bundle) => this.#appendHere(bundle));
   }
 
-  /** Rejects with a Trouble. Some letters may have been appended then. */
+  /**
+   * Appends dead letters to their partition, here or at its leader. Rejects with a Trouble on a failure, after which some of them may have
+   * been appended.
+   */
   async append(bundle: LetterBundle): Promise<readonly LetterFate[]> {
     const { metadata, peers, nodeId } = this.#options;
     const owner = metadata.image.getPartition(bundle.target.topicId, bundle.target.partition)?.ownerNodeId ?? -1;

@@ -52,7 +52,10 @@ export function toLetterRecord(
   return { key: copy?.key ?? null, value: copy?.value ?? null, headers };
 }
 
-/** The reverse of `toLetterRecord`, with stored names. Any producer can write a letter, so the caller must check each field. */
+/**
+ * Reads from a dead letter's headers which record it came from, and for which group. The names get their tenant's prefix back. Any producer
+ * can write such a record, so the caller must check each field.
+ */
 export function readLetterOrigin(
   { headers }: Pick<DecodedRecord, "headers">,
   groupId: string,

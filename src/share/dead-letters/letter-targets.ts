@@ -39,7 +39,10 @@ export function takesLetters(topic: TopicView): boolean {
   return getTopicValue(topic.configs, CONSENT_SETTING);
 }
 
-/** The stored name for the value of the group's `NAME_SETTING`. */
+/**
+ * Returns the full name of a group's dead-letter topic. That is the value of `errors.deadletterqueue.topic.name`, after the prefix of the
+ * group's tenant.
+ */
 export function toLetterTopic(image: ImageView, groupId: string, setting: string): string {
   return addPrefix(findNamePrefix(image, groupId), setting);
 }

@@ -17,7 +17,7 @@ export const MAX_CONTENT_BYTES = 32 * 1024 * 1024;
 export class SourceCopies {
   readonly #log: PartitionLog;
   readonly #decompress: Decompress;
-  /** All records from `#fromOffset` to below `#nextOffset`. */
+  /** The keys and values of the batch that was read last, by offset. It has all records from `#fromOffset` to below `#nextOffset`. */
   readonly #records = new Map<number, RecordCopy>();
   #fromOffset = 0;
   #nextOffset = 0;
@@ -32,7 +32,7 @@ export class SourceCopies {
     if (offset < this.#fromOffset || offset >= this.#nextOffset) await this.#load(offset);
     const record = this.#records.get(offset);
     if (record === undefined || countCopyBytes(record) > MAX_COPY_BYTES) return undefined;
-    // A view would hold the whole batch until the letter is durable.
+    // The key and value are copied. A view of them would keep the whole batch in memory until the dead letter is durable.
     return { key: record.key && new Uint8Array(record.key), value: record.value && new Uint8Array(record.value) };
   }
 

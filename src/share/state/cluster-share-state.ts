@@ -34,7 +34,10 @@ import { nameState } from "./stored-state.ts";
 
 export interface ClusterShareStateOptions {
   readonly local: ShareStateCoordinator;
-  /** Its replies must be confirmed, because they come from state that this broker owns. */
+  /**
+   * The connections to other brokers. Each reply must first confirm that no failover has replaced this broker, because it comes from state
+   * that this broker owns.
+   */
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn">;
   readonly clock: Clock;
@@ -44,7 +47,10 @@ export interface ClusterShareStateOptions {
 
 /** The timeout of a request to another broker. Callers retry a call that got no response. */
 const ANSWER_WITHIN_MS = 10_000;
-/** The weight, in ranges, at which a request takes no more calls. It keeps a request far below the largest frame. */
+/**
+ * The estimated size, in offset ranges of about 12 bytes, at which a request to another broker takes no more calls. It keeps the request
+ * far below the largest frame.
+ */
 const MAX_REQUEST_RANGES = 100_000;
 
 interface Outbox {

@@ -108,7 +108,7 @@ export class ShareStateCoordinator {
   async #ask<Value>(key: SharePartitionKey, ask: (shard: StateShard) => Promise<Value> | ShardRefusal): Promise<Value | StateError> {
     const { metadata } = this.#options;
     const exists = (): boolean => metadata.image.getPartition(key.topicId, key.partition) !== undefined;
-    // Another broker may have created the partition a moment ago.
+    // An unknown partition may have been created by another broker a moment ago, so the newest metadata is read first.
     if (!exists() && (await metadata.readOn()) === false) return "not-available";
     const shard = await this.#shards.shardOf(nameState(key));
     if (typeof shard === "string") return shard;

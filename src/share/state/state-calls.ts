@@ -1,7 +1,7 @@
 /**
- * The wire format in which brokers read and write share-partition state (`ShareStatePort`). There a range is four small numbers: the
- * offsets since the range before it, its length, its state and its count. As objects, the ranges of delayed delivery would not fit into a
- * frame.
+ * The wire format in which brokers read and write share-partition state (`ShareStatePort`). A range of offsets is sent as four small
+ * numbers: its distance from the previous range, its length, its delivery state and its delivery count. As objects, the many ranges of
+ * delayed delivery would not fit into a frame.
  */
 import type {
   DeliveryState,

@@ -28,7 +28,7 @@ const BROKER_EPOCH_TAG = 10_000;
 const MAX_INT32 = 0x7fff_ffff;
 const MAX_INT16 = 0x7fff;
 
-/** Limits the count to Kafka's int32 field. The offset gap after a lost WAL has more offsets than that. */
+/** Caps the number of finished offsets at what Kafka's int32 field can hold. The offset gap after a lost WAL has more offsets than that. */
 export function clampFinishedCount(count: number): number {
   return Math.min(count, MAX_INT32);
 }
@@ -107,7 +107,7 @@ function mergeValue(state: StoredState, value: ShareUpdateValue): void {
   state.snapshotEpoch = Math.max(state.snapshotEpoch, value.snapshotEpoch);
 }
 
-/** Changes nothing when it throws a DecodeError. */
+/** Applies one record of __share_group_state to `states`. If it throws a DecodeError, it has changed nothing. */
 export function replayStateRecord(states: Map<string, StoredState>, { key, value }: Pick<DecodedRecord, "key" | "value">): void {
   if (key === null) throw new DecodeError("the record has no key");
   if (recordTypeOf(key) === shareUpdateRecord.type) {

@@ -56,7 +56,10 @@ export class StateShard implements LogShard {
   readonly #writer: StateWriter;
   readonly #rewrite: LogRewrite<StateRecord>;
   #state: ShardState = "loading";
-  /** The latest creation time. A state that is deleted and created again within a millisecond must get another version. */
+  /**
+   * The creation time of the newest state. The next state gets a later one, so that a state that is deleted and created again within a
+   * millisecond has another version.
+   */
   #lastCreatedMs = 0;
 
   constructor(options: StateShardOptions, log: ShardLog) {
@@ -134,7 +137,8 @@ export class StateShard implements LogShard {
       state.holder = old.holder;
       state.snapshotEpoch = (old.snapshotEpoch + 1) | 0;
     }
-    // This throws if the group id is not valid UTF-8 and has grown too long by decoding. Such a state must not be kept in memory.
+    // Encoding throws if the group id was not valid UTF-8 and has grown too long by decoding. It comes first, so that such a state is not
+    // kept in memory.
     this.#writer.addSnapshot(state);
     this.#states.set(name, state);
     return this.#writer.commit();

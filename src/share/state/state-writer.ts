@@ -149,7 +149,7 @@ export class StateWriter implements StateRecords<StateRecord> {
       const ranges = state.ranges.list();
       state.snapshotEpoch = (state.snapshotEpoch + 1) | 0;
       yield encodeSnapshot(state, ranges.slice(0, most), this.#options.clock.latestWallMs());
-      // The copy may be outdated by now, which merging makes harmless.
+      // The copied ranges may be outdated by now. That is harmless, because a replay merges ranges, and newer states win.
       for (let at = most; at < ranges.length && isCurrent(); at += most) yield encodeUpdate(state, ranges.slice(at, at + most), false);
     }
   }

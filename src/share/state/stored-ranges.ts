@@ -87,7 +87,10 @@ export class StoredRanges {
     this.#replace(from, to, pieces);
   }
 
-  /** The pieces have no gaps between them. An empty piece is left out. */
+  /**
+   * Appends a range to `pieces`, and joins it with the previous one if possible. It must begin right after that one. An empty range is left
+   * out.
+   */
   #push(pieces: StateRange[], source: StateRange, firstOffset: number, lastOffset: number): void {
     if (firstOffset > lastOffset) return;
     const last = pieces.at(-1);

@@ -18,7 +18,7 @@ export class StoredState implements StateVersion {
   readonly createdMs: number;
   readonly ranges = new StoredRanges();
   snapshotEpoch = 0;
-  /** The wall-clock time at which a leader last wrote to it at this coordinator, or 0. */
+  /** The wall-clock time at which a partition leader last wrote this state at this coordinator, or 0. */
   writtenMs = 0;
   holder = FIRST_HOLDER;
   /** The encoded key of its updates, made on first use. */
@@ -39,7 +39,9 @@ export class StoredState implements StateVersion {
     return brokerEpoch !== NO_BROKER_EPOCH && brokerEpoch < this.holder.brokerEpoch;
   }
 
-  /** True if `holder` is later than the stored one, which it then replaces. */
+  /**
+   * Records the epochs of the partition leader that uses this state, if they are higher than the stored ones. Returns whether they were.
+   */
   raiseHolder({ leaderEpoch, brokerEpoch }: WindowHolder): boolean {
     if ((leaderEpoch - this.holder.leaderEpoch || brokerEpoch - this.holder.brokerEpoch) <= 0) return false;
     this.holder = { leaderEpoch, brokerEpoch };
