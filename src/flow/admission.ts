@@ -29,15 +29,16 @@ interface Usage {
 /** The period over which senders are counted, and the time constant with which their recent bytes decay. */
 const RECENT_MS = 1_000;
 /**
- * Defines a small sender. Its recent bytes are at most `share` of an even split of the WAL's rate among the senders, which count as at
- * least `leastSenders`. A sender with at most `leastBytes` is small too, unless an even split of `allBytes` is less than that.
+ * Defines a small sender, which may bypass the queue of producers. Its recent bytes are at most `share` of an even split of the WAL's rate
+ * among all senders, of which at least `leastSenders` are assumed. For example, at 120 MB/s and 4 senders, that is 10 MB/s. A sender with
+ * at most `leastBytes` is small too, unless an even split of `allBytes` is less than that.
  */
 const SMALL = { share: 1 / 3, leastSenders: 4, leastBytes: 48 * 1024, allBytes: 1024 * 1024 };
-/** Small senders wait too when the WAL's bytes in flight reach `windows` times its window, plus `bytes`. */
+/** Even producers that send little must wait when the WAL's unacknowledged bytes reach `windows` times their usual limit, plus `bytes`. */
 const SMALL_LIMIT = { windows: 4, bytes: 4 * 1024 * 1024 };
 /**
- * A producer's throttle time is `times` the part of its wait beyond `fromMs`, and at most `maxMs`. That moves a long queue into the
- * clients, where it costs no bandwidth (decision 0043).
+ * A producer's throttle time is `times` the part of its wait beyond `fromMs`, and at most `maxMs`. For example, a wait of 700 ms gives 800
+ * ms. That moves a long queue into the clients, where it costs no bandwidth (decision 0043).
  */
 const THROTTLE = { fromMs: 500, times: 4, maxMs: 5_000 };
 
@@ -72,14 +73,14 @@ export class Admission {
     );
   }
 
-  /** See `Bottleneck.waitedMs`. */
+  /** The total time that producers have waited for the network, and for the WAL's volume. */
   get waitedMs(): Readonly<Record<Resource, number>> {
     return this.#bottleneck.waitedMs;
   }
 
   /**
-   * True if appends that no client waits for, such as a link's backfill, must pause so that producers need not. On a full network producers
-   * always wait, so only the rate limiter of background work applies there.
+   * True if appends that no client waits for, such as a cluster link's backfill, must pause to leave room for producers. On a full network
+   * producers always have a queue, which would pause such appends for ever. So only the rate limiter of background work applies then.
    */
   get mustBackgroundWait(): boolean {
     const { wal, bandwidth } = this.#options;
@@ -96,7 +97,7 @@ export class Admission {
     return isVolumeFull ? ["the volume of this broker's WAL is at its limit, so producers may wait"] : [];
   }
 
-  /** This is on the hot path. */
+  /** Returns whether the sender may append `bytes` now, without waiting. This is on the hot path. */
   tryAdmit(sender: object, bytes: number): boolean {
     this.#keepChecking();
     const isAdmitted = (this.#queue.size === 0 && this.#hasRoom(bytes)) || this.#isClosed || this.#tryPass(sender, bytes);
@@ -121,8 +122,9 @@ export class Admission {
   }
 
   /**
-   * Returns the throttle time for a sender that has waited. Clients time a request out after some seconds, and retry it. So a long queue
-   * must move into the clients, where waiting costs nothing. A sender that is alone should not pause.
+   * Returns the throttle time for a producer whose request has waited for `waitedMs`. Clients time a request out after some seconds, and
+   * retry it. So a long queue must move into the clients, where waiting costs nothing. Only the time that the queue still needs counts, so
+   * a producer that is alone hardly pauses.
    */
   throttle(waitedMs: number): number {
     const { bandwidth } = this.#options;
@@ -148,7 +150,10 @@ export class Admission {
     this.#timer?.cancel();
   }
 
-  /** A request counts as at most half a window. Otherwise a large one would need an empty window, which small senders can prevent. */
+  /**
+   * Returns whether an append fits into the limit on the WAL's unacknowledged bytes (the window), and nothing else holds producers back. A
+   * request counts as at most half a window. Otherwise a large one would need an empty window, which small senders can prevent.
+   */
   #hasRoom(bytes: number): boolean {
     const { wal, bandwidth } = this.#options;
     const windowBytes = bandwidth.wal.bytes;
@@ -189,7 +194,10 @@ export class Admission {
     this.#bottleneck.ownDelay.expect(clock.monotonicMs() + CHECK_INTERVAL_MS);
   }
 
-  /** The periodic poll. It stops on an idle broker, so that no timer runs there. */
+  /**
+   * Checks periodically whether the network or the volume is full, and admits waiting producers. It stops on an idle broker, so that no
+   * timer runs there.
+   */
   readonly #check = (): void => {
     const [bottleneck, hasQueue] = [this.#bottleneck, this.#queue.size > 0];
     this.#timer = undefined;

@@ -37,38 +37,44 @@ export const CHECK_INTERVAL_MS = 50;
 /** A write to the remote side that is still being sent after this time is a sign of a full network. */
 const SIDE_SENDING_MS = 200;
 /**
- * The window must keep deliveries at the target time for `forMs`, with at most `pauseMs` between two queued ones. The responses of a slow
- * server also cross the target time, but they do not stay there.
+ * One sign of a full network: for `forMs`, WAL writes take about the time that their limit on bytes in flight aims at, with at most
+ * `pauseMs` between two that have queued. The writes to a slow server also pass through that target time, but they do not stay there.
  */
 const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
-/** The WAL counts as nearly full from this share on. The rest is reserved for small senders. */
+/** The WAL counts as nearly full from this share on. The rest is reserved for producers that send little. */
 const NEARLY_FULL = 7 / 8;
 /**
- * An upload counts as sending when it is older than `afterMs` and has made progress within `pauseMs`. If its socket cannot be observed, it
- * counts only up to the age of `unwatchedMs`.
+ * An upload counts as still sending its bytes, which is a sign of a full network, if it is older than `afterMs` and has made progress
+ * within `pauseMs`. If its socket cannot be observed, it counts only up to the age of `unwatchedMs`.
  */
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
 /** While uploads are behind, producers may append this share of what uploads deliver. The rest shortens the backlog. */
 const PRODUCERS_SHARE = 3 / 4;
-/** A late delivery proves no queue if this process was late itself for at least this share of the delivery's time. */
+/**
+ * A late WAL write is not blamed on the network or the volume if this process itself was delayed for at least this share of the write's
+ * time.
+ */
 const OWN_DELAY_SHARE = 1 / 2;
 
 export class Bottleneck {
-  /** The total time that senders have waited for each resource while it was delivering. */
+  /** The total time that producers have waited because the network or the volume was full. Outages do not count. */
   readonly waitedMs: Record<Resource, number> = { network: 0, volume: 0 };
   /** The delays of the timer that calls `check`. */
   readonly ownDelay = new OwnDelay();
   readonly #options: BottleneckOptions;
   readonly #waitedSeconds: Readonly<Record<Resource, Counter>>;
   /**
-   * Where and when a queue was last observed. `Bandwidth` cannot tell that. Its time is later while producers are throttled or give way to
-   * consumers, and it ignores the volume.
+   * In which resource, and when, a queue was last observed. `Bandwidth` has a similar time, which cannot be used here. It is extended while
+   * producers are throttled or give way to consumers, and it ignores the volume.
    */
   #queued: { readonly resource: Resource; readonly atMs: number } = { resource: "network", atMs: Number.NEGATIVE_INFINITY };
   #wasSideSending = false;
   /** When the kernel last showed a send queue for the WAL's remote side. */
   #seenMs = Number.NEGATIVE_INFINITY;
-  /** Since when the window has kept deliveries at its target time, and when the last of them was queued. */
+  /**
+   * `sinceMs` is since when WAL writes have steadily taken about their target time, which is a sign of a full network. `atMs` is when the
+   * last of them had queued.
+   */
   readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
   /** The upload backlog at the last poll, and the size up to which producers may add to it while uploads are behind. */
@@ -88,7 +94,7 @@ export class Bottleneck {
     return this.#options.clock.monotonicMs() - this.#queued.atMs < FULL_FOR_MS ? this.#queued.resource : undefined;
   }
 
-  /** The time since the last queue. It is Infinity if that queue was not in the network. */
+  /** The time since bytes were last seen to queue in the network. It is Infinity if the last observed queue was in the volume. */
   get sinceNetworkQueueMs(): number {
     return this.#queued.resource === "network" ? this.#options.clock.monotonicMs() - this.#queued.atMs : Number.POSITIVE_INFINITY;
   }
@@ -105,15 +111,16 @@ export class Bottleneck {
   get areUploadsBehind(): boolean {
     const { wal, bandwidth, getSide, getBacklogBytes, isUploadAwaited } = this.#options;
     if (bandwidth.uploads.openBytes === 0) return false;
-    // A hand-over pauses appends only briefly if few records arrive during the upload that precedes it.
+    // While a hand-over waits for uploads on a full network, any active upload counts as behind, which holds producers back. The hand-over
+    // then has few new records left to upload while appends are blocked.
     if (isUploadAwaited() && bandwidth.isFull) return [...bandwidth.uploads.open].some(({ progress }) => isBelievedToSend(progress));
     const isLong = getSide() !== undefined && getBacklogBytes() >= bandwidth.uploads.window.bytes;
     return (isLong || wal.usedShare >= NEARLY_FULL) && this.#isUploadSending(UPLOAD_SENDING.afterMs);
   }
 
   /**
-   * Producers do not wait for the whole backlog. For example, a burst has left 800 MB, and uploads deliver 40 MB/s. Producers do not wait
-   * 20 s for all of it. They may append 30 MB/s meanwhile.
+   * Returns whether producers must wait for uploads to catch up. They do not wait for the whole backlog. For example, a burst has left 800
+   * MB, and uploads deliver 40 MB/s. Producers do not wait 20 s for all of it. They may append 30 MB/s meanwhile.
    */
   mustAwaitUploads(): boolean {
     const { wal, getBacklogBytes, isUploadAwaited } = this.#options;
@@ -123,7 +130,10 @@ export class Bottleneck {
     return getBacklogBytes() >= this.#backlog.allowedBytes || wal.usedShare >= NEARLY_FULL || isUploadAwaited();
   }
 
-  /** Receives the arguments of `Wal.onDelivered`. `hasQueue` says that producers are queued for room in the window. */
+  /**
+   * Records that WAL writes have become ready to be acknowledged, and judges whether they met a queue. `isSideLast` says that the remote
+   * replica finished after the local device. `hasQueue` says that producers wait for admission.
+   */
   noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasQueue: boolean): void {
     const { getSide, bandwidth, clock } = this.#options;
     const [window, nowMs] = [bandwidth.wal, clock.monotonicMs()];
@@ -140,7 +150,8 @@ export class Bottleneck {
     const isShown = isInControl && (nowMs - this.#control.sinceMs >= CONTROL.forMs || this.sinceNetworkQueueMs < FULL_FOR_MS);
     if (delivery === "queued" && !isSideLast) this.#noteQueue("volume", tookMs);
     else if (delivery === "queued" && (isSeen || isShown)) this.#noteSideQueue(tookMs, hasQueue);
-    // Senders with one request in flight can fill a network without causing a long queue.
+    // A slow write during a slow upload counts as waiting for the network too. Producers with one request in flight can fill a network
+    // without causing a long queue.
     else if (isSideLast && window.isSlow(bytes, tookMs) && this.#isUploadSending(SIDE_SENDING_MS)) this.#countWait("network", tookMs);
   }
 

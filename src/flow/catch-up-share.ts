@@ -28,7 +28,7 @@ interface Behind {
   hasMoved: boolean;
 }
 
-/** Rates are in bytes a millisecond. */
+/** The rate limits on a full network, and the measurements that they come from. Rates are in bytes a millisecond. */
 interface Limits {
   /** The estimated capacity of the network. It comes from twice the rate of producers, plus the rate of the consumers that are behind. */
   readonly capacity: number;
@@ -46,24 +46,30 @@ const PERIOD_MS = 1_000;
 const AVERAGED_PERIODS = 3;
 /** The network counts as full for this long after a queue was seen, because a queue is noticed only now and then. */
 const QUEUE_LASTS_MS = 500;
-/** The limits end this long after the last queue. Lifting them shows whether the network is still full. */
+/**
+ * The rate limits of producers and lagging consumers end this long after the last observed queue in the network. Lifting them shows whether
+ * the network is still full.
+ */
 const AFTER_QUEUE_MS = 10_000;
 /** `catch-up.ended` is logged only after this long without limits. Limits that return sooner are not logged again. */
 const LOG_END_AFTER_MS = 4_000;
 /**
- * Responses count as queued if a socket was sending in this share of a period's polls. The share is lower while the limits apply, because
- * responses then leave sooner.
+ * The responses to lagging consumers count as queued in the network if a socket was still sending in this share of a period's polls. The
+ * share is lower while the rate limits apply, because responses then leave sooner.
  */
 const SENDING_SHARE = { toBegin: 1 / 2, toGoOn: 1 / 4 };
 /** A socket whose bytes have not moved for this long is waiting for its consumer, and not for the network. */
 const SENDING_PAUSE_MS = 300;
 /** The target ratio between the read rate of a group that is behind and the write rate of producers. */
 const GAIN = 1.45;
-/** Consumers get this fraction of what the minimum rate of producers leaves, because the measured capacity is only approximate. */
+/**
+ * Lagging consumers may use this fraction of the network capacity that is not reserved for producers. The rest is a margin, because the
+ * measured capacity is only approximate.
+ */
 const READERS_MARGIN = 0.9;
 /** Producers that reach this share of their rate limit are slowed by that limit, and not by the network. */
 const AT_LIMIT = 0.8;
-/** The most groups that get a share of their own. If more groups are behind, they divide these shares. */
+/** The most lagging consumer groups that each get a share of a full network. If more groups are behind, they divide these shares. */
 const MAX_GROUPS = 3;
 /** The longest pause that either rate limiter imposes on a producer or a consumer. */
 const LONGEST_PAUSE_MS = 2_000;
@@ -80,7 +86,7 @@ export class CatchUpShare {
   #period: ReturnType<typeof makePeriod> | undefined;
   #limits: Limits | undefined;
 
-  /** When the limits were last computed. It is undefined while the log shows no catch-up in progress. */
+  /** When the rate limits were last computed. It is undefined except between the log events `catch-up.started` and `catch-up.ended`. */
   #renewedMs: number | undefined;
 
   constructor({ clock, logger, metrics }: { clock: Pick<Clock, "monotonicMs">; logger: Logger; metrics: Metrics }) {
@@ -114,7 +120,10 @@ export class CatchUpShare {
     return { pauseMs: this.#readers.pauseMs, maxBytes: Math.ceil(this.#readers.portionBytes / this.#limits.readerCount) };
   }
 
-  /** Call it only for a response that is really sent. `partitions` is as in `Behind`, or undefined if the consumer has caught up. */
+  /**
+   * Records a fetch response that is really sent. `partitions` has those in which the response did not reach the end. It is undefined if
+   * the consumer has caught up.
+   */
   noteResponse(reader: Reader, bytes: number, partitions: readonly object[] | undefined): void {
     const behind = this.#behind.get(reader);
     if (behind !== undefined) this.#readers.spend(bytes);
@@ -128,8 +137,8 @@ export class CatchUpShare {
   }
 
   /**
-   * Polls the sockets of the consumers that are behind. Call it at short, even intervals, until 15 s after the last queue of the WAL's side
-   * or of uploads.
+   * Polls the sockets of the consumers that are behind, and updates the rate limits. `sinceQueueMs` is the time since WAL writes or uploads
+   * last queued in the network. Call it at short, even intervals until that is 15 s.
    */
   check(sinceQueueMs: number): void {
     if (sinceQueueMs >= AFTER_QUEUE_MS) {

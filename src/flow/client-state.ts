@@ -23,25 +23,28 @@ const BUDGETED_KINDS = {
 export type BudgetedKind = keyof typeof BUDGETED_KINDS;
 export type ClientStateLimits = Readonly<Record<BudgetedKind | "total", number>>;
 
-/** A rejected application is named for this long. */
+/** For this long after a rejection for lack of memory, reports name the rejected application. */
 const REJECTED_MS = 300_000;
 const LOG_INTERVAL_MS = 60_000;
-/** An application that was not rejected is named only if it has this share of a kind. Loaded state may be anybody's. */
+/**
+ * A report names an application that was not rejected only if it has this share of a kind of state. State that was loaded from a log has no
+ * known owner, so a smaller share proves little.
+ */
 const NAMED_SHARE = 1 / 4;
-/** Below this share of its limit, a kind names no application. */
+/** While a kind of state uses less than this share of its limit, and nothing was rejected, reports name no application for it. */
 const SEARCHED_SHARE = 1 / 2;
 
 export interface ClientStateOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** In bytes. */
+  /** The memory limit in bytes for each kind of client state, and for their total. */
   readonly limits: ClientStateLimits;
 }
 
-/** A kind with a limit of its own. */
+/** A kind of client state that another module limits, and that is only reported here. */
 export interface ObservedKind {
-  /** A limit is missing if there is none. `rejections` counts since the start. */
+  /** Returns the current usage. A limit is missing if there is none. `rejections` counts since the broker started. */
   read(): Pick<KindUsage, "items" | "bytes" | "limitItems" | "limitBytes" | "rejections">;
   /** Lists who has the items. An owner may appear several times. */
   listOwners?(): Iterable<readonly [owner: OwnerName, items: number]>;
@@ -54,14 +57,17 @@ export interface KindUsage {
   readonly limitItems?: number | undefined;
   readonly limitBytes?: number | undefined;
   readonly rejections?: number | undefined;
-  /** Of the applications that were rejected in the last 5 minutes, or else of all, the one that has most. */
+  /**
+   * The application that has the most of this state, among those that were rejected in the last 5 minutes. If none was, it is chosen among
+   * all.
+   */
   readonly application?: (OwnerName & { readonly items: number; readonly isRejected: boolean }) | undefined;
 }
 
 interface Holding {
   name: OwnerName;
   items: number;
-  /** The bytes if the kind has a budget, or else the items. */
+  /** The amount by which applications are ranked: bytes if the kind of state has a memory budget, or else the number of items. */
   weight: number;
   isRejected: boolean;
 }
@@ -107,12 +113,15 @@ export class ClientState {
     this.#observed.set(kind, source);
   }
 
-  /** The kind `total` is the sum of the kinds with a budget. */
+  /** Returns the usage of each kind of client state. The kind `total` is the sum of the kinds with a memory budget. */
   report(): KindUsage[] {
     return this.#measure().map((usage) => ({ ...usage, application: this.#findApplication(usage) }));
   }
 
-  /** Such an owner keeps its number, so that no other application inherits its rejection. */
+  /**
+   * Returns whether the application was rejected recently. It then keeps its owner number, so that no other application inherits its
+   * rejection.
+   */
   #wasRejected(owner: StateOwner): boolean {
     const sinceMs = this.#options.clock.monotonicMs() - REJECTED_MS;
     return this.#rejections.values().some(({ lastMs }) => (lastMs.get(owner) ?? sinceMs) > sinceMs);
@@ -149,7 +158,7 @@ export class ClientState {
 
   #findApplication(usage: KindUsage): KindUsage["application"] {
     const { kind, items, bytes = items, limitItems, limitBytes = limitItems ?? 0, rejections = 0 } = usage;
-    // The search costs milliseconds, and the console asks every few seconds.
+    // The search for the largest application is skipped while usage is low. It costs milliseconds, and the console asks every few seconds.
     if (bytes < limitBytes * SEARCHED_SHARE && rejections === 0) return undefined;
     const families = new Map<string, Holding>();
     for (const holding of this.#listHoldings(kind)) {

@@ -13,7 +13,10 @@ import type { Clock } from "../base/clock.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import { type LoopTime, wasLoopBusy } from "./saturation.ts";
 
-/** The kernel updates its count of the busy time every few milliseconds, so a shorter sample would be inexact. */
+/**
+ * The shortest time over which the event loop's busy share is measured. The kernel updates its count of the busy time every few
+ * milliseconds, so a shorter sample would be inexact.
+ */
 export const SAMPLE_MS = 250;
 const STEP_MS = 5;
 const MAX_INTERVAL_MS = 20;
@@ -21,7 +24,7 @@ const CALM_SHARE = 0.85;
 
 export interface FetchIntervalOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
-  /** As `Processor` of `machine/processor.ts`. If the busy time is NaN, no fetch is delayed. */
+  /** Reports how long the event loop has been busy in total (`machine/processor.ts`). If that is NaN, no fetch is delayed. */
   readonly processor: { readBusyMs(): number };
   readonly metrics: Metrics;
 }

@@ -15,7 +15,10 @@ export interface IdleCoresOptions {
 
 /** The recommended value of `broker.cores`. */
 const CORES_PER_BROKER = 2;
-/** A process that uses fewer cores than this has a loop that waits for a core. More brokers would only wait too. */
+/**
+ * If a broker's event loop is busy but its process uses fewer cores than this, the loop is waiting for CPU time. More brokers would only
+ * wait too.
+ */
 const LEAST_USED_CORES = 0.8;
 
 export class IdleCores {
@@ -28,7 +31,10 @@ export class IdleCores {
     this.#options = options;
   }
 
-  /** Undefined unless a core was idle at the last busy sample, and the settings would start more brokers. */
+  /**
+   * The advice to run more brokers on this machine. It is undefined unless a core was idle while the event loop was last busy, and the
+   * advised settings would start more brokers.
+   */
   get advice(): string | undefined {
     // The count is NaN if the kernel does not report idle time.
     if (!(this.#idleCount >= 1)) return undefined;
@@ -37,7 +43,7 @@ export class IdleCores {
     return `${idle}, so set brokers=auto and broker.cores=${CORES_PER_BROKER} to run more brokers on this machine (${needs})`;
   }
 
-  /** The kernel is asked only while the event loop is busy. */
+  /** Measures how many cores are idle. The kernel is asked only while the event loop is busy. */
   sample(isLoopBusy: boolean): void {
     const { processor, clock, brokerCount } = this.#options;
     const last = this.#last;

@@ -1,6 +1,9 @@
 /** What flow control needs to know of storage. `storage/local-storage.ts` supplies it. */
 
-/** `storage/wal/wal.ts` describes these members. */
+/**
+ * What flow control reads from the WAL: its bytes that cannot be acknowledged yet, how full it is, whether its volume limits it, and the
+ * times of finished writes. `storage/wal/wal.ts` has the details.
+ */
 export interface MeteredWal {
   readonly pendingBytes: number;
   readonly usedShare: number;

@@ -42,7 +42,7 @@ type Cause = keyof typeof CAUSES;
 export interface SaturationOptions {
   /** The value of `broker.capacity`. It is undefined for a broker without a balancer, whose capacity nobody uses. */
   readonly statedCapacity: number | undefined;
-  /** The lowest capacity that waits for the network or the volume can result in. */
+  /** The lowest value to which the broker's capacity is reduced when producers wait for the network or the volume. */
   readonly leastCapacity: number;
   readonly admission: Pick<Admission, "waitedMs">;
   readonly processor: { readBusyMs(): number };
@@ -80,14 +80,17 @@ const BUSY_SHARE = 0.9;
 const WAITING_SHARE = 0.5;
 /** The broker is saturated if `overloaded` of the last `window` samples show an overload. A sample covers 2 s. */
 const SAMPLES = { window: 15, overloaded: 10 };
-/** A busy event loop or a full WAL lowers the capacity to no less than this share, because either may have a cause other than the work. */
+/**
+ * A busy event loop or a full WAL lowers the broker's capacity to no less than this share of `broker.capacity`, because either may have a
+ * cause other than the load.
+ */
 const LOWEST_SHARE = 0.25;
 /**
- * A limit is disproved if the broker does `workShare` of the limit's work after `calmMs` without overload. A limit that returns within
- * `relapseMs` after that is a relapse.
+ * A lowered capacity is lifted early if the broker, after `calmMs` without overload, carries `workShare` of the load that had overloaded
+ * it. If it is saturated again within `relapseMs` after that, the next lowering lasts longer.
  */
 const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
-/** The hold time of a saturation that is no relapse. */
+/** How long a broker must be without overload before its lowered capacity is lifted, unless it was saturated shortly before. */
 const FIRST_HOLD_MS = 20_000;
 /**
  * A saturation is brief if its overload ends within this time. Detection takes 20 s, so the overload has lasted a minute at most. Clients
@@ -95,8 +98,9 @@ const FIRST_HOLD_MS = 20_000;
  */
 const BRIEF_MS = 40_000;
 /**
- * The hold times after a relapse. A broker or a volume recovers when its load has moved away, and must not get that load back every minute.
- * So a limit that returns within an hour lasts for at least 5 minutes, and twice as long each time.
+ * How long a broker must be without overload before its lowered capacity is lifted, if it was saturated repeatedly. A broker or a volume
+ * recovers when its load has moved away, and must not get that load back every minute. So a saturation that returns within an hour lasts
+ * for at least 5 minutes, and twice as long each time.
  */
 export const RELAPSE = { withinMs: 3_600_000, firstPauseMs: 300_000, maxPauseMs: 3_600_000 };
 
@@ -121,12 +125,15 @@ export class Saturation {
     this.#warmFromMs = this.#last.atMs + COLD_MS;
   }
 
-  /** Undefined if the broker is not saturated. */
+  /** The lowered capacity, or undefined if the broker is not saturated. */
   get limit(): Pick<Limit, "capacity" | "isMeasured"> | undefined {
     return this.#limit;
   }
 
-  /** The time since the last saturation ended, if that one was brief or was disproved. Otherwise it is Infinity. */
+  /**
+   * The time since the last saturation ended, if that one was brief, or if the broker then carried the same load without overload.
+   * Otherwise it is Infinity.
+   */
   get sinceHiccupMs(): number {
     return this.#ended.wasHiccup ? this.#options.clock.monotonicMs() - this.#ended.atMs : Number.POSITIVE_INFINITY;
   }
@@ -153,7 +160,10 @@ export class Saturation {
     return advice === undefined ? "" : `; ${advice}`;
   }
 
-  /** Call it every 2 s with the short average of the broker's work. A wait says nothing about this broker while `isStoreFailing`. */
+  /**
+   * Takes one sample of whether the broker is overloaded. Call it every 2 s with the short-term average of the broker's load. While
+   * `isStoreFailing`, the samples are discarded, because waits then say nothing about this broker.
+   */
   sample(work: number, { waitsForRoom, isStoreFailing }: { readonly waitsForRoom: boolean; readonly isStoreFailing: boolean }): void {
     const [last, now] = [this.#last, this.#readTimes()];
     this.#last = now;
@@ -202,8 +212,8 @@ export class Saturation {
   }
 
   /**
-   * Ends the limit if it is disproved or has expired. Otherwise the capacity rises to at least `work`, which the broker did without
-   * overload.
+   * Handles a sample without overload. It lifts the lowered capacity if the broker has carried about the same load again, or has been
+   * without overload for long enough. Otherwise the capacity rises to at least `work`, the current load.
    */
   #noteCalm(work: number, nowMs: number): void {
     const { statedCapacity, logger } = this.#options;
@@ -211,7 +221,8 @@ export class Saturation {
     if (limit === undefined) return;
     const calmMs = nowMs - this.#overloadedMs;
     const holdMs = this.#relapseCount === 0 ? FIRST_HOLD_MS : longestPauseMs(RELAPSE, this.#relapseCount);
-    // After a wrong disproof, only the hold time ends the limit. A load that hovers at a real limit would disprove it again and again.
+    // If an early lifting of the capacity limit was followed by a new saturation, only time ends the limit now. A load that hovers at a
+    // real limit would lift it again and again.
     const wasWronglyDisproved = this.#relapseCount > 0 && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {

@@ -22,7 +22,7 @@ export const QUEUES = ["parcels", "uploads", "reads", "background"] as const;
 export type Priority = "metadata" | "wal" | (typeof QUEUES)[number];
 
 const MEBIBYTE = 1024 * 1024;
-/** The network or the volume counts as full for this long after its last queue. */
+/** The network or the volume counts as full for this long after bytes were last seen to queue in it. */
 export const FULL_FOR_MS = 3_000;
 /** The time for which `wasFull` and `isCongested` stay true after the last sign of a full network. */
 const LATELY_MS = 15_000;
@@ -34,8 +34,8 @@ const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };
  */
 const PAUSE_WHILE_FULL_MS = 3_000;
 /**
- * If a request's socket cannot be observed, its timeout assumes this share of the known rate. Only sides and parcels assume more than 1
- * MB/s.
+ * If a request's socket cannot be observed, its timeout allows for sending at `share` of the known rate. That assumed rate is capped at 1
+ * MB/s (`fastestBytesPerMs`), except for writes to a WAL's remote replica and for relayed records.
  */
 const UNWATCHED = { share: 1 / 4, fastestBytesPerMs: 1_000 };
 
@@ -66,7 +66,7 @@ export class Bandwidth {
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
     this.uploads = makeQueue({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
     this.reads = makeQueue({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
-    // The window of uploads counts too, because a WAL without a remote side is faster than the network.
+    // The rate of uploads caps the share too, because a WAL without a remote replica can be written faster than the network carries.
     const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
     this.backgroundLimiter = new OptionalRateLimiter(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
     const yielding = { limiter: this.backgroundLimiter, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
@@ -77,7 +77,7 @@ export class Bandwidth {
     return this.#clock.monotonicMs() - this.#fullMs < FULL_FOR_MS;
   }
 
-  /** True if the network has room for a second copy of a request that is late. */
+  /** True if the network has room to send a late request a second time, in parallel (a hedged request). */
   get hasRoom(): boolean {
     return !this.isFull && this.parcels.waitingCount === 0;
   }
@@ -107,8 +107,8 @@ export class Bandwidth {
     const window = priority === "wal" ? this.wal : this[priority === "metadata" ? "uploads" : priority].window;
     const fastest = priority === "wal" || priority === "parcels" ? Number.POSITIVE_INFINITY : UNWATCHED.fastestBytesPerMs;
     return new Progress(this.#clock, {
-      // A proxy acknowledges bytes long before they arrive, so a request gets time to send them. That time is short, because the window may
-      // be out of date.
+      // A proxy acknowledges bytes long before they arrive, so even a request with an observed socket gets extra time for sending. That
+      // time is kept short, because the estimate of the network's rate may be out of date.
       getSendingMs: (isWatched) =>
         isWatched ? window.targetMs * Math.min(2, bytes / window.bytes) : bytes / Math.min(fastest, UNWATCHED.share * window.bytesPerMs),
       getPauseMs: () => (this.isFull || isPeerFull?.() === true ? PAUSE_WHILE_FULL_MS : 0),

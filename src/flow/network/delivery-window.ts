@@ -12,32 +12,38 @@ export interface WindowShape {
   readonly firstBytes: number;
 }
 
-/** A `late` delivery may be a single outlier. A `queued` delivery is late too, and began after another late one had ended. */
+/**
+ * How fast a transfer was. A `late` one may be a single outlier. A `queued` one is late too, and began after another late one had ended,
+ * which shows a lasting queue.
+ */
 export type Delivery = "quick" | "late" | "queued";
 
-/** The smallest window. Late deliveries do not shrink it further. */
+/** The lowest limit on the bytes in flight. Late transfers do not shrink the window further. */
 export const LEAST_WINDOW_BYTES = 128 * 1024;
 /** Up to this size, the duration of a request is its latency alone. The transfer time of its bytes is negligible. */
 export const SMALL_BYTES = 64 * 1024;
 /** One delivery can raise the window to at most this multiple of its bytes, because a quick delivery may have used a burst allowance. */
 const MAX_GROWTH = 8;
-/** For this long after a queue, quick deliveries raise the window only slowly. They may have had the network to themselves. */
+/**
+ * For this long after a queue was detected, quick transfers raise the limit on bytes in flight only slowly. They may have had the network
+ * to themselves.
+ */
 const SETTLING_MS = 4_000;
 /** The target time includes this multiple of the server's usual latency. So the window can still grow if every request is slow. */
 const USUAL_TIMES = 1.5;
 /** A delivery is far too late if it takes more than this multiple of the target time. */
 const FAR_TOO_LATE = 1.25;
 /**
- * Tells a slow server from a full network, on which fewer bytes would arrive sooner. The server is slow if a later delivery takes
- * `timeShare` of the time of one that was far too late, with only `bytesShare` of its bytes. Its latency, up to `longestMs`, is then
- * remembered for `forMs`.
+ * The thresholds that tell a slow server from a full network. On a full network, fewer bytes would arrive sooner. So if one transfer is far
+ * too late, and a later one with only `bytesShare` of its bytes still takes `timeShare` of its time, the server is slow. Its latency, up to
+ * `longestMs`, is then remembered for `forMs`.
  */
 const SLOW_SERVER = { bytesShare: 1 / 3, timeShare: 0.8, forMs: 15_000, longestMs: 4_000 };
 /** A delivery is slow if it takes `ms` longer than `times` the latency of a small request. */
 const SLOW = { ms: 40, times: 2 };
 
 export class DeliveryWindow {
-  /** How long the sender delays bytes on purpose. */
+  /** How long the sender delays bytes on purpose, to send them together with later ones. It is added to the target time. */
   heldMs = 0;
   readonly #queueMs: number;
   #bytes: number;
@@ -92,7 +98,10 @@ export class DeliveryWindow {
     return "queued";
   }
 
-  /** Returns whether the window keeps the delivery time near its target. It can do that for a queue, but not for a slow server. */
+  /**
+   * Returns whether limiting the bytes in flight keeps a transfer's time near the target. That works for a queue in the network, but not
+   * for a slow server.
+   */
   isInControl(tookMs: number): boolean {
     return this.#bytes > LEAST_WINDOW_BYTES && tookMs <= FAR_TOO_LATE * this.targetMs;
   }

@@ -27,9 +27,9 @@ export class StateBudget {
   readonly itemsByOwner = new Float64Array(MAX_OWNERS);
   readonly bytesByOwner = new Float64Array(MAX_OWNERS);
   readonly #host: BudgetHost;
-  /** Each owner's net growth since the limit was reached. */
+  /** By how many bytes each application's state has grown, net, since the memory limit was reached. */
   readonly #grownBytes = new Float64Array(MAX_OWNERS);
-  /** What is left of the reserve. Undefined below the limit. */
+  /** The bytes that are left of the reserve above the memory limit. It is undefined below the limit. */
   #reserveBytes: number | undefined;
 
   constructor(limitBytes: number, host: BudgetHost) {
@@ -60,7 +60,8 @@ export class StateBudget {
       return true;
     }
     if (this.#reserveBytes === undefined) {
-      // Each restart opens a new reserve. It shrinks with the excess, so that restarts cannot fill the broker step by step.
+      // Each restart of the broker opens a new reserve. The further the state is above its limit, the smaller that reserve is, so that
+      // restarts cannot fill the memory step by step.
       this.#reserveBytes = this.limitBytes * RESERVE_SHARE * Math.min(1, this.limitBytes / this.bytes) ** 2;
       this.#grownBytes.fill(0);
     }

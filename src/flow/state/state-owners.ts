@@ -13,15 +13,17 @@
 import type { Clock } from "../../base/clock.ts";
 import { cutText } from "../../base/text/cut-text.ts";
 
-/** An integer below `MAX_OWNERS`. It means nothing to another process, so it must not be stored. */
+/** The number of an application, below `MAX_OWNERS`. It means nothing to another process, so it must not be stored. */
 export type StateOwner = number;
-/** The owner of state that was loaded from a log. It is never rejected, and never named. */
+/** The owner of state that was loaded from a log, whose application is not known. It is never rejected, and never named in reports. */
 export const UNKNOWN_OWNER: StateOwner = 0;
 const FURTHER_OWNERS: StateOwner = 1;
 export const MAX_OWNERS = 2_000;
 const MAX_NAMES_OF_HOST = 100;
 const MAX_NAME_CHARS = 200;
-/** An entry without state keeps its number for this long, because a request may still wait with it. */
+/**
+ * An application without state keeps its number for this long after its last request, because a waiting request may still use the number.
+ */
 const IDLE_MS = 60_000;
 const SWEEP_INTERVAL_MS = 1_000;
 const ANY = "*";
@@ -32,7 +34,7 @@ export interface StateClient {
   readonly host: string;
 }
 
-/** `*` stands for a part that varies. */
+/** The name of an application: principal, host and client id. `*` stands for a part that varies. */
 export interface OwnerName extends StateClient {
   readonly clientId: string;
 }
@@ -56,17 +58,17 @@ function toPattern(clientId: string): string {
 
 const toKey = (...parts: string[]): string => JSON.stringify(parts);
 
-/** Returns the name of an application on all its hosts and with all its client ids. */
+/** Returns a key that is the same for one application on all its hosts, and with all its numbered client ids. */
 export function toFamily({ principal, clientId }: OwnerName): string {
   return toKey(principal, toPattern(clientId));
 }
 
-/** Returns the name of a client, for state that is too little to need a number. */
+/** Returns the name of a client directly, for kinds of state that are too small to need an owner number. */
 export function toOwnerName({ principal, host }: StateClient, clientId: string | null): OwnerName {
   return { principal, host, clientId: cutText(clientId ?? "", MAX_NAME_CHARS) };
 }
 
-/** Returns one name for two members of a family. */
+/** Merges two names of the same application into one, with `*` for the parts in which they differ. */
 export function joinNames(left: OwnerName, right: OwnerName): OwnerName {
   const clientId = left.clientId === right.clientId ? left.clientId : toPattern(left.clientId);
   return { principal: left.principal, clientId, host: left.host === right.host ? left.host : ANY };
@@ -88,7 +90,10 @@ export class StateOwners {
     this.#byOwner.push({ owner: FURTHER_OWNERS, key: "", principal: ANY, clientId: ANY, host: ANY, usedMs: 0 });
   }
 
-  /** Allocates nothing if the connection has asked before with the same client id. */
+  /**
+   * Returns the number of the application that sends a request. It allocates nothing if the connection has asked before with the same
+   * client id.
+   */
   identify(client: StateClient, clientId: string | null): StateOwner {
     const nowMs = this.#clock.monotonicMs();
     const latest = this.#latest.get(client);

@@ -11,9 +11,9 @@ import { countOperations, type Rates } from "./allowance.ts";
 
 /** Write stalls are remembered for this long. That is enough to see the pattern of a volume whose budget is refilled once a second. */
 const KEPT_MS = 3_500;
-/** The shortest time that the stalls of a periodic pattern must span. */
+/** Write stalls count as periodic throttling only if they span at least this time. */
 const PERIODIC_SPAN_MS = 150;
-/** The least share of that time in which writes must have stalled. */
+/** Write stalls count as periodic throttling only if writes were stalled for at least this share of the measured time. */
 const PERIODIC_STALLED_SHARE = 0.05;
 /** The width of the interval around its expected time in which a periodic stall must end, as a share of the period. */
 const PERIOD_TOLERANCE = 0.1;
@@ -22,9 +22,9 @@ const PERIOD_TOLERANCE = 0.1;
  * can also come from the CPU scheduler, so four of them are needed.
  */
 const LONG_STALL_MS = 15;
-/** The shortest time that the stalls of a queued pattern must span. */
+/** Write stalls count as throttling by a queue in the volume only if they span at least this time. */
 const QUEUED_SPAN_MS = 500;
-/** The least share of that time, or of the writes in it, that must have stalled. */
+/** Write stalls count as throttling by a queue only if they cover at least this share of the measured time, or of the writes in it. */
 const QUEUED_SHARE = 0.5;
 /** The fewest stalls that form a pattern. Three stalls have two intervals, which can be compared. */
 const FEWEST_STALLS = 3;
@@ -68,7 +68,10 @@ export class ThrottleDetector {
     this.countRequest(bytes);
   }
 
-  /** Call it directly for a write whose duration is not measured. That write is left out when the share of stalled writes is computed. */
+  /**
+   * Counts one operation on the volume. Call it directly for a write whose duration is not measured. That write is left out when the share
+   * of stalled writes is computed.
+   */
   countRequest(bytes: number): void {
     this.#totals.operations += countOperations(bytes);
     this.#totals.bytes += bytes;

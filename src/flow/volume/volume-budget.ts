@@ -76,7 +76,7 @@ const IDLE_MS = 200;
 /** The longest time for which one read should occupy the volume. A read that would take longer is split if possible. */
 const READ_MS = 2;
 
-/** A limit that is undefined is measured. */
+/** The limits that the operator has configured for the WAL's volume. A limit that is undefined is measured instead. */
 export interface StatedVolumeLimits {
   readonly iops?: number | undefined;
   readonly bytesPerSecond?: number | undefined;

@@ -27,7 +27,7 @@ const COMPARED_WINDOWS = 3;
  * to be faster. Its writes are then slowed only by a configured or measured limit.
  */
 const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
-/** The factor by which a trial raises the rate of writes. */
+/** The factor by which the limit on WAL writes a second is raised when the broker tests whether more writes give more throughput. */
 const TRIAL_FACTOR = 1.5;
 /**
  * The broker briefly tries a higher or lower limit on WAL writes a second. It concludes that the limit matters only if the bytes written a
@@ -43,10 +43,13 @@ const IDLE_SHARE = 0.2;
  * The shortest wait that a timer achieves in practice. A commit that is delayed by a timer may wait this long even if less was requested.
  */
 const TIMER_MS = 1.25;
-/** The shortest and the longest pause after a failed trial. The pause doubles with each failure. */
+/**
+ * The shortest and the longest pause before the broker again tests a higher limit on WAL writes a second, after a test without gain. The
+ * pause doubles each time.
+ */
 const FIRST_RETRY_MS = 80;
 const LAST_RETRY_MS = 10_000;
-/** The time in the state "free" after which a slower rate is tried. */
+/** After WAL writes have run without a rate limit for this long, the broker tests whether fewer writes give the same throughput. */
 const FREE_MS = 10_000;
 
 type Phase = "usual" | "faster" | "faster-again" | "free" | "slower";
