@@ -102,12 +102,12 @@ export class CatchUpShare {
     return this.#limits !== undefined;
   }
 
-  /** This is on the hot path. */
+  /** False while producers must pause to leave bandwidth to lagging consumers. This is on the hot path. */
   get mayProduce(): boolean {
     return this.#producers.pauseMs === 0;
   }
 
-  /** This is on the hot path. */
+  /** Counts admitted bytes against the rate limit of producers. This is on the hot path. */
   noteProduced(bytes: number): void {
     if (this.#period === undefined) return;
     this.#period.producedBytes += bytes;

@@ -211,7 +211,7 @@ export interface OffsetToCommit extends CommittedPartition {
 
 export interface CommitRequest extends MemberIdentity, Owned {
   readonly groupId: string;
-  /** It is -1 if the client is not a member. */
+  /** The generation of a classic group, or else the member epoch. It is -1 if the client is not a member. */
   readonly generation: number;
   /** How long the offsets are retained, from now. If it is undefined, the broker's retention applies. */
   readonly retentionMs: bigint | undefined;
@@ -221,7 +221,7 @@ export interface CommitRequest extends MemberIdentity, Owned {
 /** A commit of offsets that take effect when the producer's transaction commits. */
 export interface TransactionalCommitRequest extends MemberIdentity, Owned {
   readonly groupId: string;
-  /** It is -1 if the client is not a member. */
+  /** The generation of a classic group, or else the member epoch. It is -1 if the client is not a member. */
   readonly generation: number;
   readonly transactionalId: string;
   readonly producerId: number;

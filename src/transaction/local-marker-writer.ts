@@ -17,7 +17,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 /** The group coordinator, for markers in its own topic. */
 export interface OffsetMarkers {
   readonly topicName: string;
-  /** Rejects with a Trouble. */
+  /** Writes a marker to a partition of __consumer_offsets. Rejects with a Trouble if the write fails. */
   writeMarker(partition: number, marker: TransactionMarker): Promise<MarkerResult>;
 }
 
@@ -67,7 +67,7 @@ export class LocalMarkerWriter implements MarkerWriter {
     }
   }
 
-  /** Rejects with a Trouble. */
+  /** Appends the marker, and waits for the log to open and for WAL space if necessary. Rejects with a Trouble if either fails. */
   async #append(marker: TransactionMarker, topicId: string, partition: number, signal: AbortSignal): Promise<MarkerOutcome> {
     const { clock, partitions, storage } = this.#options;
     const found = partitions.findForAppend(topicId, partition);

@@ -292,12 +292,12 @@ export class ProducerTable {
     return this.#page(row).getUint8(startOf(row) + COUNT);
   }
 
-  /** The row must have a batch. */
+  /** Returns the last sequence of the producer's newest batch. The row must have a batch. */
   getLastSequence(row: number): number {
     return this.#page(row).getInt32(startOf(row) + LAST_SEQUENCE, true);
   }
 
-  /** The row must have a batch. */
+  /** Returns the last offset of the producer's newest batch. The row must have a batch. */
   getLastOffset(row: number): number {
     return this.#page(row).getFloat64(startOf(row) + LAST_OFFSET, true);
   }
