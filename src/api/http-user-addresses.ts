@@ -1,4 +1,7 @@
-/** The broker addresses in Kafka responses to users of the HTTP API, who reach brokers by node id and not by a listener. */
+/**
+ * Makes up broker addresses such as "broker-1:0" for Kafka responses to users of the HTTP API. Their requests reach brokers by node id, and
+ * not through a listener.
+ */
 
 /** The listener name of HTTP API users. It cannot collide with configured listeners, whose names are in upper case. */
 export const HTTP_USER_LISTENER = "http";

@@ -12,10 +12,10 @@ import { isAllowed, type Right } from "./permissions.ts";
 import type { ApiServices } from "./services.ts";
 
 export interface PlannedCommit {
-  /** For the response. Unknown and forbidden partitions already have their codes. */
+  /** The topics of the response. Unknown and unauthorized partitions already have their error codes. */
   readonly topics: OffsetCommitResponseTopic[];
   readonly offsets: readonly OffsetToCommit[];
-  /** The partitions of `topics` that wait for a code, in the order of `offsets`. */
+  /** The response entries within `topics` whose error code the coordinator has yet to supply, in the order of `offsets`. */
   readonly answers: readonly OffsetCommitResponsePartition[];
 }
 
@@ -54,7 +54,7 @@ export function planCommit(
   return { topics, offsets, answers };
 }
 
-/** Names the topic as the client did. */
+/** Builds an error response for all partitions of a topic in an offset commit. It repeats the name or id that the client has sent. */
 export function refuseTopic({ name, topicId, partitions }: OffsetCommitRequestTopic, errorCode: number): OffsetCommitResponseTopic {
   return { name, topicId, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })) };
 }

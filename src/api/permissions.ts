@@ -1,14 +1,15 @@
 /**
  * The ACL checks that each Kafka API requires, in one list. They are those of Apache Kafka 4.4 (KafkaApis, ControllerApis), and
- * `test/unit/api/permissions.test.ts` compares the responses.
+ * `test/unit/api/permissions.test.ts` compares the responses. In each entry of PERMISSIONS:
  *
- * - `all` is checked before a request is handled. Any one of its permissions is enough; without them the handler's `refuse` makes the
- *   response.
- * - Handlers ask for the others with `isAllowed`, for everything that would be served: also for topics that a fetch session, an id or a pattern stands for. They ask
- *   before they check whether the resource exists.
- * - `upTo` is the newest version that the checks were made for. A handler of a newer one, or without an entry, stops the start.
+ * - `all` lists permissions for the whole API, which are checked before a request is handled. Any one of them is enough. If the client has
+ *   none, the handler's `refuse` builds the response.
+ * - The handler checks the other permissions with `isAllowed`, for every resource that it would serve. That includes topics that a fetch
+ *   session, a topic id or a pattern refers to. It does so before it checks whether the resource exists.
+ * - `upTo` is the newest API version that the checks were written for. The broker does not start if a handler serves a newer version, or
+ *   has no entry.
  *
- * Connections between brokers do not come here: they have a protocol of their own and are outside ACLs.
+ * Connections between brokers have their own protocol, and are not subject to ACLs.
  */
 
 import { assert } from "../base/assert.ts";
@@ -35,7 +36,10 @@ interface ApiPermissions {
   readonly all?: readonly Right[];
   /** The first API version for which `all` is checked. */
   readonly allFrom?: number;
-  /** Administrators of tenants pass without `all`. The handler confines them with `tenants/access-scope.ts`. */
+  /**
+   * If true, a tenant's administrators may use the API without the permissions in `all`. The handler limits them to their tenants
+   * (`tenants/access-scope.ts`).
+   */
   readonly isForAdmins?: boolean;
 }
 
@@ -53,26 +57,30 @@ const transaction = rightTo(AclResource.TRANSACTIONAL_ID, ErrorCodes.TRANSACTION
 const token = rightTo(AclResource.DELEGATION_TOKEN, ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
 const user = rightTo(AclResource.USER, ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
 
-/** For every command of `weir link` except the status. DescribeCluster only carries them. */
+/** The permission for every `weir link` command except the status. These commands travel in DescribeCluster, but need more than it does. */
 export const CHANGE_LINKS = cluster(ALTER);
 
-/** For every command of `weir tenant` except the list. */
+/** The permission for every `weir tenant` command except the list. */
 export const CHANGE_TENANTS = cluster(ALTER);
 /** The permission for `weir restore --topic`, whose batches bypass all checks of Produce. */
 export const RESTORE_TOPICS = cluster(ALTER);
 
-/** For the zone, the relays and the replicas of a tenant's topic, besides the permission on that topic. */
+/**
+ * The permission to choose the zone, the zone proxies or the replicas of a tenant's topic. It is needed besides the permission on the
+ * topic.
+ */
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 
 /**
- * A table exposes the topic's records. So changing its configs needs this permission as well, and so does reading its columns and errors.
+ * The permission to change a table's configs, and to read its columns and errors. It is READ on the topic, because a table exposes the
+ * topic's records.
  */
 export const READ_TABLE = unsharedTopic(READ);
 
 /** The permission to describe a topic's table, and deleted topics of the same name. */
 export const DESCRIBE_UNSHARED = unsharedTopic(DESCRIBE);
 
-/** By API key. */
+/** The permissions that each Kafka API needs, by API key. */
 export const PERMISSIONS = {
   /** Produce. Internal topics hold the coordinators' state: they need ALTER on the cluster too, which Kafka does not ask for. */
   0: { upTo: 13, transaction: transaction(WRITE), topic: topic(WRITE), internalTopic: cluster(ALTER) },
@@ -105,8 +113,9 @@ export const PERMISSIONS = {
   /** ApiVersions */
   18: { upTo: 5 },
   /**
-   * CreateTopics. It needs `topic` or `any`. The response shows the topic's configs only with `configs`. `forked` is checked for the source
-   * of a fork or an undeletion. An undeletion removes the deleted topic only with the permissions of DeleteTopics.
+   * CreateTopics. It needs `topic` or `any`. The response shows the topic's configs only with `configs`. `forked` is needed on the source
+   * topic of a fork or an undelete. An undelete also removes the retained copy of the deleted topic, but only if the client has the
+   * permissions of DeleteTopics.
    */
   19: {
     upTo: 7,
@@ -146,7 +155,7 @@ export const PERMISSIONS = {
   30: { upTo: 3, all: [cluster(ALTER)], isForAdmins: true },
   /** DeleteAcls */
   31: { upTo: 3, all: [cluster(ALTER)], isForAdmins: true },
-  /** DescribeConfigs. `cluster` for brokers, loggers and client metrics. */
+  /** DescribeConfigs. `cluster` is needed for the configs of brokers, broker loggers and client metrics. */
   32: { upTo: 4, topic: topic(DESCRIBE_CONFIGS), group: group(DESCRIBE_CONFIGS), cluster: cluster(DESCRIBE_CONFIGS) },
   /** AlterConfigs and, with the same permissions, IncrementalAlterConfigs (44). */
   33: { upTo: 2, topic: topic(ALTER_CONFIGS), group: group(ALTER_CONFIGS), cluster: cluster(ALTER_CONFIGS) },
@@ -191,8 +200,9 @@ export const PERMISSIONS = {
   /** UpdateFeatures */
   57: { upTo: 2, all: [cluster(ALTER)] },
   /**
-   * DescribeCluster. `reports` also for Weir's own calls that name it (`own/own-calls.ts`). They name only topics with `topic`.
-   * A broker's log and metrics name all topics and groups, so `bugReport` is the permission with which a user can grant itself any other.
+   * DescribeCluster, and Weir's own admin calls that it carries (`own/own-calls.ts`). Most reports need `reports`, and name a topic only if
+   * the client has `topic` on it. A bug report has the broker's log and metrics, which name all topics and groups. So it needs ALTER on the
+   * cluster, with which a user could grant itself any permission anyway.
    */
   60: { upTo: 2, reports: cluster(DESCRIBE), bugReport: cluster(ALTER), topic: topic(DESCRIBE), group: group(DESCRIBE) },
   /** DescribeProducers */
@@ -265,8 +275,8 @@ interface Asker {
 }
 
 /**
- * Checks one permission, at no cost without an authorizer. Set `isQuiet` if a denial only makes the response show less, and rejects
- * nothing.
+ * Checks one permission, at no cost without an authorizer. With `isQuiet`, a denial is not logged. Set it if a denial only hides something
+ * from the response, and rejects nothing.
  */
 export function isAllowed(
   { authorizer }: Asked,
@@ -287,9 +297,9 @@ export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, i
 type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"> };
 
 /**
- * Whether a topic is in the client's list of all topics. For a topic that is shared with a tenant, `right` is not enough, because an
- * offered grant gives it, and so does being an administrator. `weir` and the console use stored names. They list offered topics too, so
- * that people can find them.
+ * Returns whether a topic appears in the client's list of all topics. A topic that another tenant shares appears only if the client's
+ * tenant has accepted the share. `right` alone is not enough, because a mere offer grants it, and so does being an administrator. `weir`
+ * and the console, which use names with tenant prefixes, also list offered topics, so that people can find them.
  */
 export function mayList(
   asked: AskedWithImage,
@@ -303,7 +313,8 @@ export function mayList(
 }
 
 /**
- * Like `mayList`, for a pattern that the broker matches. A pattern with `__tenant` matches offered topics too, as an explicit name does.
+ * Returns whether a subscription pattern may match the topic. As in `mayList`, another tenant's topic matches only if its share was
+ * accepted. A pattern with `__tenant` also matches topics that were only offered, as an explicit name does.
  */
 export function mayMatch(asked: AskedWithImage, context: Asker, right: Right, pattern: string, name: string): boolean {
   if (!isAllowed(asked, context, right, name, true)) return false;
@@ -316,7 +327,10 @@ function isAccepted({ metadata }: AskedWithImage, who: Who, name: string): boole
   return mayUseShared(metadata.image, who, DESCRIBE, name, "accepted");
 }
 
-/** For records: internal topics need a permission on the cluster besides the topic's own. */
+/**
+ * Returns whether the client may read or write a topic's records. An internal topic needs a permission on the cluster besides the topic's
+ * own.
+ */
 export function mayUseRecords(
   asked: Asked,
   context: Asker,
@@ -329,7 +343,10 @@ export function mayUseRecords(
   );
 }
 
-/** To adopt or release `_schemas` affects the subjects of all users, so it needs a permission on the cluster besides the topic's own. */
+/**
+ * Returns whether the client may hand `_schemas` to the built-in schema registry, or take it away. That affects the subjects of all users,
+ * so it needs a permission on the cluster besides the topic's own.
+ */
 export function mayAdoptSchemas(asked: Asked, context: Asker, topicName: string): boolean {
   return isAllowed(asked, context, PERMISSIONS[33].topic, topicName) && isAllowedOnCluster(asked, context, PERMISSIONS[33].cluster);
 }

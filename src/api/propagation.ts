@@ -1,6 +1,6 @@
 /**
  * Delays the response to a change of ACLs or credentials until the other brokers have applied it. A revocation waits for every running
- * broker. A grant waits only for the brokers that respond.
+ * broker. A grant waits only for a short time, so an unresponsive broker does not block it.
  */
 import type { ApiServices } from "./services.ts";
 

@@ -67,7 +67,7 @@ function time<Result>({ clock, quotas }: Timing, context: RequestContext, run: (
   return { result, throttleMs: quotas.countRequestTime(context, clock.monotonicMs() - startedMs) };
 }
 
-/** The longest of a request's throttle times is the one that its client receives. */
+/** Sets the response's throttle time to `throttleMs`, unless it already has a longer one. */
 function tell<Response>(response: Response, throttleMs: number): Response {
   const told = response as { throttleTimeMs?: number } | undefined;
   if (told?.throttleTimeMs !== undefined) told.throttleTimeMs = Math.max(told.throttleTimeMs, throttleMs);

@@ -26,8 +26,8 @@ export interface Deadline {
 }
 
 /**
- * Returns the result of `attempt`, which reads the image and is called again after "conflict". An ApiError means that the change was not
- * made, or that its outcome is unknown.
+ * Calls `attempt` until it returns something other than "conflict", and returns that result. Each attempt must read the current metadata
+ * again. An ApiError means that the change was not made, or that its outcome is unknown.
  */
 export async function retryConflicts<Outcome>(
   { config, clock, logger }: Pick<ApiServices, "clock" | "config" | "logger">,

@@ -76,7 +76,7 @@ export function codeOfUnavailable(why: Unavailable): number {
   return why === "unknown-partition" ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : ErrorCodes.NOT_LEADER_OR_FOLLOWER;
 }
 
-/** As `findServedLog` for a reader, without a promise unless the log has to be opened. */
+/** Works like `findServedLog` for a request that only reads. It returns a promise only if the log has to be opened. */
 export function findLogToRead(
   services: Pick<ApiServices, "partitions" | "logger">,
   topic: TopicView | undefined,
@@ -89,8 +89,8 @@ export function findLogToRead(
 }
 
 /**
- * Finds or opens the log. `topic` comes from the image, and is undefined if it is unknown. With `isAppending`, the call waits while the
- * partition is frozen. It does not wait for an open that is stuck. Never rejects.
+ * Finds or opens a partition's log. `topic` is undefined if the topic is unknown. With `isAppending`, the call waits while appends are
+ * paused for a hand-over. It does not wait for an attempt to open the log that is stuck. It never rejects.
  */
 export async function findServedLog(
   { partitions, logger }: Pick<ApiServices, "partitions" | "logger">,

@@ -1,6 +1,7 @@
 /**
- * The dependencies of all request handlers, which are constructed once when the broker starts. Only the tables of handlers take them all.
- * Any other file names the members that it needs with `Pick`. All receive the same object, so that costs nothing at run time.
+ * The dependencies of all request handlers, which are constructed once when the broker starts. Only the files that list the handlers take
+ * the whole interface. Any other file names the members that it needs with `Pick`. All receive the same object, so that costs nothing at
+ * run time.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
@@ -48,7 +49,10 @@ import type { StatsSources } from "./stats/stats-sources.ts";
 /** How a broker finds out that it was taken over. `fencing/answer-rules.ts` says which answers need what. */
 export interface Fencing {
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm">;
-  /** Returns whether this broker holds its lease. It is always true if the WAL has no remote side. */
+  /**
+   * Returns whether this broker holds its lease, which it does for 10 s after it last verified that it was not taken over. It is always
+   * true if the WAL has no remote replica.
+   */
   hasLease(): boolean;
   /** Returns whether another broker responds, which would announce a takeover. */
   reachesPeer(): boolean;
@@ -77,7 +81,10 @@ export interface ApiServices {
   // The cluster.
   readonly metadata: ClusterMetadata;
   readonly admin: ClusterAdmin;
-  /** Undefined if the WAL has no remote side and cannot move to another machine. Its lock then makes every response current. */
+  /**
+   * Undefined if the WAL has no remote replica and cannot move to another machine. The lock on the WAL then rules out a takeover while this
+   * broker runs.
+   */
   readonly fencing: Fencing | undefined;
   /** Undefined if this broker has no zone, or no other brokers. */
   readonly relay: Relay | undefined;
@@ -109,9 +116,9 @@ export interface ApiServices {
   /** Verifies a transaction before its first batch in a partition. It is the coordinator, or a proxy that asks the coordinator. */
   readonly gate: TransactionGate;
   readonly markers: MarkerWriter;
-  /** The state of the share-partitions in the shards of this broker. */
+  /** Stores the state of share-partitions, in the partitions of `__share_group_state` that this broker leads. */
   readonly shareCoordinator: ShareStateCoordinator;
-  /** The windows and share sessions of this broker. */
+  /** The share sessions of this broker, and the in-flight records of the share-partitions that it leads. */
   readonly shares: Shares;
 
   // Schemas, links and tables.
@@ -122,7 +129,7 @@ export interface ApiServices {
 
   // Reports.
   readonly storeUsage: StoreUsage;
-  /** Reports all applications, whoever asks. */
+  /** Tracks what each client application does. Its reports are not filtered by ACLs, so the caller must do that. */
   readonly applications: Applications;
   /** Resolves with undefined if the broker has nothing for that part of a bug report. */
   readonly readReportPart: (part: ReportPart) => Promise<ReportParts[ReportPart] | undefined>;

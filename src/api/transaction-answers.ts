@@ -13,8 +13,9 @@ export function toProducerId(value: bigint): number {
 }
 
 /**
- * For a client's own AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request follows it. librdkafka may have sent
- * an abort behind this request, and that abort is fatal if no transaction has begun.
+ * Adds partitions to a transaction for a client's own AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request is
+ * forwarded to it instead of failing. librdkafka may already have sent an abort behind this request, and that abort is fatal if no
+ * transaction has begun.
  */
 export async function addForClient(
   { transactions, gate, metadata }: Pick<ApiServices, "gate" | "metadata" | "transactions">,
@@ -26,11 +27,14 @@ export async function addForClient(
     return { topicName: topic, topicId: metadata.image.getTopic(topic)?.topicId ?? "", partition };
   });
   const codes = await gate.verify({ ...request, partitions, mode: "add", transactionVersion: 0 });
-  // The client gets any other error from the coordinator itself.
+  // If the forwarded request fails, the client gets the original error. It then finds the coordinator, and learns the real error there.
   return codes.length > 0 && codes.every((code) => code === ErrorCodes.NONE) ? undefined : error;
 }
 
-/** Before version `knowsFencedFrom` of its API a client does not know PRODUCER_FENCED (KIP-588). */
+/**
+ * Returns the Kafka error code for a transaction error. Before version `knowsFencedFrom` of the API, clients do not know PRODUCER_FENCED
+ * (KIP-588), and get INVALID_PRODUCER_EPOCH instead.
+ */
 export function codeForVersion(error: TransactionError | undefined, apiVersion: number, knowsFencedFrom: number): number {
   return error === "producer-fenced" && apiVersion < knowsFencedFrom ? ErrorCodes.INVALID_PRODUCER_EPOCH : transactionErrorCode(error);
 }

@@ -63,7 +63,7 @@ const STRICT_SINCE = 6;
 interface Plan extends NewTopic {
   /** Whether the topic is a fork that has not inherited the configs of its source. */
   readonly isWithheld?: boolean;
-  /** The table mode of the fork's source, which the fork has not inherited. See `PlannedFork`. */
+  /** The mode of the source topic's table, if the client may see it and the fork has no table. */
   readonly leftTable?: string | undefined;
 }
 

@@ -136,8 +136,8 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
   }
 
   /**
-   * Uploads the WAL records of topics with an upsert table, before partitions are added. Adding partitions may move keys to other
-   * partitions, and the table notices that only for records that were already uploaded (`metadata/maps/topic-history.ts`).
+   * Uploads the WAL records of topics with an upsert table, before partitions are added. Afterwards a key may go to another partition. The
+   * metadata records that for the table only if the topic has uploaded records (`metadata/maps/topic-history.ts`).
    */
   async #uploadKeyed(growths: readonly Growth[], deadlineMs: number): Promise<void> {
     const { admin, clock, metadata } = this.services;

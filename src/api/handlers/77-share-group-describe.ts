@@ -1,8 +1,8 @@
 /**
  * ShareGroupDescribe (key 77), version 1 (KIP-932).
  *
- * Behaviour: share groups with their members and what each was assigned. A group of another type is GROUP_ID_NOT_FOUND. The client must be
- * allowed to describe every assigned topic. Other topics that it may not describe are left out of subscriptions, where Kafka names them.
+ * It describes share groups with their members and assignments. A group of another type gets GROUP_ID_NOT_FOUND. The client must be allowed
+ * to describe every assigned topic. Unlike in Kafka, other subscribed topics that it may not describe are left out.
  */
 
 import { collectSteps, everyInSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
@@ -57,7 +57,8 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
     const describing = collectSteps(found.members, (member) => this.#describeMember(member, image, isShown));
     const members = await runSplit(clock, context, describing);
     const assigned = members.values().flatMap(({ assignment }) => assignment.topicPartitions);
-    // `isShown` logs no denial, and with authorizer.log.only it is true without an ACL.
+    // Assigned topics are checked again without `isShown`, so that denials are logged. With authorizer.log.only, `isShown` is true even
+    // without an ACL.
     const mayDescribe = everyInSteps(assigned, ({ topicName }) => isAllowed(this.services, context, topic, topicName));
     if (!(await runSplit(clock, context, mayDescribe))) {
       const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";

@@ -1,13 +1,14 @@
 /**
  * ShareFetch (key 78), versions 1-2.
  *
- * Behaviour: share sessions, acknowledgements and a long poll that acquires records (KIP-932). Version 2 adds the mode `record_limit`
- * (KIP-1206) and renewals (KIP-1222). The acknowledgements are stored before anything is acquired.
+ * It supports share sessions, acknowledgements, and a long poll that acquires records (KIP-932). Version 2 adds the mode `record_limit`
+ * (KIP-1206) and lock renewals (KIP-1222). The acknowledgements are stored before any record is acquired.
  *
- * Permissions, the quota and the lease are checked in the step that acquires, so also after a wait. A throttled fetch still applies its
- * acknowledgements and advances its epoch. A broker that was taken over can repeat deliveries until its lease ends or a write is rejected.
+ * ACLs, the quota and the broker's lease are checked at the moment when records are acquired, so also after a wait. A throttled request
+ * still applies its acknowledgements and advances its session epoch. A broker that was taken over can deliver records again until its lease
+ * ends or one of its writes is rejected.
  *
- * Unlike Kafka, markers and empty batches are never acquired, and aborted batches are not sent.
+ * Unlike in Kafka, transaction markers and empty batches are never acquired, and aborted batches are not sent.
  */
 
 import { toOwnerName } from "../../flow/state/state-owners.ts";
@@ -46,7 +47,7 @@ type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "
 /** The maximum number of unknown partitions in a session. A session keeps them, because they may just have been created. */
 const MAX_UNKNOWN_PARTITIONS = 1_000;
 
-/** Maps failures only to partition error codes that are not fatal for the Java client. */
+/** The partition error for each failure. All these codes are ones that the Java client does not treat as fatal. */
 const FAILURES: Readonly<Record<ShareFailure | "forbidden" | "loading", ApiError>> = {
   ended: NOT_LEADER,
   loading: { code: ErrorCodes.NOT_LEADER_OR_FOLLOWER, message: "The state of the share-partition is not available yet." },
@@ -158,7 +159,8 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
       }
       if (results.values().some((result) => typeof result !== "string")) served.length = 0;
     }
-    // A client whose partitions all cannot be opened would repeat its request at once.
+    // If no partition can be opened, the error waits until the request's deadline. Otherwise the client would repeat its request in a busy
+    // loop.
     if (isNoneServed && !isUrgent && errors.values().some(({ code }) => code === ErrorCodes.KAFKA_STORAGE_ERROR))
       await this.#waitOut(fetch);
     if (services.fencing?.hasLease() === false) for (const one of served) errors.set(one, NOT_LEADER);
@@ -186,7 +188,10 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     errors.set(one, log instanceof PartitionLog ? NOT_LEADER : errorOf(log.isTrouble ? ErrorCodes.KAFKA_STORAGE_ERROR : log.errorCode));
   }
 
-  /** Undefined: the client is above its quota, or this broker may have been taken over. */
+  /**
+   * Returns the maximum size of the records that the client may acquire now. Returns undefined if it is above its quota, or if this broker
+   * may have been taken over.
+   */
   #getMaxBytes(fetch: Fetch): number | undefined {
     const { quotas, fencing } = this.services;
     const room = quotas.getFetchRoom(fetch.context);

@@ -1,11 +1,11 @@
 /**
  * ShareAcknowledge (key 79), versions 1-2.
  *
- * Behaviour: accepts, releases, rejects and, from version 2, renews records (KIP-932, KIP-1222). The acknowledgements of a partition are
- * applied all or not at all, and answered when they are stored. Epoch -1 then ends the share session and releases its other records.
- * Requests of one connection are applied in order, and share the writes of the state.
+ * It accepts, releases and rejects records, and from version 2 renews their locks (KIP-932, KIP-1222). A partition's acknowledgements are
+ * applied atomically, and the response is sent when they are stored. Session epoch -1 then closes the share session, and releases the
+ * member's other records. Requests of one connection are applied in order, and share their writes to the share state.
  *
- * Unlike Kafka, an acknowledgement that was answered with COORDINATOR_NOT_AVAILABLE is not rolled back. It is stored later.
+ * Unlike in Kafka, an acknowledgement that got COORDINATOR_NOT_AVAILABLE is not rolled back. It is stored later.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

@@ -1,7 +1,8 @@
 /**
  * InitializeShareGroupState (key 83), version 0 (KIP-932).
  *
- * Behaviour: replaces the state of a lower epoch. An equal epoch changes nothing, where Kafka 4.4.0 replaces the state again.
+ * It replaces a share-partition's state if the stored state epoch is lower. An equal epoch changes nothing, whereas Kafka 4.4.0 replaces
+ * the state again.
  */
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import {

@@ -1,7 +1,8 @@
 /**
  * ReadShareGroupState (key 84), version 0 (KIP-932).
  *
- * Behaviour: stores the leader epoch before it answers. From then on lower epochs are rejected, also that of the partition's leader.
+ * It stores the request's leader epoch before it responds. From then on, requests with a lower leader epoch are rejected, even those of the
+ * partition's real leader.
  */
 
 import {

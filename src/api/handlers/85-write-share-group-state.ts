@@ -1,8 +1,9 @@
 /**
  * WriteShareGroupState (key 85), versions 0-1 (KIP-932).
  *
- * Behaviour: merges the ranges into the state, and is answered when they are durable. The count of finished records is derived from
- * the ranges, so that of the request is not used. Unlike Kafka, Weir rejects a range that no window can have.
+ * It merges the request's offset ranges into the share-partition's state, and responds when they are durable. The count of finished records
+ * is derived from the ranges, and the request's own count is ignored. Unlike Kafka, Weir rejects a range that could not occur among a
+ * share-partition's in-flight records.
  */
 
 import type { StateChange } from "../../coordinator/share-state-port.ts";
@@ -34,7 +35,7 @@ export class WriteShareGroupStateHandler extends BaseHandler<Services, WriteShar
     return answerPartitions(request, newPartitionResult, async (key, asked) => {
       const change = findNegative("leader epoch", asked.leaderEpoch) ?? findNegative("state epoch", asked.stateEpoch) ?? readChange(asked);
       if ("errorCode" in change) return change;
-      // The request has no creation time, so it counts for the version that is stored now.
+      // A state's version includes its creation time, which the request lacks. So the creation time of the stored state is used.
       const stored = await shareCoordinator.summarize(key);
       if (typeof stored === "string") return toErrorFields(stored, "Write");
       const version = { createdMs: stored.createdMs, stateEpoch: Math.min(asked.stateEpoch, stored.stateEpoch) };

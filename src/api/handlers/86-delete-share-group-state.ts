@@ -1,7 +1,7 @@
 /**
  * DeleteShareGroupState (key 86), version 0 (KIP-932).
  *
- * Behaviour: removes the state. A partition without state is no error.
+ * It deletes the delivery state of share-partitions. A partition without state is not an error.
  */
 import {
   type DeleteShareGroupStateRequest,

@@ -1,7 +1,8 @@
 /**
  * ReadShareGroupStateSummary (key 87), versions 0-1 (KIP-932).
  *
- * Behaviour: the epochs, the start offset and the count of finished records. A partition without state has the start offset -1.
+ * It returns each share-partition's state epoch, leader epoch, start offset and count of finished records. A partition without state has
+ * the start offset -1.
  */
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import {

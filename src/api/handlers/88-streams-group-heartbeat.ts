@@ -1,11 +1,11 @@
 /**
  * StreamsGroupHeartbeat (key 88), versions 0-1 (KIP-1071).
  *
- * Behaviour: a member joins with its topology (epoch 0), reports its tasks, receives its assignment, and leaves (-1, or -2 for a static
- * member that will be back). Missing internal topics are created with its permissions. The list of statuses is always sent, because a
- * client keeps the last one that it received.
+ * With this request a member joins with its topology (epoch 0), reports its tasks, and receives its assignment. It leaves with epoch -1, or
+ * with -2 if it is a static member that will return. Missing internal topics are created with the member's permissions. The list of
+ * statuses is always sent, because a client keeps the last one that it received.
  *
- * Not done, as in Kafka 4.4: source patterns, changes of the topology, warm-up tasks.
+ * As in Kafka 4.4, source topic patterns, topology changes and warm-up tasks are not supported.
  */
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import { findTopicNameError, isInternalTopicName } from "../../config/topics/topic-names.ts";
@@ -38,7 +38,10 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
   readonly api = streamsGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
-  /** Heartbeats arrive between the consumer's commits, which would otherwise wait for the heartbeat's write. */
+  /**
+   * Heartbeats may overlap other requests, because they arrive between the consumer's offset commits. Those would otherwise wait for the
+   * heartbeat's write.
+   */
   readonly mayOverlap = true;
   readonly #topics = new StreamsTopics(this.services);
 

@@ -1,9 +1,11 @@
 /**
  * DescribeShareGroupOffsets (key 90), versions 0-1 (KIP-932, KIP-1226).
  *
- * Behaviour: the stored start offset of each share-partition, and from v1 its lag: the records from there to the high watermark that are
- * not finished. Both are -1 where there is no start. Any broker answers for named topics, and the group's coordinator for all. State that
- * cannot be read now is COORDINATOR_NOT_AVAILABLE for its partition, where Kafka says -1.
+ * It returns the stored start offset of each share-partition, and from v1 its lag. The lag is the number of records between the start
+ * offset and the high watermark that are neither acknowledged nor archived. Both are -1 if there is no start offset.
+ *
+ * Any broker serves a request that names its topics. Only the group's coordinator serves a request for all topics. A partition whose state
+ * cannot be read now gets COORDINATOR_NOT_AVAILABLE, whereas Kafka returns -1.
  */
 import { isRefusal } from "../../group/members/member-types.ts";
 import type { ShareOffset } from "../../group/share/state-calls.ts";
@@ -72,7 +74,7 @@ export class DescribeShareGroupOffsetsHandler extends BaseHandler<
     return newGroup({ groupId, topics: await this.#read(groupId, shown, context) });
   }
 
-  /** Unknown topics come last, as in Kafka. */
+  /** Reads a share group's start offsets in the given topics. Unknown topics come last in the result, as in Kafka. */
   async #read(groupId: string, wanted: readonly WantedTopic[], { apiVersion }: RequestContext): Promise<TopicAnswer[]> {
     const { metadata, groups } = this.services;
     const known: (WantedTopic & { readonly topicId: string })[] = [];

@@ -1,9 +1,9 @@
 /**
  * AlterShareGroupOffsets (key 91), version 0 (KIP-932).
  *
- * Behaviour: sets the start offsets of a share group without members, and forgets what was delivered and acknowledged. A group that does
- * not exist is created. Unlike Kafka 4.4.0 it raises the group's epoch, so that no partition's leader can undo the change. After
- * COORDINATOR_NOT_AVAILABLE any of the offsets may have been set.
+ * It sets the start offsets of a share group without members, and discards the state of delivered and acknowledged records. A group that
+ * does not exist is created. Unlike Kafka 4.4.0, it raises the group's epoch, so that no partition leader can undo the change. After
+ * COORDINATOR_NOT_AVAILABLE, any of the offsets may have been set.
  */
 import type { NewStart } from "../../group/share/share-group-types.ts";
 import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";

@@ -1,8 +1,9 @@
 /**
  * DeleteShareGroupOffsets (key 92), version 0 (KIP-932).
  *
- * Behaviour: a share group without members forgets whole topics. It starts there by `share.auto.offset.reset` the next time. After
- * COORDINATOR_NOT_AVAILABLE the deletion may go on in the background. As in Kafka, a group that never had offsets answers with no topics.
+ * It deletes the state of whole topics from a share group without members. The group next starts in those topics according to
+ * `share.auto.offset.reset`. After COORDINATOR_NOT_AVAILABLE, the deletion may continue in the background. As in Kafka, the response for a
+ * group that never had offsets lists no topics.
  */
 import { isRefusal } from "../../group/members/member-types.ts";
 import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";

@@ -1,6 +1,7 @@
 /**
- * Builds and encodes a response with lazy or long lists, over several event-loop iterations. The dispatcher does that last. A wrapper that
- * must act after the entries are made does it earlier, and returns the result as its response.
+ * Builds and encodes a response with long lists over several event-loop iterations. The entries of a lazy list are built only while it is
+ * encoded. Normally the dispatcher encodes the response, as its last step. A handler wrapper that must act after the entries are built
+ * encodes it earlier, and returns the result as its response.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { AnyApiDefinition, ApiDefinition } from "../../protocol/api-definition.ts";
@@ -11,7 +12,7 @@ import { ScratchWriter } from "../../protocol/scratch-writer.ts";
 import type { RequestContext } from "../handler.ts";
 import { readSplit, runSplit } from "./split-work.ts";
 
-/** The body of a response, with the names that its connection uses. */
+/** The encoded body of a response. Topic and group names are as the client sees them, which may be without its tenant's prefix. */
 export class EncodedResponse implements WrittenMessage {
   readonly pieces: WrittenMessage["pieces"];
   readonly errors: WrittenMessage["errors"];
@@ -79,7 +80,7 @@ export function isListing(response: unknown): response is object {
   return response instanceof EncodedResponse || isLazy(response as object);
 }
 
-/** Converts a handler's result to a response with plain arrays and stored names. */
+/** Converts a handler's result to a response with plain arrays instead of lazy lists. Names include their tenant's prefix. */
 export async function toPlainResponse<Response>(
   clock: Clock,
   api: ApiDefinition<unknown, Response>,
@@ -92,7 +93,7 @@ export async function toPlainResponse<Response>(
   return readSplit(clock, context, reader, api.readResponse, api.readResponseInSteps);
 }
 
-/** Returns the throttle time. */
+/** Counts the processing time in `context.splitMs` against the client's request quota, and returns the throttle time. */
 function countSplitTime(context: RequestContext): number {
   const { splitMs = 0 } = context;
   context.splitMs = 0;

@@ -1,8 +1,9 @@
 /**
  * Limits how many large responses are encoded at once. They share the event loop, so a hundred concurrent ones would all finish late, and
- * hold their memory until then. The others wait in a queue, each with its first pieces. A connection has at most one of them.
+ * hold their memory until then. Further responses wait in a queue, each holding only the part that it has encoded so far. A connection has
+ * at most one such response.
  *
- * A response releases its permit when an entry waits, for example for the bucket. So a queued response waits only for CPU time.
+ * A response releases its permit while one of its entries waits, for example for the bucket. So a queued response waits only for CPU time.
  */
 import type { PieceGate } from "../../protocol/lists/write-lists.ts";
 
@@ -14,7 +15,10 @@ export class LargeResponses {
   readonly #waiting: (() => void)[] = [];
   #count = 0;
 
-  /** For one response. Once `enter` has returned a promise, `leave` must be called at the end. */
+  /**
+   * Returns the gate through which one response acquires its permit. Once `enter` has returned a promise, `leave` must be called at the
+   * end.
+   */
   open(): PieceGate {
     let hasPlace = false;
     return {

@@ -5,7 +5,7 @@ import type { ListOffsetsTopic } from "../../protocol/messages/list-offsets.ts";
 /** The number of partitions that are checked in one step. Checking a partition costs much less than building a response entry. */
 const PARTITIONS_IN_STEP = 8 * ELEMENTS_IN_STEP;
 
-/** By topic name. A topic without such partitions is absent. */
+/** Returns the partitions that are listed more than once, by topic name. A topic without such partitions is absent. */
 export function* findRepeatedPartitions(topics: readonly ListOffsetsTopic[]): Steps<ReadonlyMap<string, ReadonlySet<number>>> {
   const byName = new Map<string, ListOffsetsTopic[]>();
   yield* visitInSteps(topics, (topic) => byName.getOrInsert(topic.name, []).push(topic));

@@ -28,7 +28,10 @@ export function visitAll<Element>(
   return runSplit(clock, context, visitInSteps(elements, visit));
 }
 
-/** For an entry that is left out if its own list is empty, such as a resource none of whose ACLs match. `wrap` makes that entry. */
+/**
+ * Builds a response entry with a nested list, or returns undefined if that list would be empty. An example is a resource none of whose ACLs
+ * match a filter. `make` builds each element of the list, or returns undefined to skip it. `wrap` builds the entry.
+ */
 export function unlessEmpty<Element, Inner, Outer>(
   clock: Clock,
   context: RequestContext,
@@ -59,7 +62,10 @@ export function unlessEmpty<Element, Inner, Outer>(
   return runSplit(clock, context, findFirst());
 }
 
-/** Decodes a request or a response in the request's version, with the two forms of its codec. */
+/**
+ * Decodes a request or a response in the request's version. A large message is decoded with `readInSteps`, over several event-loop
+ * iterations, and a small one with `read`.
+ */
 export function readSplit<Message>(
   clock: Clock,
   context: RequestContext,

@@ -1,6 +1,6 @@
 /**
- * The settings of the topics in one DescribeConfigs response. Most topics have the same few, so each combination is described and encoded
- * once.
+ * Caches the lists of topic configs within one DescribeConfigs response. Most topics set the same few configs, so each combination is
+ * described and encoded only once.
  */
 import { RepeatedList } from "../../protocol/lists/lazy-list.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Serves what this broker has seen of producers and connections. A topic is reported to those who may describe it, and an application is
- * named to those who see it in the list of clients. Denials are not logged.
+ * Reports this broker's evidence of misconfigured producers and connections, such as expired timestamps or skewed partitions. A topic is
+ * reported to users who may describe it. An application is named to users who may see it in `weir cluster clients`. ACL denials are not
+ * logged.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -22,10 +23,13 @@ import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "config" | "decompress" | "metadata" | "partitions">;
 
-/** Only the owner of a shared topic may see how it is written. Its readers may not. */
+/** The permission to see how a topic is written. If a tenant shares the topic, the other tenants that read it lack this permission. */
 const DESCRIBE_OWN_TOPIC: Right = { ...PERMISSIONS[60].topic, isNeverShared: true };
 const WRITERS_MAX = 5;
-/** The time limit for all key samples of a request. A sample that takes longer is cached for the next request. */
+/**
+ * The time limit for sampling record keys, for all partitions of a request together. A sample that takes longer is cached for the next
+ * request.
+ */
 const SAMPLES_WITHIN_MS = 500;
 
 const takeFirst = <Item>(items: readonly Item[]): Item[] => items.slice(0, CLIENT_FINDINGS_MAX);
@@ -76,7 +80,7 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
       uneven: takeFirst(uneven.filter(isWanted)),
       isWorking: (request.applications ?? []).map((name) => maySee(name) && applications.find(name)?.isWorking === true),
       writes: (request.topics ?? []).flatMap((name) => {
-        // A topic is judged only if all brokers report its writes.
+        // To silence `topic-uneven`, this broker omits the topic's write counts. The finding needs the counts of all brokers.
         const topic = isUnevenSilenced(name) ? undefined : findTopic(name);
         return (topic && reportWrites(applications, topic)) ?? [];
       }),

@@ -33,7 +33,7 @@ export const ANSWER_CHARACTERS_MAX = 1_000_000;
 const ABORTS_MAX = 50;
 const HIDDEN_REASON = "the reason names a topic, group or transactional id that you may not describe";
 
-/** A name that is null stands for no resource, and is allowed. */
+/** Returns whether the requester may describe a resource. It returns true for a null name, which means that there is no resource. */
 type MayDescribe = (right: Right, name: string | null) => boolean;
 
 export const CLIENTS_SERVICE: OwnService<Services, ClientsRequest, ClientsAnswer> = {
@@ -61,7 +61,7 @@ export const CLIENTS_SERVICE: OwnService<Services, ClientsRequest, ClientsAnswer
   },
 };
 
-/** Whether the asker sees all of an application. */
+/** Returns a function that says whether the requester may see all details of an application. */
 export function getApplicationVisibility(services: Services, context: RequestContext): (application: ApplicationName) => boolean {
   if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true)) return () => true;
   const { connection } = context;
@@ -109,7 +109,10 @@ function hideNames(application: ApplicationFields, mayDescribe: MayDescribe): Ap
   };
 }
 
-/** The texts of an error may name each of its resources. The error's name and its count stay. */
+/**
+ * Removes the topic, group and transactional id from an error if the requester may not describe them. The reason and the remedy go too,
+ * because they may quote those names. The error code and the count stay.
+ */
 function hideResources(error: ClientErrorFields, mayDescribe: MayDescribe): ClientErrorFields {
   const topic = mayDescribe(PERMISSIONS[60].topic, error.topic) ? error.topic : null;
   const group = mayDescribe(PERMISSIONS[60].group, error.group) ? error.group : null;

@@ -29,7 +29,10 @@ export const COSTS_SERVICE: OwnService<Services, null, CostReportFields> = {
   answer: async (services, _request, context) => reportCosts(services, getVisibility(services, context), await readTableSizes(services)),
 };
 
-/** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */
+/**
+ * Reports this broker's usage and costs. Topics that the client may not see are summed in one entry, so that the totals still cover the
+ * whole broker.
+ */
 export async function reportCosts(
   services: Services,
   isVisible: (name: string) => boolean,

@@ -1,4 +1,4 @@
-/** Reports a group's history, and the findings from it, to a client that may describe the group. */
+/** Reports a consumer group's history, and the problems diagnosed from it (findings), to a client that may describe the group. */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { GROUP_HISTORY_CALL, type GroupEventFields, type GroupHistoryFields } from "../../protocol/lag/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
@@ -29,7 +29,7 @@ export const GROUP_HISTORY_SERVICE: OwnService<Services, { readonly group: strin
   },
 };
 
-/** The findings that the client may see. */
+/** Lists the problems diagnosed from the histories of the groups that the client may describe. */
 export function listHistoryFindings(services: Services, context: RequestContext): HistoryFindingFields[] {
   const isVisible = getVisibility(services, context);
   return services.groups.history

@@ -92,7 +92,8 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
       .filter((each) => (group ?? each.group) === each.group && isWanted("topic" in each ? each.topic : undefined))
       .filter((each) => !silenced.hasGroupFinding(each) && isAllowed(services, context, PERMISSIONS[60].group, each.group, true));
     const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind, gradeGroupFinding));
-    // With a topic filter, the history of its groups is still needed to decide which of two findings is more informative.
+    // With a topic filter, findings from the history of the topic's groups are still included. They are needed to choose the more
+    // informative of two findings about one group.
     const named = new Set(group === undefined ? visible.map((each) => each.group) : [group]);
     const ofHistory = listHistoryFindings(services, context).filter(
       (each) => ((group ?? topic) === undefined || named.has(each.group)) && !silenced.hasHistoryFinding(each),

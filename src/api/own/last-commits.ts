@@ -1,4 +1,7 @@
-/** Reports when groups without members last committed. A list can then order thousands of abandoned groups without measuring their lag. */
+/**
+ * Reports when consumer groups without members last committed offsets. A list of groups can then sort thousands of abandoned ones without
+ * measuring their lag.
+ */
 import { collectInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import { LAST_COMMITS_CALL, type LastCommitFields } from "../../protocol/lag/lag-report.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";

@@ -7,17 +7,29 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-/** An error becomes the error of the DescribeCluster response. With undefined, the broker answers as if it did not know the call. */
+/**
+ * The result of an admin call. An error becomes the error of the DescribeCluster response. With undefined, the broker responds as if it did
+ * not know the call.
+ */
 type Outcome<Answer> = Answer | ApiError | undefined;
 
-/** `Services`: the members of `ApiServices` that the call and its helpers use. Only an error has a `code`. */
+/**
+ * The handler of one admin call. `Services` is the subset of `ApiServices` that it uses. `Answer` must have no field `code`, because that
+ * field identifies an error.
+ */
 export interface OwnService<Services, Request, Answer extends object & { readonly code?: never }> {
   readonly call: OwnCall<Request, Answer>;
-  /** A permission on the cluster, or "per-resource" if `answer` asks for the permission to each thing that it shows or changes. */
+  /**
+   * The permission on the cluster that the call needs. It is "per-resource" if `answer` itself checks the ACLs of each resource that it
+   * shows or changes.
+   */
   readonly permission: Right | "per-resource";
-  /** True: the response does not describe the cluster. */
+  /** If true, the DescribeCluster response that carries the result omits the list of brokers and the controller. */
   readonly isBare?: boolean;
-  /** It is not a method, because the compiler would then accept a function that needs more than `Services`. */
+  /**
+   * Serves the call. It is a property and not a method, because for a method the compiler would accept a function that needs more than
+   * `Services`.
+   */
   readonly answer: (services: Services, request: Request, context: RequestContext) => Outcome<Answer> | Promise<Outcome<Answer>>;
 }
 
@@ -29,7 +41,7 @@ export interface OwnHandler extends Omit<OwnService<never, unknown, object>, "an
 /** Returns a helper that spreads a report over event-loop iterations. Use it for work that grows with the cluster's size. */
 export const startReport = ({ clock }: Pick<ApiServices, "clock">): TimeSlices => new TimeSlices(clock, "a report");
 
-/** Stands for the topics that the client may not describe. No topic can have this name. */
+/** The name under which a report shows topics that the client may not describe. No real topic can have this name. */
 export const HIDDEN_TOPICS = "(hidden by ACLs)";
 
 /** Whether a report may name a topic. */

@@ -1,4 +1,7 @@
-/** Requests to the schema registry that arrive over Kafka's protocol. The registry checks the permissions to its subjects. */
+/**
+ * Serves schema registry requests that arrive in a tagged field of a Kafka request. The registry itself checks the permissions on its
+ * subjects.
+ */
 import {
   answerError,
   type RegistryAnswer,

@@ -1,9 +1,10 @@
 /**
  * Serves `weir restore --topic` (decision 0055). It needs ALTER on the cluster, and CREATE and WRITE on the topic.
  *
- * The topic is created with a mark (`metadata/topics/restoring-topics.ts`), and its leaders append batches as those of a link do. The end
- * of each log is the only record of progress. Finally, one metadata log entry replaces the topic by a fork of itself. So the restored topic
- * knows no producer, and aborts the transactions that were open (`partition/forking.ts`).
+ * The topic is created with a flag that says it is being restored (`metadata/topics/restoring-topics.ts`). Its leaders append the batches
+ * in the same way as batches that a cluster link copies. The end offset of each log is the only record of progress. Finally, one metadata
+ * log entry replaces the topic by a fork of itself. So the restored topic has no producer state, and transactions that were open are
+ * aborted (`partition/forking.ts`).
  */
 import { codeOf, Trouble } from "../../base/trouble.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
@@ -135,7 +136,8 @@ async function finish(services: Services, { endOffsets, settings }: Verb<"finish
   const { name, topicId, partitionCount, replicationFactor } = topic;
   const configs = planSettings(services, name, settings);
   if ("code" in configs) return configs;
-  // A checkpoint follows the end offset, and an empty partition needs none.
+  // A fully restored partition is uploaded beyond its end offset, because its checkpoint comes after that offset. An empty partition needs
+  // no checkpoint.
   const lacking = endOffsets.findIndex(
     (end, at) => end > 0 && (services.metadata.image.getPartition(topicId, at)?.committedEndOffset ?? 0) <= end,
   );

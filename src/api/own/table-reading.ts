@@ -26,7 +26,10 @@ function toOutsideLogin({ auth, oauth2Uri, oauth2Scope, signingName }: OutsideCa
   return auth === "sigv4" ? { kind: auth, signingName } : { kind: auth === "bearer" ? "token" : "none" };
 }
 
-/** An open listener accepts logins only if the cluster has an authorizer. */
+/**
+ * Returns how a query engine should log in to the built-in Iceberg catalog. An HTTP listener that needs no login accepts one only if the
+ * cluster has an authorizer.
+ */
 function chooseLogin(config: Config, image: ConfigSource, principal: string): CatalogLogin {
   const user = principal.replace(/^User:/, "");
   const isOpen = readConsoleAccess(config).mode === "open";

@@ -35,7 +35,8 @@ export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> =
   isBare: true,
   async answer(services, { topics, hasDetail, isForHealth }, context) {
     const { metadata, tables } = services;
-    // The overview polls all tables every few seconds. A client that names a topic may just have changed it at another broker.
+    // Only a request that names topics catches up with the metadata log, because its client may just have changed them at another broker.
+    // The console's overview polls all tables every few seconds.
     if (topics !== null) await metadata.readOn();
     const { image } = metadata;
     const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);
@@ -84,7 +85,7 @@ export const DROP_TABLE_SERVICE: OwnService<Services, DropRequest, DropAnswer> =
   },
 };
 
-/** It needs the permission to change the topic's settings, as turning the table off and on does. */
+/** Resumes a stopped table. That needs the permission to alter the topic's configs, as turning the table off and on does. */
 export const RESUME_TABLE_SERVICE: OwnService<Services, { readonly topic: string; readonly isDryRun: boolean }, ResumeAnswer> = {
   call: RESUME_TABLE_CALL,
   permission: "per-resource",

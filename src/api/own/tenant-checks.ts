@@ -3,11 +3,11 @@ import { TENANT_NAME } from "../../metadata/maps/tenants.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 
 export const MAX_ADMINS = 100;
-/** Wildcards match only in ACLs. */
+/** The form of a tenant administrator's principal. "User:*" and "Group:*" are rejected, because wildcards match only in ACLs. */
 const ADMIN = /^(?:User|Group):(?!\*$)\P{Cc}{1,255}$/u;
 const LIMITS = ["partitions", "produceBytesPerSecond", "fetchBytesPerSecond", "requestPercentage", "connections"];
 export const MAX_PATTERNS = 100;
-/** A name, or a prefix and a star. */
+/** The form of an entry in a tenant's user groups or OAuth clients. It is an exact name, or a prefix followed by a star. */
 const PATTERN = /^[^\p{Cc}*]{1,200}\*?$/u;
 const PATTERN_LISTS = ["addGroups", "removeGroups", "addClients", "removeClients"];
 

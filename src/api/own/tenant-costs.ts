@@ -1,7 +1,9 @@
 /**
- * Each tenant's part of what this broker spends in the object store. Requests are made for all topics together. So writes are divided by
- * produced bytes, and reads by produced and fetched bytes, because merging reads too. Those of the metadata log belong to no tenant.
- * Otherwise the only record that a restarted broker has received would pay for all of them.
+ * Divides this broker's object store costs among the tenants. Object store requests serve all topics together. So the cost of writes is
+ * divided by produced bytes. The cost of reads is divided by produced plus fetched bytes, because merging reads the produced data too.
+ *
+ * Requests for the metadata log are charged to no tenant. Otherwise a tenant that has sent the only record since a restart would pay for
+ * all of them.
  */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";

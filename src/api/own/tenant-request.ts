@@ -46,7 +46,10 @@ type Services = Pick<
 type TenantChange = Exclude<TenantRequest, { readonly verb: "list" | "delete" }>;
 type TenantDeletion = Extract<TenantRequest, { readonly verb: "delete" }>;
 
-/** The maximum number of tenants. Deleted tenants count until their names are released, so that they cannot fill the image. */
+/**
+ * The maximum number of tenants. A deleted tenant counts until its name is released, so that deleted tenants cannot fill the cluster's
+ * metadata.
+ */
 const MAX_TENANTS = 10_000;
 /** The deadline of a change. It is shorter than the clients' timeout, so that they receive UNCONFIRMED. */
 const CHANGE_WITHIN_MS = 10_000;
@@ -121,7 +124,10 @@ function change(services: Services, request: TenantChange, asker: string): Promi
   });
 }
 
-/** Returns undefined if the tenant may be stored. */
+/**
+ * Checks whether a new tenant can adopt the existing topics and groups with its prefix. Returns the plan for a dry run, a rejection for
+ * conflicts, or undefined if the tenant may be stored.
+ */
 async function checkAdoption(services: Services, request: TenantCreation, tenant: Tenant): Promise<TenantAnswer | undefined> {
   const { adopts, isDryRun, acceptsConflicts } = request;
   if (isDryRun) return { kind: "plan", plan: adopts ? await planAdoption(services, tenant) : joinPlans([]) };
@@ -140,7 +146,7 @@ function remove(services: Services, { name, releases }: TenantDeletion, asker: s
     const before = TENANTS.get(metadata.image, name);
     if (before === undefined || (before.isDeleted === true && !releases)) return refuseUnknown(name);
     if (!allows(metadata.image, "tenantLogins")) return refuse("cluster-format-old", describeFormatNeed("tenantLogins", "A deletion"), "");
-    /** It conflicts if the entry has changed since `image`, for example by a reopening. */
+    /** Stores or removes the tenant. Returns false if its entry has changed since `image`, for example because the tenant was reopened. */
     const store = async (image: ImageView, tenant: Tenant | undefined): Promise<boolean> =>
       (await metadata.alterConfigs([TENANTS.change(image, name, [[name, tenant]])], deadlineMs))[0] === "done";
     if (!before.isClosed) {
@@ -200,7 +206,7 @@ function findAdminError(image: ImageView, before: Tenant, after: Tenant, setting
   return after.admins.length > MAX_ADMINS ? invalid(`A tenant has at most ${MAX_ADMINS} administrators.`, "Name a group.") : undefined;
 }
 
-/** Validates the tenant's groups, OAuth clients and connection limit. */
+/** Validates the tenant's user groups, OAuth clients and connection limit. */
 function findLoginError(image: ImageView, before: Tenant, after: Tenant, settings: TenantSettings): TenantAnswer | undefined {
   if ((after.groups ?? after.clients ?? after.limits.connections) !== undefined && !allows(image, "tenantLogins"))
     return refuse("cluster-format-old", describeFormatNeed("tenantLogins", "A tenant's group, client or connection limit"), "");
@@ -216,7 +222,8 @@ function findLoginError(image: ImageView, before: Tenant, after: Tenant, setting
     if (added.some((pattern) => removed.includes(pattern))) return invalid("A name is both added and removed.", "Choose one.");
     if ((after[kind]?.length ?? 0) > MAX_PATTERNS)
       return invalid(`A tenant has at most ${MAX_PATTERNS} ${kind}.`, "Use a prefix and a star.");
-    // An overlap that two brokers have stored at the same moment must not block other changes, such as a closing.
+    // Overlaps with other tenants are checked only when entries are added. Two brokers may have stored an overlap concurrently, and that
+    // must not block other changes, such as closing the tenant.
     if (added.length === 0 && TENANTS.get(image, after.name) !== undefined) continue;
     for (const other of others) {
       const overlap = findOverlap(kind, after, other);

@@ -1,10 +1,12 @@
 /**
- * What each topic name uses of the object store, as far as this broker is responsible for it.
- * The sum over all brokers counts each stored byte once:
+ * Measures the object store usage of each topic name, for the part that this broker reports. The sum over all brokers counts each stored
+ * byte once:
  *
- * - A partition counts at its owner. Offline partitions and hidden forks have none, and count at the controller.
- * - Records that a fork shares count for the oldest topic of its lineage that still has them, and for a hidden fork only if no topic has them.
- * - A table counts where its topic's first partition does.
+ * - A partition is counted by its leader. Offline partitions and deleted topics that are retained (hidden forks) are counted by the
+ *   controller.
+ * - Records that a fork shares with related topics count for the oldest of them that still has the records. They count for a hidden fork
+ *   only if no live topic has them.
+ * - A table is counted by the broker that counts its topic's first partition.
  */
 
 import { filterInSlices, forEachInSlices } from "../../base/collections/in-slices.ts";
@@ -21,7 +23,7 @@ type Services = Pick<ApiServices, "clock" | "config" | "metadata" | "partitions"
 
 export type TopicUsage = { -readonly [Field in Exclude<keyof TopicCostFields, "name">]-?: number };
 
-/** By topic name. Null: the size is not known now. */
+/** The size of each table in bytes, by topic name. It is null if the size is not known now. */
 export type TableSizes = ReadonlyMap<string, number | null>;
 
 type Stored = Pick<CommittedRange, "objectKey" | "endOffset" | "sizeBytes"> & {
@@ -72,9 +74,10 @@ function countsHere({ metadata: { image }, partitions, config }: Services, topic
 }
 
 /**
- * Adds the sizes of stored ranges. Pages and merged objects have known sizes, which neither a restart nor another topic changes. A part of
- * a shared object is assumed to compress like them, or else like this broker's uploads. A range never costs more than its batches, because
- * the rest may be another topic's garbage.
+ * Adds a topic's stored ranges to its usage, both as batch bytes and as bytes in the bucket. The bucket size is known exactly for ranges in
+ * metadata pages and in objects that hold only this topic. Neither a restart nor another topic changes it. Ranges in shared objects are
+ * assumed to compress by the same ratio, or else like this broker's uploads. A range never counts for more than its batches, because the
+ * rest of its object may be another topic's deleted data.
  */
 function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: Iterable<Stored>): void {
   let [allBytes, knownBytes, knownObjectBytes] = [0, 0, 0];
@@ -89,7 +92,7 @@ function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: 
   usage.objectBytes += allBytes * (knownBytes === 0 ? storeUsage.objectShare : knownObjectBytes / knownBytes);
 }
 
-/** Decides who pays for the ranges that several topics have. */
+/** Decides which topic is charged for the stored records that forks share with their sources. */
 class Sharing {
   readonly #services: Services;
   /** The ids of the topics that a fork descends from, by its id. */
@@ -102,7 +105,7 @@ class Sharing {
     this.#services = services;
   }
 
-  /** All topics are added before anything is listed. */
+  /** Registers a topic's fork lineage. Call it for all topics before `listPaid` or `listKept`. */
   add(topic: TopicView): void {
     const sources = listSources(topic);
     if (sources.length > 0) this.#sources.set(topic.topicId, sources);

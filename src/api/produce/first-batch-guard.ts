@@ -4,13 +4,14 @@
  * A partition that does not know a producer accepts any sequence as its first. If the first batch is rejected for a temporary reason and
  * the second is appended, the retry of the first is out of order for good, and its records are lost (KAFKA-14359, KAFKA-15591).
  *
- * The rule: while the partition does not know the producer, a batch is rejected if an earlier one may still be retried. That is so in two
- * cases.
+ * So while the partition does not know the producer, a batch is rejected if an earlier one may still be retried. That is so in two cases.
  *
  * - This broker has rejected the earlier batch, for example because it did not know the topic yet, or had no room.
- * - The batch's sequence is above 0, and the earlier batch may be on another route (`other-routes.ts`).
+ * - The batch's sequence is above 0, and the earlier batch may have gone to another broker, such as a zone proxy or the previous leader
+ *   (`other-routes.ts`).
  *
- * It holds in transactions too. `partition/verification.ts` knows only of the batches that have reached their verification.
+ * The rule applies to transactional producers too. `partition/verification.ts` cannot protect them, because it sees only the batches that
+ * get as far as the transaction's verification.
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
@@ -48,16 +49,18 @@ export class FirstBatchGuard {
     this.#routes = routes;
   }
 
-  /** True: the batch must be refused, because it would overtake an earlier one. */
+  /** Returns true if the batch must be rejected, because it would overtake an earlier batch of the same producer. */
   holdsBack(append: VerifiedAppend, log: PartitionLog, context: RequestContext): boolean {
     const { producerId, baseSequence } = append.batch;
     const isQuiet = this.#refused.size === 0 && this.#early.size === 0 && !log.hasMovedHere && this.#services.relay === undefined;
     if (isQuiet || log.knowsProducer(producerId)) return false;
     const nowMs = this.#services.clock.monotonicMs();
     const place = placeOf(append);
-    // After a gap the producer counts as unknown. If the log has the batch before this one, nothing can be overtaken.
+    // After a gap of lost records in the log, the producer counts as unknown. If the log has the batch before this one, nothing can be
+    // overtaken.
     if (log.hasSequenceOf({ ...place, lastSequence: baseSequence - 1 })) return false;
-    // Another broker may have acknowledged the refused batch, and lost it.
+    // In a log with a gap, old rejections are forgotten. Another broker may have acknowledged the retry and lost it, so it would never
+    // arrive.
     if (log.hasGap) this.#refused.forgetBefore(place, nowMs - EARLY_REMEMBERED_MS);
     if (producerId >= 0) {
       const byName = { ...place, topicId: append.topic.name };
@@ -71,7 +74,10 @@ export class FirstBatchGuard {
     return true;
   }
 
-  /** Takes any batch that the first checks have refused, and remembers those of unknown partitions. `records` has not been validated. */
+  /**
+   * Remembers a batch that was rejected because its topic or partition is unknown. Other errors are ignored. `records` has not been
+   * validated.
+   */
   noteEarly({ name, topicId }: TopicProduceData, { index, errorCode }: PartitionProduceResponse, records: Records | null): void {
     if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) return;
     if (name !== "" && findTopicNameError(name) !== undefined) return;
@@ -96,7 +102,7 @@ export class FirstBatchGuard {
     if (this.#refused.size > 0) this.#refused.clear(placeOf(append));
   }
 
-  /** The batch will not be retried, so later ones no longer wait for it. */
+  /** Records that a batch was rejected for good. It will not be retried, so later batches no longer wait for it. */
   noteRejected(append: VerifiedAppend): void {
     const place = placeOf(append);
     if (!this.#refused.followsRefused(place, this.#services.clock.monotonicMs())) this.#refused.clear(place);

@@ -1,14 +1,15 @@
 /**
- * Produce to a topic that a cluster link copies or has copied. A batch for such a copy is validated, and then forwarded to the source
- * cluster.
+ * Handles Produce for a topic that a cluster link copies, or has copied, from a source cluster. A batch for such a copy is validated, and
+ * then forwarded to the source.
  *
- * - Holds: a request waits whole, before its checks, and later requests of its connection wait behind it. So what was held during a promotion
- *   is appended or forwarded in order.
- * - Codes: NOT_ENOUGH_REPLICAS if the batch was not written, and REQUEST_TIMED_OUT if it may have been. All clients retry both at this broker.
- *   The source's own code is passed on only if it is about the batch.
- * - Order: once a batch has failed so, its connection writes nothing more to that partition, and ends. If the batch was not even forwarded,
- *   the connection ends only when the partition could be written again, because other topics share it.
- *   Batches that are at the source already cannot be stopped. Without a producer id they are retried too, so that their last copies are in order.
+ * - Waiting: while a topic is being promoted or moved, the whole request waits before its checks, and later requests of its connection wait
+ *   behind it. So the batches are appended or forwarded in order afterwards.
+ * - Error codes: NOT_ENOUGH_REPLICAS if the batch was not written, and REQUEST_TIMED_OUT if it may have been. All clients retry both at
+ *   this broker. The source's own error code is returned only if it is about the batch.
+ * - Order: after a batch has failed with one of these codes, its connection writes nothing more to that partition, and is closed. If the
+ *   batch was not even forwarded, the connection is closed only when the partition is writable again, because other topics share it. Later
+ *   batches that are already at the source cannot be stopped. If they have no producer id, the client is made to retry them too, so that
+ *   their last copies are in order.
  * - Producer ids: see `metadata/links/early-producer-ids.ts`.
  */
 
@@ -38,11 +39,11 @@ import type { ProducedBatch } from "./schema-demands.ts";
 
 type Services = Pick<ApiServices, "clock" | "crc32c" | "metadata" | "partitions">;
 
-/** The maximum time for which a request is held. A promotion takes at most 10 s. */
+/** The maximum time for which a Produce request waits for a linked topic to become writable. Promoting the topic takes at most 10 s. */
 const HOLD_MS = 12_000;
 /**
- * The maximum time for which batches wait until their partition follows the source. A partition that has just been opened follows only
- * after its first fetch.
+ * The maximum time for which batches wait until their partition's copy lags the source cluster by only a few seconds (`isFollowing`). That
+ * lag is unknown until the first fetch of a partition that has just been opened.
  */
 const FOLLOWING_WAIT_MS = 1_000;
 const POLL_MS = 20;
@@ -59,7 +60,7 @@ interface Queue {
   unanswered: number;
   /** Resolves when the newest forwarded batch has its outcome. */
   last: Promise<unknown>;
-  /** By the monotonic clock. */
+  /** The monotonic time at which a batch last failed. */
   failedMs: number;
   hasWritten: boolean;
   /** Whether a forwarded batch has failed with a retriable error. */
@@ -88,7 +89,10 @@ export class LinkedProduce {
 
   // --- holds ---
 
-  /** Holds a request. `first` comes from `findWait`. Calls `begin` when there is nothing more to wait for, or when the hold times out. */
+  /**
+   * Delays a request for a linked topic. `first` is the result of `findWait`. Calls `begin` when there is nothing more to wait for, or
+   * after a timeout.
+   */
   async hold<Begun>(request: ProduceRequest, context: RequestContext, first: Promise<unknown>, begin: () => Begun): Promise<Begun> {
     const { clock } = this.#services;
     const untilMs = clock.monotonicMs() + Math.min(timeoutOf(request), HOLD_MS);
@@ -99,7 +103,7 @@ export class LinkedProduce {
     return begin();
   }
 
-  /** Undefined: the request can begin now. */
+  /** Returns what the request must wait for, such as the end of a promotion. Returns undefined if it can begin now. */
   findWait({ topicData }: ProduceRequest, context: RequestContext): Promise<unknown> | undefined {
     for (const data of topicData) {
       const topic = findProducedTopic(this.#services.metadata.image, data, context.apiVersion);
@@ -123,7 +127,7 @@ export class LinkedProduce {
     if (entry === undefined) return earlier;
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
     if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true) return undefined;
-    // The copy opens its partitions by itself.
+    // The link opens the partitions that it copies, so this only has to wait.
     if (log === undefined) return clock.sleep(POLL_MS);
     if (!this.#forwarder.isFollowing(id)) {
       const sinceMs = this.#behindSinceMs.getOrInsert(log, clock.monotonicMs());
@@ -132,8 +136,8 @@ export class LinkedProduce {
     this.#behindSinceMs.delete(log);
     if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
     if (earlier === undefined || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
-    // The second batch waits for the outcome of the first. The source takes any sequence as a producer's first, and a leader that has just
-    // been elected may refuse one batch and take the next.
+    // A producer's second batch waits for the outcome of its first. The source cluster accepts any sequence as a producer's first, and a
+    // newly elected leader there may reject one batch and accept the next.
     const { producerId } = readBatchProducer(records);
     const isPipelined = producerId < 0 ? queue?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
     return isPipelined ? undefined : earlier;
@@ -159,7 +163,10 @@ export class LinkedProduce {
     return { ...rules, targetCodec: undefined, isLogAppendTime: false, ...(rules.isLogAppendTime && anyTime) };
   }
 
-  /** Marks a batch that has passed its checks, and replaces its producer id if a source may have assigned the same. */
+  /**
+   * Marks a validated batch to be appended or forwarded. It also replaces the batch's producer id if a link's source cluster may have
+   * assigned the same id.
+   */
   adopt(topic: TopicView, batch: ProducedBatch): ProducedBatch {
     const { metadata, crc32c } = this.#services;
     const producerId = findSubstituteId(metadata.image, batch.producerId) ?? batch.producerId;
@@ -260,8 +267,8 @@ export class LinkedProduce {
   }
 
   /**
-   * Closes the connection after the client has received its responses. A relay can only be told by ending its lane, and then closes the
-   * client's connection.
+   * Closes the client's connection after it has received its responses. If a zone proxy has forwarded the request, a failure ends the
+   * proxy's stream of requests (its lane) instead. The proxy then closes the client's connection.
    */
   #end(produce: Produce): void {
     const { connection } = produce.context;
@@ -273,7 +280,10 @@ export class LinkedProduce {
   }
 }
 
-/** Why a client may not write to the topic. Undefined: it is no copy, or the batch can be forwarded. */
+/**
+ * Returns the reason why a client may not write to a topic that a link copies. Returns undefined if the topic is not a copy, or if the
+ * batch can be forwarded to the source.
+ */
 export function findLinkRefusal({ metadata }: Services, { name, topicId }: TopicView, isTransactional: boolean): string | undefined {
   const entry = findCopy(metadata.image, topicId);
   if (entry === undefined) return undefined;
@@ -305,7 +315,10 @@ const newQueue = (): Queue => ({
 
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
 
-/** A reason may name the link or the addresses of its source. */
+/**
+ * Builds the error message for a batch that could not be forwarded. The reason may name the link or the source's addresses, so it is hidden
+ * from clients that must not learn them.
+ */
 function describeFailure({ metadata }: Services, { name }: TopicView, reason: string): string {
   const shown = mayNameLink(metadata.image, name) ? reason : "operators see why with `weir link status`";
   return `The linked topic ${name} cannot take the batch now: ${shown}.`;

@@ -1,10 +1,11 @@
 /**
- * Knows when a producer's earlier batch may be on another route to a partition. The partition has just moved here, or its relay has just
- * changed, or the relay says so. Another broker may then have rejected that batch, or may still hold it.
+ * Detects when a producer's earlier batch for a partition may have gone to another broker. That is possible if the partition has just moved
+ * here, if its zone proxy (relay) has just changed, or if the proxy says so. The other broker may have rejected that batch, or may still
+ * hold it.
  *
- * Java's producer sends its next batch to the new leader while the batch before it is open at the former one. That gap is Weir's, so the
- * batch gets NOT_LEADER_OR_FOLLOWER. A client retries a batch only after all earlier ones. If the same batch is still out of order at its
- * second arrival, the client has given up the earlier one, and must learn of the gap.
+ * Java's producer sends its next batch to the new leader while the previous one is still in flight at the old leader. Weir has caused that
+ * sequence gap, so the batch gets the retriable NOT_LEADER_OR_FOLLOWER. A client retries a batch only after all earlier ones. If the same
+ * batch is still out of order at its second arrival, the client has given up the earlier one, and must learn of the gap.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -33,7 +34,10 @@ export class OtherRoutes {
     return relay?.routes.hasChangedLately(topic, config.nodeId) === true;
   }
 
-  /** Takes a batch that is out of order. True: it may only have overtaken the batch before it, and the client should retry it. */
+  /**
+   * Returns true if an out-of-order batch may merely have overtaken its predecessor, so that the client should retry it. That happens only
+   * once for each batch.
+   */
   isEarly({ topic, batch }: PendingAppend, log: PartitionLog, context: RequestContext): boolean {
     if (log.hasSequenceOf(batch) || !this.mayHaveEarlierBatch(topic, log, context)) return false;
     const key = `${log.topicId}/${log.partition}/${batch.producerId}/${batch.producerEpoch}/${batch.baseSequence}`;

@@ -41,10 +41,13 @@ const TEMPORARY_REJECTIONS: ReadonlySet<number> = new Set([
   ErrorCodes.UNKNOWN_TOPIC_ID,
 ]);
 
-/** The cause is the state of the cluster and not the batch, so clients retry it. */
+/** Returns whether the error is caused by the state of the cluster and not by the batch. Clients retry such a batch. */
 export const isTemporaryRejection = (errorCode: number): boolean => TEMPORARY_REJECTIONS.has(errorCode);
 
-/** `log` is undefined until the partition is open. What is refused meanwhile has an error code in its answer. */
+/**
+ * A batch that waits to be appended. `log` is undefined until the partition is open. If the batch is rejected meanwhile, its `answer` has
+ * an error code.
+ */
 export type PendingAppend = VerifiedAppend & { readonly batch: ProducedBatch; log: PartitionLog | undefined };
 
 /** A transactional batch that will not be appended, but whose transaction is still verified. */
@@ -54,7 +57,7 @@ export type RefusedAppend = VerifiedAppend & { readonly refusal: BatchRefusal; l
 export interface Produce {
   readonly request: ProduceRequest;
   readonly context: RequestContext;
-  /** Wall time. */
+  /** The wall-clock time at which the request arrived. */
   readonly arrivedMs: number;
   readonly acks: number;
   readonly timeoutMs: number;
@@ -73,10 +76,13 @@ export interface Produce {
   failure?: Trouble;
 }
 
-/** All answers share the nested objects of this one, so these must be replaced and never mutated. */
+/** A template for the partition responses of Produce. They all share its nested objects, so those must be replaced and never mutated. */
 const BLANK = newPartitionProduceResponse();
 
-/** Returns the answer for a batch that has no offset and no error yet. `newPartitionProduceResponse` would make four objects. */
+/**
+ * Returns a partition's response without an offset or an error. It is cheaper than `newPartitionProduceResponse`, which allocates four
+ * objects.
+ */
 export function newAnswer(index: number): PartitionProduceResponse {
   return {
     index,
@@ -113,7 +119,7 @@ export function refuseUnavailable(
   answer.currentLeader = { leaderId: view.ownerNodeId, leaderEpoch: view.leaderEpoch };
 }
 
-/** Rejects the whole request, as Kafka does. */
+/** Rejects a whole request that has transactional batches of several producers, as Kafka does. */
 export function refuseSeveralProducers(produce: Produce): Produce {
   for (const topic of produce.response.responses) {
     for (const answer of topic.partitionResponses) {
@@ -201,7 +207,11 @@ function whenDurable(services: Services, produce: Produce): Promise<ProduceRespo
   );
 }
 
-/** The last batch of a request is released last. A duplicate and a forwarded batch have offsets that this request has not assigned. */
+/**
+ * Returns the response of a durable request, after asserting that its batches are below the high watermark. Checking the last batch is
+ * enough, because it becomes visible last. Duplicates and forwarded batches are exempt, because this request has not assigned their
+ * offsets.
+ */
 function acknowledge({ appends, fromMemory, response }: Produce): ProduceResponse {
   const last = appends.at(-1);
   if (last?.log === undefined || last.batch.linked !== undefined || fromMemory !== undefined) return response;
@@ -231,7 +241,7 @@ function addEndpoints(services: Services, produce: Produce): void {
   produce.response.nodeEndpoints = listNodeEndpoints(services.metadata.image, leaders, produce.context.connection.listenerName);
 }
 
-/** Storage failed before the commit was durable: the batches may or may not be there after recovery. */
+/** Sets REQUEST_TIMED_OUT for batches whose WAL write has failed before it was durable. They may or may not exist after recovery. */
 function answerMaybeLost(produce: Produce): ProduceResponse {
   for (const { answer } of produce.appends) {
     if (answer.errorCode !== ErrorCodes.NONE) continue;

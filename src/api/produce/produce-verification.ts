@@ -1,12 +1,12 @@
 /**
- * Verifies a transaction with its coordinator before its first batch is appended to a partition (KIP-890). From Produce 12 on this adds the
- * partitions to the transaction. Before that they must be part of it. See Kafka's AddPartitionsToTxnManager.
+ * Verifies a transaction with its coordinator before its first batch is appended to a partition (KIP-890). From Produce v12, this adds the
+ * partitions to the transaction. In earlier versions they must already be in it. See Kafka's AddPartitionsToTxnManager.
  *
- * Batches of transactions that are open in their partition need no verification, so a transaction is verified once for each partition.
- * Without a transactional id every verification is answered INVALID_TXN_STATE.
+ * A batch needs no verification if its transaction is already open in the partition. So a transaction is verified once for each partition.
+ * If the request has no transactional id, the verification fails with INVALID_TXN_STATE.
  *
- * Neighbours: `handlers/00-produce.ts` calls it before it appends; `partition/verification.ts` hands out the guards; the gate is the
- * transaction coordinator.
+ * Neighbours: `handlers/00-produce.ts` calls this before it appends. `partition/verification.ts` issues the verification guards, which
+ * detect a marker that arrives between verification and append. The `gate` asks the transaction coordinator.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -26,7 +26,7 @@ export interface VerifiedAppend {
   readonly answer: PartitionProduceResponse;
   readonly batch: BatchProducer;
   readonly log: PartitionLog | undefined;
-  /** The guard that the verification returned, which the append needs. */
+  /** The verification guard, a token that the append must present. It becomes invalid if a transaction marker arrives in between. */
   guard: number;
 }
 
@@ -49,7 +49,10 @@ const ADDS_PARTITIONS_FROM = 12;
 /** The first Produce version that knows TRANSACTION_ABORTABLE. */
 const KNOWS_ABORTABLE_FROM = 11;
 
-/** An error that clients may misread is replaced by one that makes all of them retry, without looking for another leader. */
+/**
+ * The coordinator errors that producers may misinterpret. They are returned as NOT_ENOUGH_REPLICAS, which all clients retry without looking
+ * for another leader.
+ */
 const RETRIED_AS_NOT_ENOUGH_REPLICAS: ReadonlyMap<number, string> = new Map([
   [ErrorCodes.NETWORK_EXCEPTION, "NETWORK_EXCEPTION"],
   [ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS, "COORDINATOR_LOAD_IN_PROGRESS"],
@@ -80,7 +83,10 @@ export function needsVerification(appends: readonly VerifiedAppend[]): boolean {
   );
 }
 
-/** Gives each append its guard, or its answer an error. Never rejects. All logs that could be opened are open. */
+/**
+ * Verifies the transactional batches. Each gets its verification guard, or an error code in its response. It never rejects. The caller must
+ * have opened the partitions' logs, and batches without a log are skipped.
+ */
 export async function verifyAppends(
   services: VerificationServices,
   transaction: ProduceTransaction,
@@ -94,12 +100,14 @@ export async function verifyAppends(
   const deadlineMs = clock.monotonicMs() + retryMs;
   for (let voidedCount = 0; ; ) {
     const codes = await askOnce(services, transaction, concerned, adds);
-    // The marker of the producer's last transaction has arrived while the coordinator held the request, and has voided a guard.
+    // The marker of the producer's previous transaction may arrive while the coordinator is being asked. That invalidates the verification
+    // guard, so the verification is repeated.
     const isVoided = (append: VerifiedAppend, index: number): boolean =>
       codes[index] === ErrorCodes.NONE && append.guard !== NO_GUARD && startVerification(append, adds, clock) !== append.guard;
     if (adds && concerned.some(isVoided) && ++voidedCount < MAX_VERIFICATIONS) continue;
     if (adds && codes.includes(ErrorCodes.CONCURRENT_TRANSACTIONS) && clock.monotonicMs() < deadlineMs) {
-      // A coordinator of release 0.2 does not hold the request. Waiting here is cheaper than making the client resend it.
+      // The previous transaction is still ending, and a coordinator of release 0.2 does not wait for that itself. Waiting here is cheaper
+      // than making the client resend the request.
       await clock.sleep(config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
       continue;
     }
@@ -110,7 +118,10 @@ export async function verifyAppends(
   }
 }
 
-/** Returns the guard of the verification under way, if there is one. */
+/**
+ * Starts verifying the batch's transaction in its partition, and returns the verification guard. If a verification is under way, it returns
+ * that one's guard.
+ */
 function startVerification({ log, batch }: VerifiedAppend, supportsEpochBump: boolean, clock: Clock) {
   const { producerId, producerEpoch, baseSequence } = batch;
   return log?.startVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump }, clock.latestWallMs());
@@ -152,9 +163,9 @@ async function askOnce(
 }
 
 /**
- * Sets the error of a batch that the partition rejects after the coordinator has agreed, because a marker came in between. With an epoch
- * per transaction it is mostly the marker of the producer's last transaction, which was late: the producer sends the batch again, and the
- * coordinator is asked again.
+ * Sets the error of a batch that the partition rejects after a successful verification, because a transaction marker arrived in between.
+ * From Produce v12, that is usually the late marker of the producer's previous transaction. The error is then retriable, so the producer
+ * resends the batch, and it is verified again.
  */
 export function refuseLateAppend({ guard, answer }: VerifiedAppend, apiVersion: number): void {
   if (guard !== NO_GUARD && apiVersion >= ADDS_PARTITIONS_FROM) askToRetry(answer, "CONCURRENT_TRANSACTIONS");

@@ -74,7 +74,8 @@ export class ProduceWaits {
       const reservation = await this.#reserve(produce, ready, timeoutMs);
       if (reservation === undefined) return;
       if (!hasLease(this.#services)) for (const { answer } of ready) answer.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      // A handover that has begun meanwhile may be abandoned. Rejecting the batch would then let the next request overtake this one.
+      // A hand-over of the partition may have begun during the wait. The batch waits for its outcome, because the hand-over may be
+      // abandoned. A rejected batch would then be overtaken by the next request.
       const frozen = ready.filter(isFrozen);
       if (frozen.length === 0) return this.#append(produce, reservation);
       reservation.release();
@@ -126,7 +127,8 @@ export class ProduceWaits {
     // Every batch of a topic that checks values takes this path, and usually finds space at once.
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
-    // A relay gives up by itself, and its client would not close this connection.
+    // A direct client's timeout counts from the last progress of the admission queue. A request from a zone proxy gets a fixed timeout
+    // instead, because the proxy gives up by itself, and its client would not close this connection.
     const queue = produce.context.relayed === undefined ? storage.admission : undefined;
     const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, queue);
     const beganMs = clock.monotonicMs();

@@ -1,13 +1,13 @@
 /**
- * Rejects a batch for a temporary reason if it is out of order only because this connection's batch before it was rejected for one.
+ * Replaces OUT_OF_ORDER_SEQUENCE_NUMBER by a retriable error, if the connection's previous batch for the partition got a retriable error.
  *
- * Example: a producer has the sequences 10 and 11 in flight. Batch 10 meets a move, and gets NOT_LEADER_OR_FOLLOWER. Batch 11 reaches the
- * new leader through this broker, and the leader expects 10. If librdkafka gets OUT_OF_ORDER_SEQUENCE_NUMBER for 11, it aborts its
- * transaction, or raises its epoch and sends all open batches again as new ones. So 11 gets NOT_LEADER_OR_FOLLOWER too, and the client
- * retries both.
+ * Example: a producer has the sequences 10 and 11 in flight. Batch 10 arrives during a partition move, and gets NOT_LEADER_OR_FOLLOWER.
+ * Batch 11 reaches the new leader through this broker, and the leader expects 10. If librdkafka gets OUT_OF_ORDER_SEQUENCE_NUMBER for 11,
+ * it aborts its transaction, or raises its epoch and sends all open batches again as new ones. So 11 gets NOT_LEADER_OR_FOLLOWER too, and
+ * the client retries both.
  *
- * It stands before every other handler of Produce, at the broker that has the client's connection. So it sees the rejections of this
- * broker, of leaders behind a relay, and of a link's source.
+ * This class wraps all other Produce handlers, at the broker that has the client's connection. So it sees the rejections of this broker, of
+ * leaders that it forwards to as a zone proxy, and of a link's source cluster.
  *
  * The error is replaced only once for each rejection. If the client has given up 10 and sends 11 again, it learns of the gap.
  * `other-routes.ts` covers a batch whose predecessor was sent on another connection.
@@ -45,7 +45,7 @@ export class RejectedPipelines implements Handler {
   readonly minVersion: number;
   readonly maxVersion: number;
   readonly #inner: Handler;
-  /** The answers that have not settled, in the order of their requests. */
+  /** The pending responses of each connection, in the order of their requests. */
   readonly #open = new WeakMap<ConnectionView, Set<Answer>>();
   /**
    * The keys of the batches that would follow a rejected one. A key has no producer id, because a link may replace that id in the request's
@@ -70,7 +70,7 @@ export class RejectedPipelines implements Handler {
       open.delete(answer);
       return response;
     });
-    // A failed answer stays in the set, and ends the connection.
+    // A response whose promise rejects stays in the set. That is harmless, because the failure closes the connection.
     open.add(answer);
     return { admitted: begun.admitted, answer };
   }
@@ -82,7 +82,7 @@ export class RejectedPipelines implements Handler {
       await Promise.allSettled(all.slice(0, all.indexOf(own)));
     }
     for (const [topicAt, { name, topicId, partitionData }] of request.topicData.entries()) {
-      // No such topic can exist, and its name may be 32 KiB long.
+      // An invalid topic name is not remembered. No such topic can exist, and the name may be 32 KiB long.
       if (name !== "" && findTopicNameError(name) !== undefined) continue;
       const answers = response.responses[topicAt]!.partitionResponses;
       for (const [at, { index, records }] of partitionData.entries()) {
@@ -93,7 +93,10 @@ export class RejectedPipelines implements Handler {
     return response;
   }
 
-  /** `records` may not have been validated. */
+  /**
+   * Replaces the batch's sequence error if its predecessor got a retriable error, and remembers a retriable error for its successor.
+   * `records` may not have been validated.
+   */
   #reviewBatch(place: string, records: Uint8Array, answer: PartitionProduceResponse): void {
     const producer = answer.errorCode === ErrorCodes.NONE ? undefined : tryReadIdempotentProducer(records);
     if (producer === undefined) return;

@@ -24,8 +24,10 @@ export type SchemaDemandServices = Pick<
 >;
 
 /**
- * With `unverified`, the batch must not be appended before `confirm` has passed it. It is set, and may be empty, if `valueCheck` is.
- * `linked`: see `linked-produce.ts`.
+ * A validated batch, with the work that remains before its append.
+ * - `unverified` lists schema ids that the registry has yet to confirm. If it is set, `confirm` must accept the batch first. It is always
+ *   set, perhaps as an empty list, if `valueCheck` is set.
+ * - `linked` says whether a batch for a topic of a cluster link is appended or forwarded (`linked-produce.ts`).
  */
 export type ProducedBatch = CheckedBatch & {
   readonly unverified?: readonly UnverifiedId[];
@@ -86,12 +88,12 @@ export class SchemaDemands {
   }
 
   /**
-   * Asks the registry and the checker. A rejection is returned, whereas a retriable error is written into the partition's response. The
-   * promise never rejects.
+   * Checks the batch's schema ids with the registry, and its values with the checker process. A permanent rejection is returned, whereas a
+   * retriable error is written into the partition's response. The promise never rejects.
    */
   async confirm({ context, response }: Request, { batch, answer, log }: Append, timeoutMs: number): Promise<BatchRefusal | undefined> {
     const { bytes, unverified, valueCheck } = batch;
-    // A stored batch stays accepted, even if its schema has changed since.
+    // The retry of a batch that is already stored is not checked again, because its schema may have changed since.
     if (unverified === undefined || log?.isDuplicate(batch) === true) return undefined;
     const ofIds = unverified.length === 0 ? undefined : await this.#load().confirm(bytes, unverified, timeoutMs);
     if (ofIds !== undefined) return this.#reject(ofIds, "not-registered", unverified[0]!.demand, answer);
@@ -102,12 +104,15 @@ export class SchemaDemands {
     return found === undefined || log?.isDuplicate(batch) === true ? undefined : this.#reject(found, "content", valueCheck, answer);
   }
 
-  /** For `warn`, after the append. The checker's time counts against the producer's quota. Never rejects. */
+  /**
+   * Checks the values of a batch after its append, for `weir.schema.check=warn`. The checker's time counts against the producer's quota. It
+   * never rejects.
+   */
   async watch({ bytes, valueCheck }: ProducedBatch, answer: PartitionProduceResponse, context: RequestContext): Promise<void> {
     this.#countTime(context, await this.#warnings.watch(bytes, valueCheck!, answer));
   }
 
-  /** Returns the throttle time. */
+  /** Counts the schema checker's time against the client's request quota, and returns the throttle time. */
   #countTime(context: RequestContext, usedMs: number): number {
     const { quotas } = this.#services;
     return quotas.limitsRequestTime ? quotas.countRequestTime(context, usedMs) : 0;
@@ -126,7 +131,10 @@ export class SchemaDemands {
     return undefined;
   }
 
-  /** Some clients show only the error code, and a producer with acks=0 gets no answer. */
+  /**
+   * Counts and logs a rejected batch. The log line is needed because some clients show only the error code, and a producer with acks=0 gets
+   * no response.
+   */
   #report(reason: Reason, { topicName }: SchemaDemand, message: string): void {
     this.#refusals.get(reason)?.add(1);
     this.#services.logger.info("schema.batch-refused", message, { topic: topicName, reason });

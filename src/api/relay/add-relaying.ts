@@ -12,7 +12,10 @@ import { TailShipper } from "./tail-shipper.ts";
 
 type Services = PollServices & Pick<ApiServices, "quotas" | "random" | "shares">;
 
-/** `produce` is the handler that only appends. The Produce and Fetch handlers in `handlers` do their own relaying. */
+/**
+ * Returns the handlers with forwarding to remote leaders added, and starts serving the requests of other zone proxies. `produce` is the
+ * Produce handler that only appends locally. The Produce and Fetch handlers in `handlers` already do their own forwarding.
+ */
 export function addRelaying(
   services: Services,
   relay: Relay,

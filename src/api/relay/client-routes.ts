@@ -33,8 +33,9 @@ export function findLeaderFor(
 }
 
 /**
- * Returns the leader for a Fetch at a broker that neither leads nor relays the partition any more, if the client may have come here as its
- * preferred read replica. franz-go and KafkaJS do not leave such a replica when it returns NOT_LEADER_OR_FOLLOWER.
+ * Returns the leader's node id, to be sent as the preferred read replica. It is for a consumer that may have been sent to this broker as
+ * its read replica, when this broker neither leads nor proxies the partition any more. franz-go and KafkaJS do not leave such a replica
+ * when it returns NOT_LEADER_OR_FOLLOWER. Returns undefined in all other cases.
  */
 export function findWayBack(services: Services, context: RequestContext, topic: TopicView, target: FetchTarget): number | undefined {
   const view = services.metadata.image.getPartition(topic.topicId, target.partition);
@@ -47,8 +48,9 @@ export function findWayBack(services: Services, context: RequestContext, topic: 
 }
 
 /**
- * Changes the partitions of one topic for one Metadata answer. All relays are listed in sync, also beyond the replication factor: Metadata
- * does not carry `client.rack`, and Java reads only from a listed replica. Undefined: the topic is not relayed.
+ * Returns a function that adds the zone proxies (relays) to each partition's replicas in a Metadata response, or undefined if the topic is
+ * not relayed. The proxies of all zones are listed as in sync, even beyond the replication factor. That is because Metadata requests do not
+ * carry `client.rack`, and Java reads only from a listed replica.
  */
 export function routeReplicas(
   services: Services,

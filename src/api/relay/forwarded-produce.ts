@@ -1,4 +1,4 @@
-/** A Produce that a zone proxy (relay) forwards to leaders: its header, how it is split, and how the responses travel and are joined. */
+/** Encodes and splits the Produce requests that a zone proxy (relay) forwards to leaders, and encodes and joins their responses. */
 
 import { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
@@ -21,7 +21,7 @@ import { Writer } from "../../protocol/writer.ts";
 import { attachCause, findCause } from "../applications/error-notes.ts";
 
 export interface ProduceHead {
-  /** An earlier batch of this client may have been refused by the relay, or may be on another route. */
+  /** True if the zone proxy may have rejected an earlier batch of this client, or if that batch may have gone to another broker. */
   readonly mayOvertake: boolean;
   /** For each partition, in the order of the request: the leader epoch that the relay knew when the request arrived. */
   readonly leaderEpochs: readonly number[];
@@ -43,8 +43,9 @@ export function decodeProduceHead(bytes: Uint8Array): ProduceHead {
 const listAnswers = ({ responses }: ProduceResponse): PartitionProduceResponse[] => responses.flatMap((topic) => topic.partitionResponses);
 
 /**
- * Kafka's response. If its errors have causes, a JSON array follows it, with a cause or null for each partition. A relay of 0.3.0 does not
- * read that far. It would pass a tagged field on to its client, and versions below 9 have none.
+ * Encodes a leader's Produce response for the zone proxy. If its errors have causes (`ErrorCause`), a JSON array follows Kafka's encoding,
+ * with a cause or null for each partition. A proxy of release 0.3.0 ignores those bytes. A tagged field would not work, because that proxy
+ * would pass it on to its client, and Produce versions below 9 have none.
  */
 export function encodeProduceAnswer(response: ProduceResponse, apiVersion: number): Uint8Array {
   const writer = new Writer();

@@ -28,11 +28,11 @@ interface Shape<Request, Response> {
   refuse(request: Request): object;
 }
 
-/** Requests and answers name the same things differently. */
+/** The names of the fields that hold a topic's name, its partitions and a partition's number. They differ between APIs. */
 interface FieldNames {
   readonly name: string;
   readonly partitions: string;
-  /** Absent: a partition is only its number. */
+  /** The field that holds a partition's number. It is absent if the partitions are plain numbers. */
   readonly index?: string;
 }
 
@@ -103,7 +103,10 @@ export function isForwarded(handler: ApiHandler): handler is SerialHandler<unkno
   return Object.hasOwn(SHAPES, handler.api.name);
 }
 
-/** `own` is the local handler with its permission checks and confirmations. The leader applies its own checks to forwarded requests. */
+/**
+ * Wraps a handler so that partitions of remote leaders are forwarded to them. `own` is the local handler, including its ACL and fencing
+ * checks. A leader applies its own checks to the forwarded part.
+ */
 export function forwardRequests<Request, Response>(
   { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
   relay: Relay,

@@ -1,13 +1,14 @@
 /**
- * Detects consumers that ignore the preferred read replica. Kafka names one only to clients with `client.rack`, so aiokafka without it
- * ignores the field, and would fetch in a busy loop. The leader serves such a connection itself.
+ * Detects consumers that ignore the preferred read replica. Kafka sends that field only to clients with `client.rack`, but Weir may know a
+ * client's zone without it. aiokafka without `client.rack` ignores the field, and would fetch in a busy loop. The leader serves such a
+ * connection itself.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ConnectionView } from "../handler.ts";
 
 interface Redirects {
   readonly sinceMs: number;
-  /** By partition. */
+  /** The number of times that the connection was redirected to a zone proxy, by partition. */
   readonly counts: Map<string, number>;
   isIgnoring: boolean;
 }
@@ -32,7 +33,7 @@ export class IgnoredReplicas {
     return this.#findRecent(connection)?.isIgnoring === true;
   }
 
-  /** The connection was told to read the partition from a relay. */
+  /** Records that the connection was told to read the partition from a zone proxy (relay). */
   note(connection: ConnectionView, partitionKey: string): void {
     const redirects = this.#findRecent(connection) ?? { sinceMs: this.#clock.monotonicMs(), counts: new Map(), isIgnoring: false };
     this.#redirects.set(connection, redirects);

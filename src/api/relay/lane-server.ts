@@ -33,7 +33,7 @@ export interface LaneServerParts {
   readonly services: PollServices;
   readonly relay: Relay;
   readonly shipper: TailShipper;
-  /** `produce` and `others` forward nothing themselves, so a request passes at most one relay. */
+  /** The local handlers. `produce` and `others` forward nothing themselves, so a request passes through at most one zone proxy. */
   readonly produce: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly others: ReadonlyMap<number, SerialHandler<unknown, unknown>>;
 }
@@ -127,8 +127,9 @@ export class LaneServer implements LaneHandler {
   }
 
   /**
-   * `leads`: how far each partition's leader epoch is ahead of the one that the relay named. A partition that has moved away and back may
-   * have accepted later batches of the client meanwhile.
+   * Appends the batches of those partitions whose leader epoch has not advanced since the zone proxy received the request, and rejects the
+   * others. A partition that has moved away and back may have accepted later batches of the client meanwhile. `leads` has, for each
+   * partition, its current leader epoch minus the one that the proxy knew.
    */
   #appendCurrent(
     request: ProduceRequest,
@@ -152,7 +153,7 @@ function encode({ api }: ApiHandler, response: unknown, apiVersion: number): Uin
   const writer = new Writer();
   api.writeResponse(writer, response, apiVersion);
   const bytes = writer.toBytes();
-  // The records of a ShareFetch are in memory, and have been copied.
+  // The record slices of a ShareFetch response can be released. They were in memory, so `toBytes` has copied them.
   for (const piece of writer.finish().pieces) if (!(piece instanceof Uint8Array)) piece.release();
   return bytes;
 }

@@ -1,4 +1,7 @@
-/** At a zone proxy (relay), the part of a Fetch that goes to one remote leader: when to send it, whether to wait, and what to return. */
+/**
+ * Manages, at a zone proxy (relay), the part of a client's Fetch that goes to one remote leader. It decides when to fetch from that leader,
+ * whether to wait for it, and what to return. A fetch from the proxy to the leader is called a poll.
+ */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type FetchTarget, newTargetRead, type TargetRead } from "../fetch/fetch-read.ts";
@@ -10,22 +13,25 @@ export interface RelayedTarget {
   readonly wanted: Wanted;
 }
 
-/** The maximum number of polls in one Fetch. It prevents a busy loop if a leader's records cannot be loaded. */
+/**
+ * The maximum number of requests that a zone proxy sends to one leader during one Fetch of a client. It prevents a busy loop if the
+ * leader's records cannot be loaded.
+ */
 const POLLS_MAX = 4;
 
 export class OwnerFetch {
-  /** Undefined: the owner cannot be reached. */
+  /** Sends the polls to the leader. It is undefined if the leader cannot be reached. */
   readonly #client: PollClient | undefined;
   readonly #wanted = new Map<PolledPartition, Wanted>();
   readonly #limits: Omit<PollLimits, "maxWaitMs">;
   #pollCount = 0;
-  /** A poll that began in this Fetch has been answered. */
+  /** True once the leader has responded to a poll that began during this Fetch. */
   #isFresh = false;
   /** Whether the leader has had no records for the client's whole wait time. */
   #isExhausted = false;
   /**
-   * The leader is asked for fresh end offsets at most once in a Fetch. Otherwise two slow leaders could make each other's offsets stale
-   * forever.
+   * The state of the request for fresh end offsets (`renewOldEnds`). It is made at most once in a Fetch. Otherwise, while waiting for one
+   * slow leader, another leader's offsets could become stale again and again.
    */
   #renewal: "none" | "asked" | "answered" = "none";
 
@@ -39,7 +45,7 @@ export class OwnerFetch {
     return this.#client === undefined || this.#client.hasFailed;
   }
 
-  /** There is something that the client should get now. */
+  /** True if the client should get a response now, because a partition has records or an error, or the leader is unreachable. */
   get hasNews(): boolean {
     return this.#hasFailed || this.#wanted.entries().some(([partition, wanted]) => hasResult(partition, wanted));
   }
@@ -55,7 +61,10 @@ export class OwnerFetch {
     return this.#wanted.entries().some(([partition, wanted]) => lacksEnds(partition, wanted));
   }
 
-  /** Polls if that is due. `onAnswered` is called when there may be more to do. */
+  /**
+   * Sends a poll to the leader if one is needed, or ends the wait of an outdated one. `onAnswered` is called when the leader has responded,
+   * and the caller should then call this again.
+   */
   advance(leftMs: number, onAnswered: () => void): void {
     const client = this.#client;
     if (client === undefined || client.hasFailed) return;
@@ -85,7 +94,10 @@ export class OwnerFetch {
     return true;
   }
 
-  /** Records that are larger than `roomBytes` stay for the next Fetch. `nowMs`: when the wait ended. */
+  /**
+   * Returns one partition's result for the client's response. Records that are larger than `roomBytes` stay for the next Fetch. `nowMs` is
+   * the time at which the long poll ended.
+   */
   take({ target, topic, wanted }: RelayedTarget, roomBytes: number, nowMs: number): TargetRead {
     const one = newTargetRead(target);
     one.topic = topic;

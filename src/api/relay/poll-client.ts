@@ -1,8 +1,9 @@
 /**
- * Sends the fetches of a zone proxy (relay) to a leader. Such a poll may outlast the client's Fetch, if another leader responds first. Its
- * result then serves a later Fetch, but only for the same position and leader epoch, and only for a second.
+ * Sends the fetches of a zone proxy (relay) to a leader. Such a fetch is called a poll. It may outlast the client's Fetch request, if
+ * another leader responds first. Its result then serves a later Fetch, but only for the same position and leader epoch, and only for a
+ * second.
  *
- * The relay knows nothing of a partition except what the owner has said.
+ * The proxy knows nothing about a partition's log except what the leader has reported.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -33,23 +34,23 @@ export interface PollLimits {
   readonly maxWaitMs: number;
 }
 
-/** Records, an error or a diverging epoch. */
+/** What the leader has returned for one partition. It has records, an error or a diverging epoch. */
 export type PollResult = Pick<TargetRead, "errorCode" | "divergingEpoch" | "aborted" | "slice">;
 
 export interface PolledPartition {
   readonly handle: number;
   readonly topicId: string;
   readonly reader: RangeReader;
-  /** The partition's entry in the leader's table for this lane. */
+  /** The fetch position that the leader currently has for this partition in the incremental session, if it has one. */
   asked: (Wanted & PollPosition) | undefined;
   isKnownToOwner: boolean;
   ownerReads: boolean;
   ends: LogEnds | undefined;
-  /** When the owner last confirmed `ends`. */
+  /** The monotonic time at which the leader last confirmed the log offsets in `ends`. */
   endsMs: number;
   /**
-   * The owner's last news was KAFKA_STORAGE_ERROR. Only the first such error is a result. Otherwise each Fetch would end at once while
-   * the owner cannot open the partition.
+   * True if the leader last returned KAFKA_STORAGE_ERROR for the partition. Only the first such error ends the client's long poll.
+   * Otherwise each Fetch would end at once while the leader cannot open the partition.
    */
   hasStorageError: boolean;
   /** The result for the position in `asked`. */
@@ -63,9 +64,12 @@ const NO_HEAD = new Uint8Array(0);
 
 export class PollClient {
   readonly lane: RelayLane;
-  /** A result has expired unused. The next Fetch waits for this owner, or a slow consumer would only ever get the records of others. */
+  /**
+   * True if records from this leader have expired before the client fetched them. The next Fetch then waits for this leader. Otherwise a
+   * slow consumer would only ever get the records of other leaders.
+   */
   isOwed = false;
-  /** Called when a poll has ended. */
+  /** Called when the leader has responded to a poll, or the poll has failed. `mustRepeat` is true if some records could not be loaded. */
   onAnswered: ((mustRepeat: boolean) => void) | undefined;
   readonly #services: Services;
   readonly #relay: Relay;
@@ -132,7 +136,10 @@ export class PollClient {
       .catch(this.#relay.onBug);
   }
 
-  /** A consumer with a pattern keeps its connection for months, while topics come and go. */
+  /**
+   * Drops the partitions of deleted topics, and frees their handles. A consumer with a pattern subscription keeps its connection for
+   * months, while topics come and go.
+   */
   #forgetDeleted(): void {
     const { image } = this.#services.metadata;
     for (const [key, { asked, topicId, handle }] of this.#partitions) {
@@ -142,7 +149,10 @@ export class PollClient {
     }
   }
 
-  /** False: some records could not be loaded, and must be asked for again. */
+  /**
+   * Loads the records of the leader's response, and stores each partition's result. Returns false if some records could not be loaded, and
+   * must be requested again.
+   */
   async #receive(answer: readonly PollNews[]): Promise<boolean> {
     const { clock } = this.#services;
     const loaded = await Promise.all(answer.map((news) => this.#load(news)));
@@ -186,7 +196,7 @@ export class PollClient {
   }
 }
 
-/** The owner's table has the partition as the client wants it now. */
+/** Returns whether the fetch position that the leader has for the partition is the one that the client wants now. */
 export function isAsked({ asked }: PolledPartition, wanted: Wanted): boolean {
   return (
     asked?.fetchOffset === wanted.fetchOffset &&

@@ -1,6 +1,7 @@
 /**
- * The wire format of a poll: the Fetch that a zone proxy (relay) sends to a leader. It is incremental, so both ends keep a list of the
- * partitions. A poll names the changes of that list, and a response the partitions with new data. A lane has one poll at a time.
+ * The wire format of a poll, which is the fetch that a zone proxy (relay) sends to a leader. Like a fetch session, it is incremental, so
+ * both ends keep a list of the partitions. A poll has the changes of that list, and a response has the partitions with new data. For each
+ * client connection, a proxy has one poll at a time at each leader.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
@@ -11,16 +12,19 @@ import type { NamedRanges } from "../fetch/fetch-ranges.ts";
 import type { AbortedStart, FetchTarget, LogEnds, TargetRead } from "../fetch/fetch-read.ts";
 
 export interface PollPosition extends Pick<FetchTarget, "fetchOffset" | "maxBytes" | "currentLeaderEpoch" | "lastFetchedEpoch"> {
-  /** The owner reads committed records itself, because the relay has found none in the named ranges or could not read them. */
+  /**
+   * True if the leader must read uploaded records itself, instead of returning their object ranges. The zone proxy has found no records in
+   * those ranges, or could not read them.
+   */
   readonly ownerReads: boolean;
 }
 
 export interface PollChange {
-  /** The partition's number in the lane's table. */
+  /** The number by which the zone proxy and the leader refer to the partition. */
   readonly handle: number;
-  /** Only when the handle is new, or was that of a deleted topic. */
+  /** The partition that the handle stands for. It is sent only if the handle is new, or is reused after a topic was deleted. */
   readonly stream: StreamId | undefined;
-  /** Undefined: the partition is not asked for any more. */
+  /** The partition's new fetch position. It is undefined if the client no longer fetches the partition. */
   readonly position: PollPosition | undefined;
 }
 
@@ -33,7 +37,7 @@ export interface Poll {
   readonly changes: readonly PollChange[];
 }
 
-/** The batches [firstOffset, nextOffset), in parcels or in the message. */
+/** The batches from `firstOffset` to below `nextOffset`. `content` has their bytes, or their places in temporary objects (parcels). */
 export interface SentRecords {
   readonly firstOffset: number;
   readonly nextOffset: number;
@@ -43,7 +47,7 @@ export interface SentRecords {
 export interface PollNews {
   readonly handle: number;
   readonly errorCode: number;
-  /** Undefined with an error. */
+  /** The log's start, last stable offset and high watermark. It is undefined if the partition has an error. */
   readonly ends: LogEnds | undefined;
   readonly divergingEpoch: TargetRead["divergingEpoch"];
   readonly aborted: readonly AbortedStart[];
@@ -160,7 +164,7 @@ function readRecords(r: ByteReader): PollNews["records"] {
   return { firstOffset, nextOffset: firstOffset + r.varint(), content: kind === RECORDS.bytes ? r.bytes() : readList(r, 10, readPlace) };
 }
 
-/** A read needs neither the time nor the size of a range. */
+/** Decodes an object range. Its timestamp and size are not transmitted, because reading the records needs neither. */
 function readRange(r: ByteReader): CommittedRange {
   const range = { objectKey: r.string(), baseOffset: r.varint(), endOffset: r.varint(), maxTimestampMs: -1, sizeBytes: 0 };
   const storedAs = readOptional(r, readStream);

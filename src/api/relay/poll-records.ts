@@ -11,8 +11,10 @@ import type { ApiServices } from "../services.ts";
 import type { SentRecords } from "./poll-messages.ts";
 
 /**
- * Why there are no records. "later": there was no room for them. "owner-reads": the ranges have none, or an object is gone or damaged.
- * "direct": the bucket does not deliver.
+ * The reason why a zone proxy could not load records, named after what it does next.
+ * - "later": there was no memory for them, so it asks again.
+ * - "owner-reads": the object ranges have no records, or an object is gone or damaged. The leader must read them.
+ * - "direct": the bucket is failing or slow. The leader must send them over the connection.
  */
 export type NotLoaded = "later" | "owner-reads" | "direct";
 
@@ -89,7 +91,8 @@ function hasOffsets(bytes: Uint8Array, { firstOffset, nextOffset }: Offsets): bo
   while (at + BATCH_HEADER_BYTES <= bytes.length) {
     const baseOffset = Number(batchBaseOffset(bytes, at));
     const lastOffset = baseOffset + batchLastOffsetDelta(bytes, at);
-    // A batch that a merge has trimmed to the log start keeps the base offset in its header. A copied batch may begin behind a gap.
+    // The first batch may begin before `firstOffset`, because a batch that merging has trimmed to the log start keeps its base offset. A
+    // batch that a link has copied may begin after a gap in the offsets.
     const isInPlace = at === 0 ? offset <= lastOffset : baseOffset >= offset;
     if (!isInPlace || batchSizeBytes(bytes, at) < BATCH_HEADER_BYTES) return false;
     offset = lastOffset + 1;

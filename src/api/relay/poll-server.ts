@@ -32,8 +32,9 @@ export class PollServer {
   readonly #shipper: TailShipper;
   readonly #streams = new Map<number, StreamId>();
   /**
-   * By handle, in the order in which they are served. Only the first may exceed its limit, so a partition goes to the end when its
-   * reader has moved on. Named ranges do not show that, because their first batch may be too large for the relay to take.
+   * The fetch positions by partition handle, in the order in which they are served. Only the first partition may exceed its size limit, so
+   * a partition moves to the end when its fetch offset changes. Having returned object ranges is not enough for that, because their first
+   * batch may have been too large for the zone proxy's response.
    */
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();

@@ -14,7 +14,10 @@ import { PollClient } from "./poll-client.ts";
 
 type Services = FetchWaitServices & Pick<ApiServices, "storage">;
 
-/** The time after the client's maximum wait at which the response is sent without the leaders that are late. It covers a failed parcel. */
+/**
+ * How long a zone proxy waits for slow leaders beyond the client's maximum wait, before it responds without them. That is enough to recover
+ * from a failed transfer through the bucket (a parcel).
+ */
 const LATE_MS = 5_000;
 
 export class RelayedFetch {
@@ -27,7 +30,10 @@ export class RelayedFetch {
     this.#relay = relay;
   }
 
-  /** Undefined: this broker relays none of the partitions. The reads are in the order of `targets`. */
+  /**
+   * Fetches the partitions from their leaders, and returns the reads in the order of `targets`. Returns undefined if this broker is the
+   * zone proxy for none of them.
+   */
   tryRead(targets: readonly FetchTarget[], options: FetchWaitOptions): Promise<FetchRead> | undefined {
     if (!this.#relay.routes.isInUse) return undefined;
     const byOwner = this.#listRelayed(targets, options);
@@ -76,7 +82,8 @@ export class RelayedFetch {
     const local = own.length === 0 ? undefined : readWhenEnough(this.#services, own, { ...options, stopWaiting: stopWaiting.signal });
     const endedMs = await this.#wait([...owners.keys()], local, options);
     stopWaiting.abort();
-    // Results expire, so they are taken before the next wait. They come first, because this broker's records can be read again for free.
+    // The remote leaders' results expire, so they are taken before the local read is awaited. They also get the space in the response
+    // first, because local records can be read again at no cost.
     const reads = new Map<FetchTarget, TargetRead>();
     let bytes = 0;
     const add = (one: TargetRead): void => {
@@ -135,7 +142,7 @@ export class RelayedFetch {
   }
 }
 
-/** The owner is always asked by topic id. */
+/** Converts errors about topic ids for a client that fetches by name. The zone proxy always asks the leader by topic id. */
 function inClientTerms(one: TargetRead, { usesTopicIds }: FetchWaitOptions): TargetRead {
   const isAboutId = one.errorCode === ErrorCodes.UNKNOWN_TOPIC_ID || one.errorCode === ErrorCodes.INCONSISTENT_TOPIC_ID;
   if (isAboutId && !usesTopicIds) one.errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;

@@ -35,7 +35,7 @@ const UNACKNOWLEDGED_MS = 30_000;
 
 export class RelayedProduce implements Handler {
   readonly kind = "pipelined";
-  /** What is forwarded is a copy. */
+  /** The request's buffer can be reused after the response, because forwarded batches are copied. */
   readonly isFrameFreeAfterAnswer = true;
   readonly api = produceApi;
   readonly minVersion: number;
@@ -79,7 +79,8 @@ export class RelayedProduce implements Handler {
           const producer = tryReadIdempotentProducer(records);
           if (typeof log === "string" || producer === undefined || producer.baseSequence <= 0) return false;
           const { producerId, producerEpoch, baseSequence } = producer;
-          // A linked copy receives a forwarded batch only when it copies it from the source, so it always lacks the batches in flight.
+          // A topic that a link copies gets a batch only after the source cluster has stored it, so it always lacks the batches in flight.
+          // Only an unknown producer counts there.
           if (log?.isCopy === true) return !log.knowsProducer(producerId);
           return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;
         });
@@ -112,7 +113,7 @@ export class RelayedProduce implements Handler {
     return findProducedTopic(this.#services.metadata.image, data, apiVersion);
   }
 
-  /** False: this broker's own handler refuses the whole request. */
+  /** Returns false if the whole request is invalid or unauthorized. Nothing is forwarded then, and the local handler rejects it. */
   #mayForward({ topicData, transactionalId }: ProduceRequest, context: RequestContext): boolean {
     const verdicts = topicData.flatMap(({ partitionData }) =>
       partitionData.map(({ records }) => inspectFirstBatch(records as Uint8Array | null)),
@@ -147,7 +148,10 @@ export class RelayedProduce implements Handler {
     return { admitted: sent.then(() => {}), answer: this.#relay.track(sent.then(({ answer }) => answer)) };
   }
 
-  /** When this returns, the request has its position in the lane's queue. */
+  /**
+   * Forwards a part of a Produce request to its leader. The request is queued before this function first yields, which keeps a connection's
+   * requests in order.
+   */
   async #ask(owner: number, part: ProduceRequest, body: Uint8Array, context: RequestContext): Promise<AskOutcome> {
     const { metadata, clock } = this.#services;
     const { routes, channels, writer, isDraining } = this.#relay;
@@ -199,7 +203,7 @@ export class RelayedProduce implements Handler {
     context: RequestContext,
   ): Promise<ProduceResponse | undefined> {
     const ofOwners = Promise.all([...all].map(async ([owner, { answer }]) => [owner, (await answer)!] as const));
-    // The local handler may use the request's frame until its response has settled.
+    // The local handler may use the request's buffer until its response is complete, so that is awaited even after a failure.
     const answers = await ofOwners.finally(() => Promise.allSettled([all.get(HERE)?.answer]));
     if (request.acks === 0) return undefined;
     const response = joinProduce(request, keys, new Map(answers));
@@ -224,14 +228,17 @@ export class RelayedProduce implements Handler {
   }
 }
 
-/** Throws EncodeError if a transactional id that is no UTF-8 has grown too long by decoding. */
+/**
+ * Encodes a request for forwarding. Throws EncodeError if its transactional id was not valid UTF-8, and has become too long through
+ * decoding.
+ */
 function encode(part: ProduceRequest, { apiVersion }: RequestContext, buffers: RelayBuffers): LentBytes {
   const writer = new Writer();
   produceApi.writeRequest(writer, part, apiVersion);
   const { pieces, sizeBytes } = writer.finish();
   const body = buffers.take(sizeBytes);
   let at = 0;
-  // The records of a decoded request are views of its frame.
+  // All pieces are plain bytes, because the records of a decoded request refer to its receive buffer.
   for (const piece of pieces as Uint8Array[]) {
     body.bytes.set(piece, at);
     at += piece.length;

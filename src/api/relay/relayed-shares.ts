@@ -2,8 +2,9 @@
  * Serves ShareFetch and ShareAcknowledge at a zone proxy (relay). With `weir.zone.relay=all`, Metadata names the proxy as the leader, so
  * share consumers come here too. Their requests and records cross zones over the network.
  *
- * This broker's own handler gets every request, with its own partitions, and so checks the member and the session. A response holds locks
- * and cannot be kept for later. So when one broker has news, the others stop waiting, and the client gets all their responses.
+ * The local handler gets every request, with only this broker's partitions, and so checks the member and the session. The records in a
+ * leader's response are locked for the member, so the response cannot be kept for a later request. So when one broker has records or an
+ * error to report, the others stop waiting, and the client gets all their responses together.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -27,9 +28,12 @@ type AcknowledgeHandler = SerialHandler<acknowledging.ShareAcknowledgeRequest, a
 type Request = fetching.ShareFetchRequest | acknowledging.ShareAcknowledgeRequest;
 type Response = fetching.ShareFetchResponse | acknowledging.ShareAcknowledgeResponse;
 
-/** The key of this broker's own part. */
+/** The key that stands for this broker when a request is split by leader. */
 const HERE = -1;
-/** The delay after a failure. A request to an unreachable leader fails at once, and the client would retry at once. */
+/**
+ * The delay before a response that reports an unreachable leader. Without it the client would retry in a busy loop, because such a request
+ * fails at once.
+ */
 const FAILURE_PAUSE_MS = 100;
 const NOT_LEADER = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
 const NO_RECORDS = new Uint8Array(0);
@@ -37,7 +41,7 @@ const NO_RECORDS = new Uint8Array(0);
 export class RelayedShares {
   readonly #services: Services;
   readonly #relay: Relay;
-  /** By owner. */
+  /** For each client's share session, the sessions that this proxy keeps at remote leaders, by the leader's node id. */
   readonly #legs = new WeakMap<ShareSession, Map<number, ShareLeg>>();
 
   constructor(services: Services, relay: Relay) {
@@ -105,7 +109,8 @@ export class RelayedShares {
     for (const { topicId, partitions } of request.forgottenTopicsData) {
       for (const partition of partitions) wanted.delete(streamKey({ topicId, partition }));
     }
-    // The own handler refuses an opening request with acknowledgements, and must see them for that.
+    // A request that opens a session and has acknowledgements is invalid. It is not split, because the local handler must see the
+    // acknowledgements to reject it.
     const isMalformed = isOpening && listNamed(request.topics).some(({ batches }) => batches.length > 0);
     const parts = isMalformed ? undefined : this.#split(request, context, wanted.values());
     return parts && this.#fetch(own, request, context, parts, here);
@@ -177,7 +182,10 @@ export class RelayedShares {
   }
 }
 
-/** In `record_limit` mode the parts together must not exceed the client's limit. A client above its quota gets nothing. */
+/**
+ * Divides a ShareFetch's limits among the leaders that serve it. In `record_limit` mode, the parts together must not exceed the client's
+ * record limit. A client above its quota gets no records.
+ */
 function divideLimits(request: fetching.ShareFetchRequest, room: FetchRoom, parts: ReadonlyMap<number, SharePart>) {
   const active = [...parts].flatMap(([owner, { wanted }]) => (wanted.size > 0 ? owner : []));
   const turn = request.shareSessionEpoch + 1;
@@ -185,7 +193,7 @@ function divideLimits(request: fetching.ShareFetchRequest, room: FetchRoom, part
     const index = active.indexOf(owner);
     const isLimited = request.shareAcquireMode === RECORD_LIMIT_MODE;
     const maxRecords = isLimited ? divide(request.maxRecords, active.length, index, turn) : request.maxRecords;
-    // A renewal must come with these limits as the client has sent them.
+    // A request that renews locks is forwarded with the client's own limits, which must be 0.
     if (request.isRenewAck) return {};
     if (index < 0 || maxRecords <= 0 || room.throttleMs > 0) return { maxRecords: 0, maxWaitMs: 0 };
     return { maxRecords, maxBytes: Math.ceil(Math.min(request.maxBytes, room.maxBytes) / active.length) };

@@ -22,7 +22,7 @@ const ANSWER_WITHIN_MS = 10_000;
 const NO_HEAD = new Uint8Array(0);
 
 export class ShareLeg {
-  /** The partitions that the client wants of this owner, by `streamKey`. */
+  /** The partitions that the client fetches from this leader, by `streamKey`. */
   wanted: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
   /** The partitions that the session at the leader has. */
   known: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
@@ -34,12 +34,15 @@ export class ShareLeg {
     this.#memberId = memberId;
   }
 
-  /** False: the owner has no session, so it has released the member's locks. */
+  /** False if the leader has no session for the member, and so has released the member's record locks. */
   get isOpen(): boolean {
     return this.#epoch !== OPENING_EPOCH;
   }
 
-  /** Sets the lane. Call it before each request, because a session ends with its lane. */
+  /**
+   * Sets the lane, which carries the client's forwarded requests to this leader. Call it before each request, because the session at the
+   * leader ends with its lane.
+   */
   use(lane: RelayLane | undefined): void {
     if (lane !== this.#lane) this.#forget();
     this.#lane = lane;
@@ -49,7 +52,10 @@ export class ShareLeg {
     this.#lane?.endWait();
   }
 
-  /** Undefined: the owner was not reached, or has refused the whole request. The next request opens another session. */
+  /**
+   * Sends a request in this session. Returns undefined if the leader was not reached, or has rejected the whole request. The next request
+   * then opens a new session.
+   */
   async ask<Request extends SessionFields, Response extends { readonly errorCode: number }>(
     api: ApiDefinition<Request, Response>,
     apiVersion: number,

@@ -13,7 +13,7 @@ export interface NamedPartition extends PartitionPlace {
 
 /** What one broker serves of the client's session. */
 export interface SharePart {
-  /** Its partitions after this request. */
+  /** The partitions that the broker's session should have after this request. */
   readonly wanted: Places;
   /** The partitions that the request names, with their acknowledgements. */
   readonly named: NamedPartition[];

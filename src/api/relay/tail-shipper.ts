@@ -2,8 +2,8 @@
  * Writes records that are not uploaded yet into temporary objects (parcels), from which the proxies of other zones read them. A batch goes
  * into one parcel, however many consumers and zones fetch it.
  *
- * Invariant: only batches above the committed end are shared. They never change under one leader epoch, whereas log compaction changes
- * objects.
+ * Invariant: a parcel is reused for other consumers only if its batches are not uploaded yet. Those never change within one leader epoch,
+ * whereas log compaction may change uploaded ones.
  */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
@@ -28,13 +28,13 @@ interface Piece {
   readonly place: Promise<ParcelPlace | undefined>;
   readonly expiresMs: number;
   /**
-   * An exclusive upper bound of the offsets in this piece and in all older pieces of its partition. A partition may have thousands of
-   * pieces.
+   * An exclusive upper bound of the offsets in this piece and in all older pieces of its partition. It lets a search skip the older pieces,
+   * of which a partition may have thousands.
    */
   readonly reachOffset: number;
 }
 
-/** The beginning of a slice that lies in parcels already. */
+/** The first part of a slice of records, as far as it is already stored in temporary objects (parcels). */
 interface Shipped {
   readonly places: Promise<ParcelPlace | undefined>[];
   readonly sizeBytes: number;
@@ -45,13 +45,13 @@ interface ShipperParts {
   readonly buffers: RelayBuffers;
 }
 
-/** The time for which a piece is reused. It is well below the lifetime of a parcel. */
+/** How long batches in a temporary object (parcel) are reused for further consumers. It is well below the lifetime of a parcel. */
 const SHARED_MS = 10_000;
 
 export class TailShipper {
   readonly #services: Services;
   readonly #relay: ShipperParts;
-  /** By partition and leader epoch, oldest first. */
+  /** The reusable pieces by partition and leader epoch, oldest first. */
   readonly #pieces = new Map<string, Piece[]>();
   readonly #byAge = new Set<Piece>();
 
@@ -81,7 +81,8 @@ export class TailShipper {
     const { places, sizeBytes } = this.#findShipped(log, slice);
     if (sizeBytes === slice.sizeBytes) return places;
     const { bytes: rest, giveBack } = this.#relay.buffers.take(slice.sizeBytes - sizeBytes);
-    // Without an await, the next consumer that was woken in this event-loop iteration finds the piece.
+    // Records in memory are copied without an await. So the piece is registered before the next consumer that was woken in this event-loop
+    // iteration looks for it.
     if (!tryCopyEnd(slice, rest)) await loadAndCopyEnd(slice, rest);
     const place = this.#relay.writer.add(READERS_SECTION, rest);
     void place.then(giveBack);

@@ -22,7 +22,7 @@ export class ShareFetchAnswer {
     this.#hints = hints;
   }
 
-  /** Makes the answer name the partition. */
+  /** Adds the partition to the response if it is not there yet, and returns its entry. */
   add({ topicId, partition }: PartitionPlace): PartitionData {
     const partitions = this.#topics.get(topicId) ?? new Map<number, PartitionData>();
     const data = partitions.get(partition) ?? newPartitionData({ partitionIndex: partition, records: NO_RECORDS });

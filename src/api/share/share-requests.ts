@@ -36,7 +36,7 @@ export interface PartitionPlace {
   readonly partition: number;
 }
 
-/** Kafka sends most of these errors without a message. */
+/** Returns an error without a message, which is how Kafka sends most errors of share requests. */
 export const errorOf = (code: number): ApiError => ({ code, message: null });
 const NO_ERROR: ApiError = { code: ErrorCodes.NONE, message: null };
 export const NOT_LEADER = errorOf(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
@@ -74,7 +74,7 @@ export function checkMember(
   return { groupId, memberId };
 }
 
-/** Undefined: the partition exists, and the client may read it. */
+/** Returns the error for a partition of a share request, or undefined if the partition exists and the client may read it. */
 export function checkPartition(
   services: Pick<ApiServices, "authorizer" | "metadata">,
   context: RequestContext,
@@ -90,7 +90,10 @@ export interface Acknowledged extends PartitionPlace {
   readonly error: ApiError;
 }
 
-/** Applies all acknowledgements in this step, and resolves when they are stored. Partitions without any are left out. */
+/**
+ * Applies all acknowledgements of the request synchronously, and resolves when they are stored. Partitions without acknowledgements are
+ * left out of the result.
+ */
 export function acknowledge(
   services: ShareRequestServices,
   context: RequestContext,
@@ -151,12 +154,12 @@ function readAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew
 }
 
 /**
- * The leader hint of every error without a known leader. The field's default is broker 0, to which franz-go would go after any error, and
- * then stay.
+ * The value of `currentLeader` for every error without a known leader. The field's default names broker 0. After any error, franz-go would
+ * go to that broker and stay there.
  */
 export const NO_HINT: LeaderIdAndEpoch = { leaderId: -1, leaderEpoch: -1 };
 
-/** KIP-951: collects who leads the partitions that this broker does not. */
+/** Collects the current leaders that a share response names for partitions that this broker does not lead (KIP-951). */
 export class LeaderHints {
   readonly #services: ShareRequestServices;
   readonly #context: RequestContext;
@@ -167,7 +170,10 @@ export class LeaderHints {
     this.#context = context;
   }
 
-  /** A broker that cannot verify its leadership does not name itself. */
+  /**
+   * Returns a partition's current leader. If the metadata names this broker, the result is NO_HINT, because this broker has just been
+   * unable to verify its leadership.
+   */
   find({ topicId, partition }: PartitionPlace): LeaderIdAndEpoch {
     const { metadata, config } = this.#services;
     const topic = metadata.image.getTopicById(topicId);

@@ -33,7 +33,10 @@ export function invalid(errorMessage: string): ErrorFields {
   return { errorCode: ErrorCodes.INVALID_REQUEST, errorMessage };
 }
 
-/** Kafka calls a partition that does not exist uninitialized, if it is read or written. */
+/**
+ * Converts the share coordinator's result to error fields. As in Kafka, reading or writing the state of a nonexistent partition reports it
+ * as uninitialized.
+ */
 export function toErrorFields(outcome: "done" | StateError, operation?: "Read" | "Write"): ErrorFields {
   if (outcome === "done") return NO_ERROR;
   if (operation !== undefined && (outcome === "not-initialized" || outcome === "gone"))
@@ -45,7 +48,10 @@ export function findNegative(name: "partition id" | "leader epoch" | "state epoc
   return value < 0 ? invalid(`The ${name} cannot be a negative number.`) : undefined;
 }
 
-/** As in Kafka, a request without a group, or with a topic without partitions, gets an empty answer. */
+/**
+ * Calls `answer` for each partition of the request, and builds the response. As in Kafka, the response is empty if the request has no group
+ * id, or has a topic without partitions.
+ */
 export async function answerPartitions<Partition extends { readonly partition: number }, Result>(
   { groupId, topics }: StateRequest<Partition>,
   newResult: (fields: { partition: number } & ErrorFields) => Result,

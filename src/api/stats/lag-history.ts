@@ -1,6 +1,6 @@
 /**
- * The history of consumer lag, for the groups that this broker coordinates or has coordinated. Each topic of a group has its own row, so
- * that a sum can leave out hidden topics. A cell has its highest sample.
+ * The history of consumer lag, for the groups that this broker coordinates or has coordinated. Each topic of a group has its own row in a
+ * `StepTable`, so that a sum can leave out the topics that ACLs hide. Each time interval keeps its highest sample.
  */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -9,7 +9,10 @@ import { DAY_STEPS, type HistorySpan, type LagCell, type LagHistoryFields, STEP_
 import { FINE_STEPS, SWEEP_STEPS, TOPIC_TIERS } from "./stats-sampler.ts";
 import { StepTable } from "./step-table.ts";
 
-/** The column indexes. Both columns store their value plus 1, because 0 stands for no sample. */
+/**
+ * The column indexes of the lag in records and the lag in milliseconds. Both columns store their value plus 1, because 0 stands for no
+ * sample.
+ */
 const [RECORDS, MS] = [0, 1];
 const DELETIONS_MAX = 10_000;
 
@@ -21,11 +24,14 @@ export interface LagHistoryOptions {
 export class LagHistory {
   readonly #options: LagHistoryOptions;
   readonly #table = new StepTable(TOPIC_TIERS, 2);
-  /** By group and topic id. */
+  /** The row in `#table` for each group id and topic id. */
   readonly #rows = new Map<string, Map<string, number>>();
-  /** By row: the step of its last sample. */
+  /** The time of each row's last sample, in steps of STEP_MS. */
   readonly #lastSteps: number[] = [];
-  /** The step in which each group was deleted. An earlier coordinator may still have the history of a deleted group. */
+  /**
+   * The time at which each group was deleted, in steps of STEP_MS. It is reported because an earlier coordinator may still have history
+   * from before the deletion.
+   */
   readonly #deletionSteps = new BoundedMap<string, number>(DELETIONS_MAX);
   #sweptStep = 0;
 
@@ -51,7 +57,7 @@ export class LagHistory {
     this.#rows.delete(groupId);
   }
 
-  /** The group was deleted. */
+  /** Frees the history of a deleted group, and records when it was deleted. */
   forget(groupId: string): void {
     this.drop(groupId);
     this.#deletionSteps.set(groupId, Math.floor(this.#options.clock.wallMs() / STEP_MS));
@@ -65,7 +71,8 @@ export class LagHistory {
       let [lag, lagMs, isSampled, isPartial] = [0, -1, false, false];
       for (const row of rows) {
         if (get(row, RECORDS) === 0) {
-          // A topic has no sample while one of its partitions is unavailable. After a while, the group is taken to have left it.
+          // The sum is partial if a topic has no sample, which happens while one of its partitions is unavailable. FINE_STEPS after its
+          // last sample, the group is assumed to have stopped reading the topic.
           isPartial ||= begun.has(row) && firstStep <= this.#lastSteps[row]! + FINE_STEPS;
           continue;
         }

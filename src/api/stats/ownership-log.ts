@@ -23,13 +23,13 @@ interface Entry {
 }
 
 export class OwnershipLog {
-  /** Oldest first. */
+  /** The numbers of partitions that were gained or lost, by time step and topic, oldest first. */
   readonly #entries: Entry[] = [];
   #firstStep: number;
 
   constructor({ clock, metadata, ownership }: OwnershipLogOptions) {
     this.#firstStep = Math.floor(clock.wallMs() / STEP_MS);
-    // Ownership's listeners run before this one.
+    // The listener of `ownership` runs before that of `metadata`. So it sees the metadata from before the change in `before`.
     let before = metadata.image;
     metadata.onChange(() => {
       before = metadata.image;
@@ -42,7 +42,7 @@ export class OwnershipLog {
     });
   }
 
-  /** The first step for which ownership is known. */
+  /** The first time step from which all gained and lost partitions are recorded. */
   get firstStep(): number {
     return this.#firstStep;
   }

@@ -1,9 +1,10 @@
 /**
- * Finds the partitions whose log works, and whose writes still fail because of something that they depend on. Examples are the schema
- * registry, a transaction's coordinator and the source of a link. All of these cause NOT_ENOUGH_REPLICAS, so it reads only the responses.
+ * Finds the partitions whose log works, but whose writes keep failing because of something that they depend on. Examples are the schema
+ * registry, a transaction's coordinator and the source cluster of a link. All of these cause NOT_ENOUGH_REPLICAS, so it is enough to watch
+ * Produce responses for that code.
  *
- * A partition counts after three such rejections that span 20 s, with no accepted batch in between. It stops counting at the next accepted
- * batch, or a minute after the last rejection.
+ * A partition is reported after three such rejections that span 20 s, with no accepted batch in between. It is no longer reported after the
+ * next accepted batch, or a minute after the last rejection.
  */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -38,7 +39,7 @@ export class RejectedWrites {
     this.#findTopicId = findTopicId;
   }
 
-  /** Hot path. It allocates nothing while no partition rejects. */
+  /** Records the results of a Produce response. This is on the hot path, and allocates nothing while no partition rejects writes. */
   note({ responses }: ProduceResponse): void {
     if (this.#series.size > 0 && this.#clock.monotonicMs() - this.#lastMs >= FORGET_MS) this.#series.clear();
     for (const { name, topicId, partitionResponses } of responses) {
@@ -57,7 +58,7 @@ export class RejectedWrites {
     );
   }
 
-  /** A request names a topic by id from version 13 on, and its name is then empty. */
+  /** Returns the topic's id. From Produce v13, a request has the id and an empty name. Earlier versions have only the name. */
   #resolve(name: string, topicId: string): string {
     return this.#findTopicId(name) ?? topicId;
   }

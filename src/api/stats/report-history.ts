@@ -7,7 +7,10 @@ import type { ApiServices } from "../services.ts";
 import { FINE_STEPS } from "./stats-sampler.ts";
 import type { StatsSources } from "./stats-sources.ts";
 
-/** `isTotal`: the topics are all that exist, and the counts of deleted topics and the latencies are wanted too. */
+/**
+ * Reports the summed traffic history of the given topics. `isTotal` means that they are all topics of the cluster. The history then also
+ * includes deleted topics and the produce latencies.
+ */
 export async function reportTopicHistory(
   { metadata: { image }, clock, config }: Pick<ApiServices, "clock" | "config" | "metadata">,
   { sampler, ownershipLog }: StatsSources,
@@ -15,10 +18,11 @@ export async function reportTopicHistory(
   isTotal: boolean,
   asked: HistorySpan | undefined,
 ): Promise<HistoryFields> {
-  // An earlier release requests no span, and treats each row as one step.
+  // A client of an earlier release requests no time span, and treats each row as one time step. So it gets only the span that is kept at
+  // full resolution.
   const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
   const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
-  // The changes must be those that have led to this image, so they are read before the first pause.
+  // The list of gained and lost partitions must match `image`, so it is read before the first await.
   const changes = ownershipLog.list(new Set(topicIds));
   let [partitions, owned] = [0, 0];
   await forEachInSlices(startReport({ clock }), topicIds, (topicId) => {

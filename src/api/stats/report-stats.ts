@@ -38,7 +38,7 @@ interface Asked {
   readonly services: Services;
   readonly stats: StatsSources;
   readonly mayDescribeCluster: boolean;
-  /** Undefined: it is gone or hidden. */
+  /** Returns undefined if the topic does not exist, or if the client may not describe it. */
   findById(topicId: string): TopicView | undefined;
   findByName(name: string): TopicView | undefined;
   survey(): Promise<TopicSurvey>;
@@ -109,7 +109,7 @@ export async function reportStats(
   };
 }
 
-/** By topic id. */
+/** Returns the bytes that are only in the WAL and not uploaded yet, by topic id. */
 async function countTails({ services, stats }: Asked, slices: TimeSlices): Promise<ReadonlyMap<string, number>> {
   const tails = new Map<string, number>();
   await forEachInSlices(slices, services.partitions.listOpen(), ({ topicId, stream }) => {
@@ -118,14 +118,14 @@ async function countTails({ services, stats }: Asked, slices: TimeSlices): Promi
   return tails;
 }
 
-/** A partition that cannot be opened is worse than one that cannot be read. */
+/** Reports the number of failing partitions, and the worst one. A partition that cannot be opened is worse than one that cannot be read. */
 function reportFailing({ stats, findById }: Asked): VitalFields["failing"] {
   const faults = stats.faults?.list() ?? [];
   const worst = faults.find(({ offset }) => offset === undefined) ?? faults[0];
   if (worst === undefined) return undefined;
   const { topicId, partition, offset = null, trouble } = worst;
   const topic = findById(topicId)?.name;
-  // The message names the topic's id and its objects.
+  // For a topic that ACLs hide, only the code is shown, because the message names the topic's id and its objects.
   const reason = topic === undefined ? trouble.code : trouble.message;
   const { code, remedy = null } = trouble;
   return { count: faults.length, topic: topic ?? HIDDEN_TOPICS, partition, offset, code, reason, remedy };
@@ -160,7 +160,7 @@ async function reportHistory(asked: Asked, name: string | null, span: HistorySpa
     return topic && report([topic.topicId]);
   }
   const { topicIds, hasHidden } = await asked.survey();
-  // The totals also contain topics that were deleted, so they belong to the cluster.
+  // The broker's totals include deleted topics, so they need DESCRIBE on the cluster.
   if (!hasHidden && asked.mayDescribeCluster) return report(topicIds, true);
   return topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX ? undefined : report(topicIds);
 }

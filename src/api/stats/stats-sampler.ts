@@ -8,11 +8,11 @@ import { type Cell, StepTable, type Tier } from "./step-table.ts";
 
 const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
-/** The number of steps that are kept at full resolution. That is five minutes. */
+/** The number of time steps of a topic's history that are kept at full resolution. That is five minutes. */
 export const FINE_STEPS = 30;
 const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS + FINE_STEPS };
 const HOURS: Tier = { cellSteps: HISTORY_STEPS, keptSteps: DAY_STEPS };
-/** The tiers of a topic's history, which takes 1.1 kB. */
+/** The resolutions in which a topic's history is kept, from fine to coarse. Together they take 1.1 kB for each topic. */
 export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HOURS];
 const TOTAL_TIERS = [
   { cellSteps: 1, keptSteps: HISTORY_STEPS },
@@ -25,7 +25,7 @@ export interface StatsSamplerOptions extends PeriodicOptions {
   readonly flows: Pick<Flows, "isIdle" | "onActive" | "take">;
   readonly getTopic: (topicId: string) => { readonly isInternal: boolean } | undefined;
   readonly latencyBuckets: number;
-  /** Produce requests since the start, in each latency bucket. */
+  /** Returns the number of Produce requests in each latency bucket since the broker started. */
   readonly countLatencies: () => ArrayLike<number>;
 }
 
@@ -34,7 +34,10 @@ interface Sample extends FlowSample {
   readonly latencies: readonly number[];
 }
 
-/** As in `HistoryFields`. */
+/**
+ * Traffic counts by time interval. `borders` has the time steps at which the intervals begin and end. Each row has an interval's first step
+ * and then its counts. See `HistoryFields`.
+ */
 export interface CountedCells {
   readonly borders: readonly number[];
   readonly rows: readonly (readonly number[])[];
@@ -46,19 +49,22 @@ export class StatsSampler {
   readonly #options: StatsSamplerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #task: PeriodicTask;
-  /** One row: the counts without internal topics, and the latency buckets. */
+  /**
+   * The history of the broker's totals, in a single row. Its columns are the traffic counts without internal topics, and the latency
+   * buckets.
+   */
   readonly #totals: StepTable;
   readonly #totalsWidth: number;
   readonly #topics = new StepTable(TOPIC_TIERS, FLOW_COUNTS);
-  /** By topic id, so a topic that is created again starts empty. */
+  /** Each topic's row in `#topics`. The key is the topic id, so a recreated topic starts with an empty history. */
   readonly #rows = new Map<string, number>();
   readonly #internalRows = new Set<number>();
-  /** Rises when a row is freed. */
+  /** Incremented whenever a row is freed. That invalidates the row numbers that the partitions' counters have cached. */
   #rowEpoch = 0;
   #sweptStep = 0;
   #recent: Sample[] = [];
   #latencies: readonly number[] = [];
-  /** The tick that is being counted. Undefined while idle. */
+  /** The number of the TICK_MS interval whose traffic is being counted. It is undefined while the broker is idle. */
   #openTick: number | undefined;
 
   constructor(options: StatsSamplerOptions) {
@@ -108,14 +114,20 @@ export class StatsSampler {
     return Math.floor(this.#options.clock.wallMs() / TICK_MS);
   }
 
-  /** Sampling continues until the recent samples have expired, so that an idle broker keeps none. */
+  /**
+   * Begins the next sampling interval, and returns the time until it ends. Without traffic it returns undefined, which stops the timer, but
+   * only once the recent samples have expired. So an idle broker keeps no samples.
+   */
   #openNextTick(): number | undefined {
     if (this.#options.flows.isIdle && this.#recent.length === 0) return undefined;
     this.#openTick = this.#tick;
     return TICK_MS - (this.#options.clock.wallMs() % TICK_MS);
   }
 
-  /** Takes an overdue sample first, because a read may come between the end of a tick and its timer. */
+  /**
+   * Returns the samples of the last complete intervals. An overdue sample is taken first, because a read may come between the end of an
+   * interval and its timer.
+   */
   #catchUp(): readonly Sample[] {
     const now = this.#tick;
     if (this.#openTick !== undefined && this.#openTick < now) {
@@ -145,7 +157,7 @@ export class StatsSampler {
     this.#totals.add(step, 0, totals);
   }
 
-  /** Topics that are not internal are also added to `totals`. */
+  /** Adds a sample's counts to each topic's history. The counts of topics that are not internal are also added to `totals`. */
   #addToTopics(step: number, { flows, counts }: FlowSample, totals: Float64Array): void {
     for (let at = 0; at < flows.length; at++) {
       const flow = flows[at]!;

@@ -19,6 +19,6 @@ export interface StatsSources {
   /** Bytes of a partition that are not uploaded yet. */
   getTailBytes(id: StreamId): number;
   listHandOvers(): readonly HandOverNote[];
-  /** The moves that clients have asked for, until they have ended. */
+  /** Lists the partition moves that clients have requested, and that have not ended yet. */
   listRequestedMoves(): readonly (StreamId & { readonly toNodeId: number })[];
 }

@@ -1,15 +1,16 @@
 /**
  * A time series store for the console's charts, with a fixed amount of memory for each row.
  *
- * Time is cut into cells. Each tier has cells of one length, and keeps a ring of them. A cell is one array with the values of all rows, at
- * 16 bits a value. It is allocated when it first has a value, so an idle broker keeps none. Each cell knows its first step, so nothing is
- * cleared while the broker is idle, and the wall clock may jump.
+ * Time is counted in steps, and a cell covers one or more steps. A tier is one resolution. It has a ring of cells of equal length. A cell
+ * is one array with the values of all rows, at 16 bits a value. It is allocated when it first has a value, so an idle broker keeps none.
+ * Each cell knows its first step, so nothing has to be cleared while the broker is idle, and the wall clock may jump.
  */
 import type { HistorySpan } from "../../protocol/stats-report.ts";
 
 /**
- * Tiers are listed from fine to coarse. The length of a cell is a multiple of the finer ones. A tier reaches further back than the one
- * before by at least a cell of the next, so that it has a border at which that one can take over.
+ * One resolution of the history. Each cell covers `cellSteps` time steps, and the last `keptSteps` are kept.
+ * Tiers are listed from fine to coarse, and a cell's length is a multiple of the finer ones. A tier must reach further back than the finer
+ * one by at least one cell of the next coarser tier. So it always has a cell border at which that tier can continue.
  */
 export interface Tier {
   readonly cellSteps: number;
@@ -19,7 +20,7 @@ export interface Tier {
 export interface Cell {
   readonly firstStep: number;
   readonly endStep: number;
-  /** Undefined: no row has a value. */
+  /** Returns one value of the cell. It is undefined if no row has a value in this cell. */
   readonly get: ((row: number, column: number) => number) | undefined;
 }
 
@@ -32,7 +33,7 @@ const bits = new Uint32Array(float.buffer);
 const BITS_OF_HALF = 126 << 23;
 const DROPPED_BITS = 13;
 
-/** Whole numbers up to 2,048 stay exact. Larger ones, up to 2^62, are off by at most 0.05 %. */
+/** Packs a number into 16 bits. Whole numbers up to 2,048 stay exact. Larger ones, up to 2^62, are off by at most 0.05 %. */
 function pack(value: number): number {
   if (value < 1) return 0;
   float[0] = value;
@@ -57,7 +58,7 @@ class Ring {
     this.#cells = new Array(tier.keptSteps / tier.cellSteps + SPARE_CELLS).fill(undefined);
   }
 
-  /** Makes `open` the cell of this step. `length` values are in use. */
+  /** Makes `open` the cell that contains `step`, after packing the previous cell. `length` is the number of values in use. */
   advanceTo(step: number, length: number): void {
     const firstStep = step - (step % this.tier.cellSteps);
     if (firstStep === this.#openStep) return;
@@ -84,7 +85,10 @@ class Ring {
     for (const cell of this.#cells) cell?.values.fill(0, start, end);
   }
 
-  /** The open cell is rounded too, so that a value does not change when its cell is packed. */
+  /**
+   * Returns a function that reads the cell that begins at `firstStep`. Values of the newest cell are rounded like packed ones, so that they
+   * do not change when that cell is packed.
+   */
   getReader(firstStep: number, width: number): Cell["get"] {
     if (firstStep === this.#openStep) return (row, column) => unpack(pack(this.open[row * width + column]!));
     const cell = this.#cells[this.#indexOf(firstStep)];
@@ -109,7 +113,7 @@ export class StepTable {
     this.#width = width;
   }
 
-  /** The new row is 0 at all times. */
+  /** Adds a row whose whole history is 0, and returns its number. */
   addRow(): number {
     const row = this.#freeRows.pop() ?? this.#rowCount++;
     for (const ring of this.#rings) ring.grow(this.#rowCount * this.#width);
@@ -121,7 +125,7 @@ export class StepTable {
     this.#freeRows.push(row);
   }
 
-  /** For counts: a cell has the sum of its steps. The row's values begin at `values[start]`. */
+  /** Adds counts to a row, so that each cell has the sum over its time steps. The row's values begin at `values[start]`. */
   add(step: number, row: number, values: ArrayLike<number>, start = 0): void {
     const width = this.#width;
     this.#advanceTo(step);
@@ -130,7 +134,7 @@ export class StepTable {
     }
   }
 
-  /** For levels: a cell has the highest value of its steps. */
+  /** Records a gauge value, so that each cell has the maximum over its time steps. */
   raise(step: number, row: number, column: number, value: number): void {
     const at = row * this.#width + column;
     this.#advanceTo(step);

@@ -7,7 +7,7 @@ import type { ApiServices } from "../services.ts";
 
 type Surveyed = Pick<ApiServices, "metadata" | "ranges">;
 
-/** Internal topics are left out. */
+/** The totals of the topics that one client may describe. Internal topics are left out. */
 export interface TopicSurvey {
   readonly slot: number;
   readonly topicIds: readonly string[];
@@ -15,11 +15,13 @@ export interface TopicSurvey {
   /** The names of the topics that are being restored. */
   readonly restoring: readonly string[];
   readonly uploadedBytes: number;
-  /** By the node id of their owner. */
+  /** The number of partitions, by the node id of their leader. */
   readonly partitions: ReadonlyMap<number, number>;
 }
 
-/** By the token of a partition's ranges. */
+/**
+ * Caches each partition's uploaded bytes. The key is a token that is replaced whenever the partition's ranges in the object store change.
+ */
 const bytesOfRanges = new WeakMap<object, number>();
 /** The cached survey of each connection. ACLs are in the metadata log, so an ACL change invalidates a survey too. */
 const surveys = new WeakMap<object, TopicSurvey>();

@@ -1,10 +1,10 @@
 /**
- * The users and ACLs that one request may see and change: all with the permission on the cluster, and otherwise those inside the tenants
- * that its client administers (`security/tenants/tenant-acls.ts`). An ACL that shares a topic belongs to the topic's tenant. The
- * reader's administrator accepts it by adding the same ACL.
+ * Decides which users and ACLs one request may see and change. A client with the permission on the cluster may manage all of them. Any
+ * other client is limited to the tenants that it administers (`security/tenants/tenant-acls.ts`). An ACL that shares a topic with another
+ * tenant belongs to the topic's tenant. The reading tenant's administrator accepts the share by adding the same ACL.
  *
- * Administrators cannot fill the image. Their names are bounded, and so is the number of a tenant's entries. Each broker counts for itself,
- * so requests that reach several brokers at the same moment can pass that number together.
+ * A tenant's administrators cannot fill the cluster's metadata, because the length of names and the number of a tenant's ACLs and users are
+ * limited. Each broker checks that number by itself, so concurrent requests to several brokers can together exceed it.
  */
 
 import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
@@ -31,14 +31,17 @@ type Services = Pick<ApiServices, "authorizer" | "credentials" | "metadata">;
 
 const MAX_NAME_LENGTH = 512;
 
-/** For each broker: the tenant of every entry that is being added. */
+/**
+ * The ACLs and users that are being added right now, for each broker's services. Each request has a list with one tenant name for each new
+ * entry.
+ */
 const UNDER_WAY = new WeakMap<Services, Set<readonly string[]>>();
 
 export class AccessScope {
   readonly #services: Services;
   readonly #context: RequestContext;
   readonly #right: Right;
-  /** Undefined: the whole cluster. */
+  /** The names of the tenants that the client may manage. It is undefined if the client may manage the whole cluster. */
   readonly #tenants: ReadonlySet<string | undefined> | undefined;
   readonly #administered: readonly Tenant[];
 
@@ -67,7 +70,10 @@ export class AccessScope {
     return namePrefix ? matchesAcl(filter, widenFromTenant(acl, namePrefix)) : matchesTenantAcl(filter, acl, tenant);
   }
 
-  /** The principal says which tenant `*` stands for. */
+  /**
+   * Converts an ACL from a tenant's administrator to its stored form. The resource `*` becomes the prefix of the tenant that the ACL's
+   * principal belongs to.
+   */
   toStored(acl: Acl): Acl {
     const tenant = findPrincipalTenant(this.#administered, acl.principal);
     return tenant !== undefined && this.#tenants?.has(tenant) === true ? narrowToTenant(acl, tenant) : acl;
@@ -97,8 +103,9 @@ export class AccessScope {
   }
 
   /**
-   * Plans the addition of ACLs that have passed the checks. An operator acts for both tenants of a share, and a repeated grant stays
-   * accepted.
+   * Returns the ACLs to store, each with whether it is in force or only offered. They must have passed the checks. An ACL that shares a
+   * topic is normally only offered until the reading tenant accepts it. An operator acts for both tenants, so no acceptance is needed.
+   * Repeating an accepted ACL leaves it accepted.
    */
   planAdditions(acls: readonly Acl[]): (readonly [Acl, AclState])[] {
     const { image } = this.#services.metadata;
@@ -108,13 +115,17 @@ export class AccessScope {
       if (sharing === undefined || this.#tenants === undefined) return [[acl, true]];
       if (!this.#tenants.has(sharing.owner)) return this.#mayAccept(acl) ? [[acl, true]] : [];
       if (this.#tenants.has(sharing.reader)) return [[acl, true]];
-      // A consumer would fail on a listed topic that it may only describe.
+      // A READ share is accepted at once if its principal already has an accepted one from the same tenant. A consumer would fail on a
+      // listed topic that it may only describe.
       const isExpected = acl.operation === Operation.READ && isFromAcceptedOwner(image, acl);
       return [[acl, ACLS.get(image, acl) ?? (isExpected ? true : OFFERED)]];
     });
   }
 
-  /** Calls `add`, with an error if the new entries exceed the tenant's limit. They count as existing until `add` has settled. */
+  /**
+   * Calls `add`, and passes it an error if the new ACLs and users would exceed their tenant's limit. They count towards that limit for
+   * other requests until `add` has finished.
+   */
   async withRoom<Result>(
     { acls = [], users = [] }: { readonly acls?: readonly Acl[]; readonly users?: readonly string[] },
     add: (full: ApiError | undefined) => Promise<Result>,
@@ -160,14 +171,14 @@ export class AccessScope {
   }
 
   #refuse(rule: string): ApiError {
-    // The authorizer logs and counts the refusal.
+    // This check is known to fail. It is made so that the authorizer logs and counts the denial.
     isAllowedOnCluster(this.#services, this.#context, this.#right);
     const prefixes = [...(this.#tenants ?? [])].map((tenant = "") => `'${toTenantPrefix(tenant)}'`).join(" or ");
     return { code: this.#right.refusal, message: `A tenant's administrator ${rule} ${prefixes}.`, cause: { kind: "tenant-rule" } };
   }
 }
 
-/** One item for each entry that a tenant could have. */
+/** Returns the tenant's name for each ACL and user that belongs to a tenant. The names repeat, so that they can be counted. */
 function listTenantsOf(tenants: readonly Tenant[], acls: readonly Acl[], users: readonly string[]): string[] {
   return [...acls.map((acl) => findAclTenant(tenants, acl) ?? tryReadSharing(acl)?.owner), ...users.map(tryReadUserTenant)].filter(
     (tenant) => tenant !== undefined,

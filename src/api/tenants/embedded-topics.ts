@@ -1,7 +1,7 @@
 /**
- * Checks the topic names inside the subscriptions and assignments of a tenant's classic groups. As in Kafka, ACLs do not apply to them. But
- * a consumer-protocol group looks them up, and its assignments would reveal topics outside the tenant, with ids and sizes. So would the
- * subscription of an ordinary user who has joined the tenant's group.
+ * Checks the topic names inside the subscriptions and assignments of a tenant's classic consumer groups. As in Kafka, ACLs do not apply to
+ * these names. But a group that uses the consumer protocol looks them up, and its assignments would reveal topics outside the tenant, with
+ * their ids and partition counts. The subscription of a user from outside the tenant who has joined the group would reveal such topics too.
  */
 
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
@@ -24,14 +24,20 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "metadata">;
 
-/** Undefined: the client is no member, and may name every topic. */
+/**
+ * Returns a function that says whether the client's tenant owns a topic, or has it shared with it. Returns undefined if the client belongs
+ * to no tenant, and so may name every topic.
+ */
 function findTopicFilter({ authorizer, metadata }: Services, { connection }: RequestContext): ((topic: string) => boolean) | undefined {
   const tenant = authorizer.findTenant(connection)?.name;
   if (tenant === undefined) return undefined;
   return (topic) => topic.startsWith(toTenantPrefix(tenant)) || isSharedWith(metadata.image, tenant, topic);
 }
 
-/** Checks a client that uses stored names. For short names, `short-names.ts` has called `hideForeignTopics` for the request. */
+/**
+ * Returns whether a tenant's user names a topic outside its tenant in a subscription or an assignment. It checks only clients that use full
+ * names. For clients that omit the tenant's prefix, `short-names.ts` has already removed such topics.
+ */
 export function namesForeignTopic(services: Services, context: RequestContext, request: JoinGroupRequest | SyncGroupRequest): boolean {
   const isKnown = context.connection.namePrefix ? undefined : findTopicFilter(services, context);
   if (isKnown === undefined || (request.protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE) return false;
@@ -58,7 +64,10 @@ export function hideForeignTopics(
 
 const RENAMERS = { subscription: renameSubscription, assignment: renameAssignment };
 
-/** The bytes as the client sees them in DescribeGroups: without foreign topics, and with the names that its connection uses. */
+/**
+ * Returns a function that converts a member's subscription or assignment for DescribeGroups. It removes the topics outside the client's
+ * tenant, and removes the tenant's prefix if the client uses short names.
+ */
 export function showEmbeddedTopics(
   services: Services,
   context: RequestContext,
@@ -71,7 +80,8 @@ export function showEmbeddedTopics(
 }
 
 /**
- * An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent.
+ * Returns whether a streams group's topology names a topic outside the client's tenant. A user from outside the tenant may have set that
+ * topology. The statuses and endpoints in a heartbeat response would then reveal those topics.
  */
 export function hasForeignTopic(services: Services, context: RequestContext, topology: Topology): boolean {
   const isKnown = findTopicFilter(services, context);

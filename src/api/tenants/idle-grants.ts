@@ -1,4 +1,7 @@
-/** Rejects an ACL that would give a member of a tenant nothing, because the tenant's boundary comes first. */
+/**
+ * Rejects an ALLOW ACL that would have no effect, because a tenant's users cannot access resources outside their tenant whatever the ACLs
+ * say.
+ */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
@@ -14,7 +17,10 @@ import type { ApiError } from "../answers.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
 
-/** An operator may give a group anything, because ordinary users can be in it too. */
+/**
+ * Returns an error if the ACL would have no effect. An operator's ACL for a user group is always accepted, because the group can have users
+ * outside any tenant.
+ */
 export function findIdleGrant(image: ImageView, acl: Acl, isByOperator: boolean): ApiError | undefined {
   if (acl.permission !== Permission.ALLOW || (isByOperator && isGroup(acl.principal))) return undefined;
   const sharing = findSharing(image, acl);
@@ -39,7 +45,8 @@ function explainSharing(image: ImageView, { operation, patternType, resourceName
   const closed = [owner, reader].map((name) => TENANTS.get(image, name)).find((tenant) => tenant?.isClosed);
   if (closed?.isDeleted) return `The tenant ${closed.name} was deleted.`;
   if (closed !== undefined) return `The tenant ${closed.name} is closed. An operator opens it with: weir tenant reopen ${closed.name}`;
-  // A subject that is not named after a topic follows the ACLs of `TENANT.subject:NAME`.
+  // No topic has to exist for a prefixed ACL, or for `TENANT.subject:NAME`. That name stands for a schema subject that is not named after a
+  // topic.
   if (patternType === PatternType.PREFIXED || resourceName.startsWith(`${toTenantPrefix(owner)}subject:`)) return undefined;
   if (image.getTopic(resourceName) === undefined)
     return `The tenant ${owner} has no topic ${resourceName}. Create it first, or share a prefix.`;

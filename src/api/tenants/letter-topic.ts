@@ -18,7 +18,8 @@ export function findLetterTopicError(
 ): ApiError | undefined {
   const prefix = connection.namePrefix ? "" : findNamePrefix(metadata.image, groupId);
   const topic = sets.find(({ name }) => name === NAME_SETTING)?.value;
-  // In a tenant named `dlq`, every valid short name begins with the prefix.
+  // A name may begin with the tenant's prefix if the required prefix of dead-letter topics does too. For example, in a tenant named `dlq`,
+  // every valid short name begins with "dlq.".
   if (prefix === "" || !topic?.startsWith(prefix) || config.get(PREFIX_SETTING).startsWith(prefix)) return undefined;
   const message = `In a tenant, ${NAME_SETTING} takes the short name. Leave out '${prefix}'.`;
   return { code: ErrorCodes.INVALID_CONFIG, message };

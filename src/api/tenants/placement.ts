@@ -12,7 +12,10 @@ export const isPlacementSetting = (name: string): boolean => getTopicSetting(nam
 
 interface TopicChange {
   readonly name: string;
-  /** The configs that the request sets or removes. A fork keeps what an operator has set for its source. */
+  /**
+   * The configs that the request sets or removes. Configs that a fork inherits from its source are not among them, so it keeps a placement
+   * that an operator has set.
+   */
   readonly configs?: readonly { readonly name: string }[];
   readonly assignments?: readonly unknown[] | null;
 }

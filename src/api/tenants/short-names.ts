@@ -1,9 +1,10 @@
 /**
- * Adds and removes a tenant's name prefix where the codecs cannot, because another field says whether a string is a name: in configs, ACLs,
- * delegation tokens and classic group metadata. `scripts/protocol/name-fields.ts` lists these fields.
+ * Adds a tenant's prefix to the names in a request, and removes it from the response. For example, the client's "orders" (the short name)
+ * is "shop.orders" (the stored name). The codecs rename most fields. This file renames those where another field says whether a string is a
+ * name: in configs, ACLs, delegation tokens and classic group metadata. `scripts/protocol/name-fields.ts` lists these fields.
  *
- * These handlers stand before all others. So permissions, the audit log and relays see stored names only. The response of DescribeGroups
- * may be encoded before it comes here, so its handler renames it with `embedded-topics.ts`.
+ * These wrappers run before all others. So permissions, the audit log and zone proxies see only stored names. A DescribeGroups response may
+ * already be encoded when it gets here, so its handler renames it with `embedded-topics.ts`.
  */
 
 import { FORK_SOURCE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
@@ -41,11 +42,17 @@ interface Names {
   readonly prefix: string;
   readonly toStored: Rename;
   readonly toShort: Rename;
-  /** A consumer may still name a topic that is no longer shared. It must be able to join for its other topics. */
+  /**
+   * Removes topics outside the tenant from a subscription or an assignment, instead of rejecting the request. A consumer may still name a
+   * topic that is no longer shared, and must be able to join for its other topics.
+   */
   readonly hideForeign: ReturnType<typeof hideForeignTopics>;
 }
 
-/** It changes the request and the answer in place. Both are made for this one call. */
+/**
+ * Renames the names in one API's request, calls `handle`, and renames those in the response. It modifies both in place, which is safe
+ * because they belong to this one call.
+ */
 type Renaming<Request, Response> = (
   request: Request,
   names: Names,
@@ -69,7 +76,7 @@ function fields<Request, Response>(
   });
 }
 
-/** For an API whose handler declares lazy lists. Their entries are renamed when they are made. */
+/** Adjusts the type of an API whose response has lazy lists. Their entries are renamed when they are built. */
 const listing = <Request, Response>(api: ApiDefinition<Request, Response>) => api as ApiDefinition<Request, Lazy<Response>>;
 
 const RENAMINGS = new Map([
@@ -146,7 +153,8 @@ const RENAMINGS = new Map([
     },
   }),
 
-  // The coordinator reads these bytes too. With short names in them, a group with both protocols gives a partition two owners.
+  // Topic names inside subscriptions and assignments are renamed too, because the coordinator reads them. With short names there, a group
+  // with both classic and consumer protocol members would assign a partition twice.
   renaming(joinGroupApi, async ({ protocolType, protocols }, { toStored, toShort, hideForeign }, handle) => {
     if (protocolType !== CONSUMER_PROTOCOL_TYPE) return handle();
     for (const protocol of protocols) protocol.metadata = hideForeign("subscription", renameSubscription(protocol.metadata, toStored));
@@ -155,7 +163,7 @@ const RENAMINGS = new Map([
     return response;
   }),
   renaming(syncGroupApi, async ({ groupId, assignments }, { toStored, toShort, hideForeign }, handle, { groups }) => {
-    // Only the leader sends assignments. Before version 5 it does not name the protocol type.
+    // Only the group's leader sends assignments. Before version 5 its request has no protocol type, so the group is looked up to learn it.
     const group = assignments.length === 0 || groupId === "" ? "group-not-found" : await groups.describe(groupId);
     if (typeof group === "string" && group !== "group-not-found" && group !== "other-type")
       return newSyncGroupResponse({ errorCode: groupErrorCode(group) });
@@ -167,7 +175,10 @@ const RENAMINGS = new Map([
   }),
 ]);
 
-/** Members cannot log in without an authorizer, so the handlers then stay the same objects. */
+/**
+ * Wraps the handlers in the renaming for tenants. Without an authorizer they are returned unchanged, because a tenant's users cannot log in
+ * then.
+ */
 export function addShortNames(services: Services, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
   if (!services.authorizer.isEnabled) return handlers;
   return handlers.map((handler): ApiHandler => {
@@ -198,7 +209,7 @@ function renameConfigured(resources: readonly { readonly resourceType: number; r
   }
 }
 
-/** `User:*` is not renamed, and is rejected later. */
+/** Renames the name part of a principal. `User:*` is not renamed, and is rejected later. */
 function renamePrincipal(principal: string, rename: Rename): string {
   const nameAt = principal.indexOf(":") + 1;
   return nameAt === 0 || principal === EVERY_USER ? principal : principal.slice(0, nameAt) + rename(principal.slice(nameAt));
@@ -209,7 +220,10 @@ function renameResource(type: number, name: string, rename: Rename): string {
   return type === AclResource.USER ? renamePrincipal(name, rename) : rename(name);
 }
 
-/** The resource `*` stays. `access-scope.ts` knows that it is stored as the prefix. */
+/**
+ * Converts the names in an ACL filter to stored names. The resource `*` is left as it is, because `access-scope.ts` matches it with the
+ * tenant's prefix.
+ */
 function storeFilter(filter: DescribeAclsRequest, toStored: Rename): void {
   const { resourceTypeFilter, patternTypeFilter, resourceNameFilter: name } = filter;
   if (name !== null && (name !== WILDCARD || patternTypeFilter === PatternType.PREFIXED))

@@ -12,8 +12,8 @@ type RegistryServices = Pick<ApiServices, "config" | "metadata" | "registry">;
 type Services = RegistryServices & Pick<ApiServices, "links">;
 
 /**
- * Checks that no link, table or subject uses the tenant's name. With `adopts`, the tenant takes over the subjects. It cannot take over a
- * table without its topic.
+ * Checks that no link, table or subject uses a new tenant's name. With `adopts`, the tenant takes over existing subjects, so they are no
+ * obstacle. A table whose topic would stay outside the tenant is always an obstacle.
  */
 export async function findTakenName(services: Services, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
   const ofLink = await services.links.commands.findTenantObstacle(tenant);
@@ -58,7 +58,7 @@ export async function* readSubjectLists<Entry>(
   }
 }
 
-/** The tenant need not exist. Undefined: no subject has its name. */
+/** Returns a schema subject that belongs, or would belong, to a tenant of this name. Returns undefined if there is none. */
 export async function findFirstSubject(
   services: RegistryServices,
   tenant: string,

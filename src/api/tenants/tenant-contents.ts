@@ -1,6 +1,6 @@
 /**
- * Finds what keeps a tenant from being deleted, and removes what a later one would inherit. Groups are not in the metadata log, so the
- * client checks them.
+ * Finds the resources that keep a tenant from being deleted, and removes the registry settings that a later tenant of the same name would
+ * inherit. Consumer groups are not in the metadata log, so the client checks them.
  */
 
 import { listLinks } from "../../metadata/links/link-maps.ts";
@@ -16,12 +16,12 @@ type Services = Pick<ApiServices, "config" | "logger" | "metadata" | "registry">
 
 const REMEDY = "Delete its topics with --purge, its groups, subjects, users, ACLs and delegation tokens, and remove its OAuth clients.";
 
-/** Undefined: the tenant is empty. */
+/** Returns a rejection that names something that the tenant still has, or undefined if the tenant is empty. */
 export async function findContents(services: Services, tenant: Tenant): Promise<TenantAnswer | undefined> {
   const { image } = services.metadata;
   const { name, clients: [client] = [] } = tenant;
   const has = (what: string) => refuse("tenant-not-empty", `The tenant ${name} is not empty. It has ${what}.`, REMEDY);
-  // Its tokens would become those of an ordinary user.
+  // After the deletion, an OAuth client's tokens would authenticate a user outside any tenant.
   if (client !== undefined) return has(`the OAuth client ${JSON.stringify(client)}`);
   // The link would go on to create topics and ACLs with the prefix.
   const link = listLinks(image).find((each) => each.tenant === name);
@@ -29,7 +29,7 @@ export async function findContents(services: Services, tenant: Tenant): Promise<
     return refuse("tenant-not-empty", `The link ${link.name} copies into the tenant ${name}.`, "Delete the link first.");
   const obstacle = findObstacle(image, { ...tenant, adopts: false });
   if (obstacle !== undefined) return has(obstacle.what);
-  // A later tenant of this name would inherit them.
+  // Remaining ACLs block the deletion, because a later tenant of this name would inherit them.
   const prefix = toTenantPrefix(name);
   const isOwn = (text: string): boolean => text.replace(/^(?:User|Group):/, "").startsWith(prefix);
   const acl = Iterator.from(readAcls(image)).find(({ resourceName, principal }) => isOwn(resourceName) || isOwn(principal));
@@ -40,7 +40,10 @@ export async function findContents(services: Services, tenant: Tenant): Promise<
   return has(`the subject ${JSON.stringify(first.subject)}, which must be deleted permanently`);
 }
 
-/** A failure does not stop the deletion, because a registry that a link copies is read-only for as long as the link runs. */
+/**
+ * Deletes a tenant's settings in the schema registry. A failure is only logged, and does not stop the tenant's deletion. A registry that a
+ * link copies is read-only for as long as the link runs.
+ */
 export async function deleteRegistrySettings(services: Services, name: string): Promise<void> {
   if (!hasRegistry(services)) return;
   const { registry, logger } = services;

@@ -17,7 +17,7 @@ interface Departure {
 
 const isExpected = ({ atMs, expectedMs }: Departure, nowMs: number): boolean => Math.abs(nowMs - atMs) < expectedMs;
 
-/** By node id, the latest last. A broker that has come back has no entry. */
+/** The latest departure of each broker by node id, in the order in which they happened. A broker that has come back has no entry. */
 const getDepartures = EVENTS.derive((source): ReadonlyMap<number, Departure> => {
   const departures = new Map<number, Departure>();
   for (const key of listEventKeys(source).reverse()) {
@@ -54,8 +54,8 @@ function applyEvent(departures: Map<number, Departure>, nodeId: number, event: S
     case "joined":
     case "started":
     case "returned": {
-      // A broker takes its own place if that is still free, and otherwise the latest free one. For example, broker 3 stops, and its
-      // machine starts again without a `node.id`, as broker 4. Broker 3 is then no longer expected.
+      // A starting broker that is not itself expected back replaces the expected broker that left last. For example, broker 3 stops, and
+      // its machine starts again without a `node.id`, as broker 4. Broker 3 is then no longer expected.
       const free = [...departures].flatMap(([id, departure]) => (isExpected(departure, atMs) ? [id] : []));
       const replaced = event.replaces ?? (free.includes(nodeId) ? undefined : free.at(-1));
       if (replaced !== undefined) depart(replaced, 0);
@@ -70,10 +70,11 @@ export function listAbsentBrokers(image: ImageView, serving: ReadonlySet<number>
   const brokers = new Map(image.brokers().map((broker) => [broker.nodeId, broker]));
   const isAbsent = (nodeId: number): boolean => {
     const [broker, departure] = [brokers.get(nodeId), departures.get(nodeId)];
-    // Clients are no longer sent to a broker that is about to leave, but it has no event yet.
+    // A running broker that is not serving is about to leave. It counts as absent, although no event says so yet.
     if (departure === undefined) return broker !== undefined && isRunning(broker);
     const status = checkFailure(FAILURES.get(image, nodeId), broker)?.status;
-    // The registration of a lost broker can be removed by itself. `weir cluster forget` then removes its failure.
+    // A lost broker's registration can be removed automatically, and it is still expected back then. That ends when `weir cluster forget`
+    // removes the record of its failure.
     return isExpected(departure, nowMs) && status !== "replaced" && (broker !== undefined || status === "lost");
   };
   const known = new Set([...brokers.keys(), ...departures.keys()]);

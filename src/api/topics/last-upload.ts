@@ -1,6 +1,6 @@
 /**
  * Uploads the newest records of topics that are about to be deleted, because only uploaded records can be undeleted. A deletion waits for
- * it for a short time, and never fails for it.
+ * this upload only for a short time, and proceeds if the upload fails.
  */
 import { messageOf } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";

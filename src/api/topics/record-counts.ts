@@ -1,6 +1,6 @@
 /**
- * Counts produced and fetched records at the leader, for the balancer, the console's stats and the cross-zone costs. Only the load and the
- * flow of an append are counted by `PartitionLog.append`, because coordinators append too.
+ * Counts produced and fetched records at the leader, for the balancer, the console's stats and the cross-zone costs. The balancer's load
+ * and the console's rates of appends are not counted here. `PartitionLog.append` counts those, because coordinators append too.
  */
 import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -21,7 +21,7 @@ interface Read {
 export interface Fetched {
   readonly bytes: number;
   readonly records: number;
-  /** The part of `bytes` that the owner has read. A relay reads objects by itself. */
+  /** The part of `bytes` that the leader has read itself. The rest is read from the object store by a zone proxy. */
   readonly readBytes: number;
   readonly isForShareGroup?: boolean;
 }

@@ -34,8 +34,8 @@ export function findPolicyError(topic: Pick<TopicView, "name" | "configs">, oper
 }
 
 /**
- * Returns an error if the operation is not allowed on the topic. This also protects the copies of links. A copy that its link no longer
- * selects can be deleted, because it is not linked again.
+ * Returns an error if the operation is not allowed on the topic, because it is the registry's topic or a link copies it. A copied topic
+ * that its link no longer selects can be deleted, because the link will not create it again.
  */
 export function findChangeError(
   { image }: Pick<ClusterMetadata, "image">,
@@ -70,14 +70,20 @@ export function findRegistryTopicError(
   return isCompacted ? undefined : invalid(`${REGISTRY_SETTING}=true needs ${POLICY}=compact on the topic itself. Set that too.`);
 }
 
-/** Makes a change of `_schemas` conflict if a setting that its checks have relied on is no longer the same. */
+/**
+ * Adds the unchanged registry and cleanup configs to a change of `_schemas`, as expected values. The change then conflicts if a concurrent
+ * request has altered a config that its validation relied on.
+ */
 export function pinRegistrySettings({ name, configs }: TopicView, sets: ConfigChange["sets"]): ConfigChange["sets"] {
   if (name !== SCHEMAS_TOPIC || sets.length === 0) return sets;
   const unchanged = [REGISTRY_SETTING, POLICY].filter((setting) => sets.every((set) => set.name !== setting));
   return [...sets, ...unchanged.map((setting) => ({ name: setting, expected: configs.get(setting), value: configs.get(setting) }))];
 }
 
-/** Another broker may have adopted or released the topic a moment ago. */
+/**
+ * Catches up with the metadata log if one of the topics is `_schemas`. Another broker may have changed its `weir.schema.registry` a moment
+ * ago.
+ */
 export async function readOnIfSchemas(
   metadata: Pick<ClusterMetadata, "image" | "readOn">,
   topics: readonly { readonly name: string | null; readonly topicId?: string }[],

@@ -1,11 +1,11 @@
 /**
- * The replicas that clients see. Weir copies no partition, but any running broker can take one over. So a partition lists its owner first,
- * then other running brokers up to its replication factor, all in sync. Brokers that a client has assigned come first
- * (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill the list, as offline replicas (`absent-brokers.ts`).
- * Clients learn the factor from its length.
+ * Computes the replica lists that clients see. Weir does not replicate partitions between brokers, but any running broker can take one
+ * over. So a partition lists its leader first, and then other running brokers up to its replication factor, all as in sync. Brokers that a
+ * client has assigned come before the others (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill the list as
+ * offline replicas (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
  *
- * A partition has no leader while its owner has signed off or is down. Brokers notice the latter at almost the same time. Everything else
- * depends only on the image and the time, so all brokers give the same response.
+ * A partition has no leader while its broker has stopped or is down. All brokers notice at almost the same time that one is down.
+ * Everything else depends only on the metadata image and the time, so all brokers give the same response.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -37,10 +37,13 @@ const NONE: number[] = [];
 export class Replicas {
   readonly #image: ImageView;
   readonly #clock: ReplicaSources["clock"];
-  /** The running brokers that are not down. Neighbours are in different racks where that is possible. */
+  /**
+   * The running brokers that are not down, in the cyclic order in which replicas are chosen. Consecutive brokers are in different racks
+   * where that is possible.
+   */
   readonly #ring: readonly number[];
   readonly #leaders: ReadonlySet<number>;
-  /** Lists of partitions without an assignment, by owner and then by length. */
+  /** The cached replica lists of partitions without a manual assignment, by leader and then by length. */
   readonly #usual = new Map<number, Lists[]>();
   #absent: readonly number[] | undefined;
 
@@ -67,7 +70,8 @@ export class Replicas {
     const { replicaNodes, isrNodes, offlineReplicas } =
       replicas === undefined ? this.#listUsual(first, replicationFactor) : this.#split(this.list(first, replicas.length, replicas));
     if (leaderId >= 0) return { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
-    // The partition's tail is out of reach, so no broker can take it over.
+    // No replica is in sync, because the records that are only in the leader's WAL are out of reach. No broker can take the partition over
+    // yet.
     const offline = replicaNodes.filter((nodeId) => nodeId === first || !this.#leaders.has(nodeId));
     return { leaderId, leaderEpoch, replicaNodes, isrNodes: NONE, offlineReplicas: offline };
   }
@@ -78,7 +82,10 @@ export class Replicas {
     return count;
   }
 
-  /** `owner`, the running brokers of `preferred`, those that follow the owner in the ring, and then absent ones. Empty without an owner. */
+  /**
+   * Returns a list of up to `factor` replicas. It has `owner`, then the running brokers of `preferred`, then the brokers that follow
+   * `owner` in `#ring`, and then absent brokers. It is empty if there is no owner.
+   */
   list(owner: number, factor: number, preferred: readonly number[]): number[] {
     if (owner < 0) return NONE;
     const ring = this.#ring;
@@ -104,7 +111,7 @@ export class Replicas {
     }
   }
 
-  /** Absent brokers are the last of a list. */
+  /** Splits a replica list into in-sync and offline replicas. Absent brokers are always at the end of the list. */
   #split(replicaNodes: number[]): Lists {
     const end = replicaNodes.findLastIndex(this.#isInSync) + 1;
     if (end === replicaNodes.length) return { replicaNodes, isrNodes: replicaNodes, offlineReplicas: NONE };
@@ -134,7 +141,7 @@ function firstReplicaOf({ ownerNodeId, offlineOwnerNodeId }: PartitionView): num
   return offlineOwnerNodeId ?? ownerNodeId;
 }
 
-/** The first broker of each rack, then the second of each, and so on. */
+/** Orders the node ids so that racks alternate. The first broker of each rack comes first, then the second of each, and so on. */
 function alternateRacks(brokers: readonly BrokerView[]): number[] {
   const racks = Map.groupBy(
     brokers.toSorted((left, right) => left.nodeId - right.nodeId),

@@ -1,6 +1,6 @@
 /**
- * Creates the internal topics of streams groups, with the permissions and the quota of the member whose heartbeat found them missing.
- * The heartbeat does not wait. A topic has one attempt at a time, and after a failure none for a while.
+ * Creates the internal topics of streams groups, with the permissions and the quota of the member whose heartbeat found them missing. The
+ * heartbeat does not wait for the creation. Only one attempt for each topic runs at a time, and a failure is followed by a backoff.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -23,7 +23,7 @@ type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | 
 const CREATION_TIMEOUT_MS = 30_000;
 /** The maximum number of remembered failures. Beyond it the oldest is forgotten, and its topic is retried sooner. */
 const MAX_FAILURES = 10_000;
-/** The maximum number of failures that a status names. */
+/** The maximum number of failed topics that the status message in a heartbeat response names. */
 const MAX_NAMED = 3;
 
 export class StreamsTopics {
@@ -70,7 +70,7 @@ export class StreamsTopics {
       if (total > 0 && findCountError(total + partitions) !== undefined) break;
       const configs = topicConfigs.map(({ key, value }) => ({ name: key, value }));
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };
-      // The topic may have been created while the heartbeat waited for the log.
+      // The topic may have been created while the heartbeat waited for its write to `__consumer_offsets`.
       if (this.#services.metadata.image.getTopic(name) !== undefined) continue;
       const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, permissions);
       if ("code" in plan) this.#fail(name, plan, pauseMs);

@@ -29,7 +29,7 @@ import type { ApiServices } from "../services.ts";
 
 /** What the client may do with a topic. */
 export interface TopicPermissions {
-  /** It may learn that the topic exists. */
+  /** Returns whether the client may learn that the topic exists. */
   isVisible(name: string): boolean;
   mayRead(name: string): boolean;
 }
@@ -69,7 +69,8 @@ export function findTableChangeError(
   const schemaError = findSchemaChoiceError(image, wanted, changed, permissions);
   if (schemaError !== undefined) return schemaError;
   const isNewName = readTableMode(current) === undefined || readTableName({ name, configs: current }) !== readTableName(wanted);
-  // An undeletion uses the name also while the table is off. The table of an adopted topic keeps the name that it has.
+  // A table name must be allowed for the topic's tenant even while the table is off, because an undelete uses the name. An existing table
+  // may keep its current name, for example after a tenant has adopted its topic.
   const isBound = TABLE_BINDINGS.get(image, image.getTopic(name)?.topicId ?? "")?.name === readTableName(wanted);
   const isNamed = isOn ? isNewName : changed.includes(TABLE_NAME_SETTING) && configs.has(TABLE_NAME_SETTING);
   const foreign = isNamed && !isBound ? findForeignTableName(image, name, readTableName(wanted)) : undefined;
@@ -78,7 +79,10 @@ export function findTableChangeError(
   return holder === undefined ? undefined : nameTaken(wanted, permissions.isVisible(holder) ? holder : undefined);
 }
 
-/** A broker reads the chosen subject, and the table's columns show it. So the client must have the permission to read it. */
+/**
+ * Validates the configs that choose a schema subject for a table. The client must be allowed to read that subject, because a broker reads
+ * it for the table, and the table's columns reveal it.
+ */
 function findSchemaChoiceError(
   image: ImageView,
   topic: ConfiguredTopic,
@@ -113,7 +117,7 @@ export function findNameHolder(image: ImageView, wanted: ConfiguredTopic): strin
   return findSameTable(image.topics(), wanted)?.name;
 }
 
-/** Another topic whose table is on under the name that `wanted` asks for. */
+/** Returns another topic that has a table turned on under the same table name as `wanted`. */
 export function findSameTable(topics: Iterable<ConfiguredTopic>, wanted: ConfiguredTopic): ConfiguredTopic | undefined {
   if (readTableMode(wanted.configs) === undefined) return undefined;
   const name = readTableName(wanted);

@@ -19,9 +19,9 @@ import { findTableChangeError, type TopicPermissions } from "./table-topic.ts";
 
 export interface TopicRequest {
   readonly name: string;
-  /** -1: the broker's default. */
+  /** The number of partitions, or -1 for the broker's default. */
   readonly partitionCount: number;
-  /** -1: the broker's default. */
+  /** The replication factor, or -1 for the broker's default. */
   readonly replicationFactor: number;
   readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly number[] }[];
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
@@ -46,7 +46,8 @@ export function planTopic(
   const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(findNamePrefix(image, request.name).length));
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
   if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
-  // Otherwise `shop.a` would tell a member whether `shop_a` exists.
+  // Names collide only within one tenant. Otherwise, creating `shop.a` would tell the tenant's user whether `shop_a` exists outside the
+  // tenant.
   const colliding = image
     .listCollidingTopics(request.name)
     .find((other) => findNamePrefix(image, other) === findNamePrefix(image, request.name));
@@ -67,7 +68,10 @@ export function planTopic(
   );
 }
 
-/** For a topic that the broker creates by itself, with the default numbers of partitions and replicas. A string says what is wrong. */
+/**
+ * Plans a topic that the broker creates by itself, with the default numbers of partitions and replicas. If the topic is invalid, it returns
+ * the error message.
+ */
 export function planOwnTopic(services: PlanSources, name: string, settings: Readonly<Record<string, string>>): NewTopic | string {
   const configs = Object.entries(settings).map(([setting, value]) => ({ name: setting, value }));
   const planned = planTopic(services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs });
@@ -137,7 +141,10 @@ export function findCountError(partitionCount: number, what = "partitions"): Api
   return { code: ErrorCodes.POLICY_VIOLATION, message: `Excessively large number of ${what} per request.` };
 }
 
-/** The first serving broker of each list owns the partition. The lists are stored, and reported as the replicas. */
+/**
+ * Validates a manual replica assignment. The first running broker of each list leads the partition. The lists are stored, and reported as
+ * the replicas.
+ */
 function planAssigned(image: ImageView, request: TopicRequest): TopicShape | ApiError {
   const refuse = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
   if (request.replicationFactor !== -1) {
@@ -178,7 +185,10 @@ function badAssignment(message: string): ApiError {
   return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
 }
 
-/** The first broker of an assignment that runs. The controller replaces one that is still starting. */
+/**
+ * Returns the first running broker of an assignment, which becomes the leader. If that broker is still starting, the controller chooses
+ * another.
+ */
 export function findOwner(image: ImageView, brokerIds: readonly number[]): number | undefined {
   const running = new Set(image.brokers().flatMap((broker) => (isRunning(broker) ? [broker.nodeId] : [])));
   return brokerIds.find((nodeId) => running.has(nodeId));
@@ -199,7 +209,7 @@ export function findAssignmentError(
   const known = new Set(image.brokers().map((broker) => broker.nodeId));
   const sorted = [...brokerIds].sort((a, b) => a - b);
   for (const [index, brokerId] of sorted.entries()) {
-    // Metadata can list a lost broker whose registration is gone.
+    // A lost broker is accepted even if its registration is gone, because Metadata responses can still list it as a replica.
     if (!known.has(brokerId) && FAILURES.get(image, brokerId)?.status !== "lost") {
       return badAssignment(`The manual partition assignment includes broker ${brokerId}, but no such broker is registered.`);
     }
@@ -218,7 +228,8 @@ export function topicExists(name: string): ApiError {
 }
 
 /**
- * Returns TOPIC_ALREADY_EXISTS, which applications that create their topics at each start treat as success. `link` comes from `nameLink`.
+ * Returns the error for creating a topic that a cluster link is about to copy. It is TOPIC_ALREADY_EXISTS, which applications that create
+ * their topics at each start treat as success. `link` comes from `nameLink`.
  */
 export function reservedByLink(name: string, link: string): ApiError {
   return {
@@ -243,5 +254,5 @@ export function outcomeError(outcome: Exclude<TopicOutcome, { kind: "done" }>, n
   }
 }
 
-/** More partitions are created or deleted than the client's quota allows. */
+/** The error for a request that creates or deletes more partitions than the client's `controller_mutation_rate` allows. */
 export const ABOVE_MUTATION_QUOTA: ApiError = { code: ErrorCodes.THROTTLING_QUOTA_EXCEEDED, message: null };

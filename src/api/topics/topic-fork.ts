@@ -1,13 +1,14 @@
 /**
- * Forks a topic: the new one shares the stored records of its source. A fork is a CreateTopics request with `config/fork-settings.ts`.
+ * Forks a topic. The new topic shares the stored records of its source, up to a given offset in each partition. A fork is a CreateTopics
+ * request with the configs of `config/fork-settings.ts`.
  *
- * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its
- * own partitions, while it waits for what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can
- * ask all owners at once.
+ * An offset inside a batch is rounded down to the batch's first offset. Records that the source has not uploaded yet are uploaded first.
+ * This broker uploads its own partitions, and waits for the other leaders to upload theirs. A dry run (`validateOnly`) uploads but does not
+ * wait, so a client can use dry runs to make all leaders upload at once.
  *
- * The fork inherits the source's settings, except those of its table, and its replication factor. The request's own settings take
- * precedence. A client that may describe the settings of the fork but not those of the source would learn them in this way. Its fork
- * inherits none, and keeps every record until it is given other settings.
+ * The fork inherits the source's replication factor and configs, except those of its table. The request's own configs take precedence. A
+ * client that may describe the fork's configs but not the source's would learn them in this way. So its fork inherits none, and keeps every
+ * record until it is given other configs.
  */
 
 import { messageOf } from "../../base/trouble.ts";
@@ -29,8 +30,8 @@ type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions"
 const CHECK_INTERVAL_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
 /**
- * With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the
- * old ones would expire at once.
+ * The configs of a fork that must keep all records, such as one that restores compacted records. With the source's configs, compaction
+ * would remove those records again. The source's retention, which it may never have applied, would delete the old ones at once.
  */
 const KEEP_EVERYTHING = [
   ["cleanup.policy", "delete"],
@@ -68,7 +69,7 @@ export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {
   return configs.some(({ name }) => FORK_SETTINGS.has(name));
 }
 
-/** Never rejects. */
+/** Validates a fork request, uploads the source's records if needed, and returns what to create or an error. It never rejects. */
 export async function planFork(services: Services, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
   const sourceName = findSetting(request, FORK_SOURCE) ?? "";
   if (!options.mayRead(sourceName)) {
@@ -115,7 +116,7 @@ export function inheritSettings(
   const configs = new Map<string, string | null>([...inherited, ...(keepsEverything ? KEEP_EVERYTHING : [])]);
   // A fork that is named _schemas must not become the registry's topic unless the request says so.
   configs.delete(REGISTRY_SETTING);
-  // A table would store every record once more, perhaps under the name of the source's.
+  // Table configs are not inherited. The fork's table would store every record again, perhaps under the name of the source's table.
   for (const name of configs.keys()) if (isTableSetting(name)) configs.delete(name);
   for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
   const { partitionCount } = source;
@@ -133,7 +134,7 @@ export function describeFork(
   { endOffsets, isUncleaned, hiddenSource }: TopicFork,
   created: TopicView | undefined,
 ): ReadonlyMap<string, string> {
-  // The offsets of a deleted topic's many partitions may not fit into a string of the protocol.
+  // The response to an undelete has no end offsets. For a topic with many partitions, they might not fit into a protocol string.
   if (hiddenSource !== undefined) return new Map(hiddenSource === "kept" ? [[UNDELETE_PAST_RETENTION, "true"]] : []);
   const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
   if (isUncleaned !== true || created === undefined) return settings;
@@ -153,7 +154,10 @@ function parseEnds(text: string): readonly WantedEnd[] | undefined {
   return text.split(",").map((each) => ({ offset: Number.parseInt(each, 10), takesMore: each.endsWith("+") }));
 }
 
-/** Resolves to undefined if the partitions of other leaders were not uploaded in time. Rejects with a Trouble. */
+/**
+ * Returns the offset at which each partition of the fork ends, once the source's records are uploaded that far. Resolves to undefined if
+ * the upload does not finish in time. Rejects with a Trouble.
+ */
 async function findEndOffsets(
   services: Services,
   { topicId }: TopicView,
@@ -193,7 +197,10 @@ async function findEndOffsets(
   );
 }
 
-/** The controller sees only the start of the batch. It would refuse the fork and name a first possible offset that is refused too. */
+/**
+ * Rejects a fork offset inside a partition's first batch, if that batch begins below the log start. The controller would reject it too, but
+ * it sees only the offset that was rounded down. Its message would suggest the log start, which fails in the same way.
+ */
 function checkFirstBatches(
   image: ImageView,
   { name, topicId }: TopicView,

@@ -1,11 +1,11 @@
 /**
- * Restores a deleted topic from the hidden fork that keeps its records. It is a CreateTopics request with `config/fork-settings.ts`. The
- * new topic is a fork of a hidden fork, at its end. Permissions and settings follow the rules of `topic-fork.ts`, with the old name as the
- * source. Its table comes back too (`undeleted-table.ts`).
+ * Restores a deleted topic from the hidden fork that retains its records. An undelete is a CreateTopics request with the configs of
+ * `config/fork-settings.ts`. The new topic is a fork of the hidden fork, at its end offsets. Permissions and configs follow the rules of
+ * `topic-fork.ts`, with the old name as the source. The topic's table is restored too (`undeleted-table.ts`).
  *
- * The hidden fork is removed in the same change. It stays if the new topic's retention is about to delete records, so that the client can
- * try again with other settings. It also stays if the client may not delete it: a reader could otherwise take it under a name of its own,
- * and purge that.
+ * The hidden fork is removed in the same metadata change, with two exceptions. It stays if the new topic's retention is about to delete
+ * records, so that the client can try again with other configs. It also stays if the client may not delete the original topic. A mere
+ * reader could otherwise restore the topic under a name of its own, and purge that.
  */
 import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { isMemoryMode, MEMORY_UNDELETE_RULE } from "../../config/memory-mode.ts";
@@ -31,7 +31,7 @@ export function listNewestFirst(image: ImageView, matches: (topic: HiddenTopic) 
   return [...image.hiddenTopics()].filter(matches).sort(({ hidden: a }, { hidden: b }) => b.slot - a.slot || b.hiddenAtMs - a.hiddenAtMs);
 }
 
-/** Why a topic that is deleted now is not kept. */
+/** Returns the reason why topics that are deleted now are not retained for an undelete, or undefined if they are retained. */
 export function findUndeleteBlocker({ metadata, config }: Pick<ApiServices, "metadata" | "config">): string | undefined {
   if (!allows(metadata.image, "pages")) return describeFormatNeed("pages", "Keeping deleted topics");
   if (config.getNumber("deleted.topic.retention.ms") === 0) return "Deleted topics are not kept, because deleted.topic.retention.ms is 0.";
@@ -40,7 +40,7 @@ export function findUndeleteBlocker({ metadata, config }: Pick<ApiServices, "met
   return undefined;
 }
 
-/** Why a topic may be gone before its time has passed. */
+/** Returns the reason why a deleted topic may be purged before `deleted.topic.retention.ms` has passed, if there is one. */
 export function findUndeleteLimit({ config }: Pick<ApiServices, "config">): string | undefined {
   return isMemoryMode(config) ? MEMORY_UNDELETE_RULE : undefined;
 }

@@ -11,8 +11,9 @@ import type { ForkOptions, PlannedFork } from "./topic-fork.ts";
 type Planned = Omit<PlannedFork, "fork">;
 
 /**
- * Undefined: the table stays with the deleted topic. A client that may not delete that topic could otherwise take the table under a name of
- * its own, and drop it.
+ * Returns the plan with the deleted topic's table configs added, or undefined if the restored topic does not get the table. Under another
+ * name, it gets the table only if the client may delete the original topic. Otherwise that client could take the table under a name of its
+ * own, and drop it.
  */
 export function inheritTable(image: ImageView, source: HiddenTopic, planned: Planned, options: ForkOptions): Planned | undefined {
   const { name } = planned.request;
@@ -22,7 +23,7 @@ export function inheritTable(image: ImageView, source: HiddenTopic, planned: Pla
   if (source.hidden.cause !== HiddenCause.DELETION || planned.settings === "withheld" || !mayTake) return undefined;
 
   const inherited = new Map([...source.configs].filter(([setting]) => isTableSetting(setting)));
-  // Weir renames no table in an outside catalog.
+  // A table in an external catalog keeps its name, because Weir renames no table there.
   const isOutside = binding !== undefined && binding.catalog !== BUILT_IN_IDENTITY;
   if (isOutside && readTableName({ name, configs: inherited }) !== binding.name) inherited.set(TABLE_NAME_SETTING, binding.name);
   const isForeign = (): boolean => findForeignTableName(image, name, readTableName({ name, configs: inherited })) !== undefined;
@@ -30,7 +31,8 @@ export function inheritTable(image: ImageView, source: HiddenTopic, planned: Pla
   const given = new Set(planned.request.configs.map((setting) => setting.name));
   const added = [...inherited].filter(([setting]) => !given.has(setting)).map(([setting, value]) => ({ name: setting, value }));
   if (!hasTable && readTableMode(inherited) === undefined) return undefined;
-  // With the table off, no later check would refuse the name that follows from the topic's.
+  // The table is not inherited if it is turned off, and its default name is not allowed for the new topic's tenant. No later check would
+  // reject that name.
   const isOff = readTableMode(inherited) === undefined || given.has(TABLE_SETTING);
   if (isOff && isForeign() && !planned.request.configs.some((each) => each.name === TABLE_NAME_SETTING && each.value?.trim()))
     return undefined;

@@ -6,7 +6,7 @@ import type { EventReport } from "../../../protocol/broker-report.ts";
 
 type Wording = readonly [severity: EventReport["severity"], message: string];
 
-/** What follows "Broker N", when the mark is set and when it is removed. */
+/** The two texts that follow "Broker N" for each kind of cordon. The first is for when it is set, and the second for when it is removed. */
 const MARK_TEXTS: Readonly<Partial<Record<Mark, readonly [string, string]>>> = {
   operator: ["is kept empty at an operator's request", "is no longer kept empty"],
   slow: ["committed much more slowly than the others", "is no longer slow"],
@@ -18,7 +18,7 @@ const MARK_TEXTS: Readonly<Partial<Record<Mark, readonly [string, string]>>> = {
 
 const countPartitions = (count: number): string => `${count.toLocaleString("en-US")} partition${count === 1 ? "" : "s"}`;
 
-/** A takeover is usually over within a second or two. */
+/** Formats a duration. Short ones show tenths of a second, because a takeover is usually over within a second or two. */
 const showSpan = (ms: number): string => (ms < 120_000 ? `${(ms / 1_000).toFixed(1)} s` : showElapsed(ms));
 
 const inPlaceOf = ({ replaces }: { readonly replaces?: number | undefined }): string =>

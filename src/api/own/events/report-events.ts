@@ -7,7 +7,7 @@ import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RE
 import type { EventReport, EventRequest, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
 import { wordEvent, wordFailure } from "./event-texts.ts";
 
-/** The list is cached, because an open console polls every two seconds. */
+/** Lists the stored events with their messages. The list is cached, because an open console polls every two seconds. */
 const listEvents = EVENTS.derive((source) =>
   listEventKeys(source).flatMap((key): EventReport[] => {
     const event = EVENTS.get(source, key);
@@ -31,7 +31,8 @@ function reportFailures(image: ImageView, nowMs: number): FailureReport[] {
     if (failure === undefined) return [];
     const { atMs, status, count, rack = null, replacedBy = null, takeover } = failure;
     const isRecent = nowMs - atMs < RECENT_MS;
-    // A broker that is still listed has not "left", however long ago it has failed.
+    // An old failure is still reported while the broker is registered and has not returned. Otherwise it would look as if it had left
+    // cleanly.
     if (!isRecent && (status === "back" || !brokers.has(nodeId) || image.isGone(nodeId))) return [];
     const ended =
       takeover?.tookMs === undefined ? null : { by: takeover.by ?? null, partitions: takeover.partitions, tookMs: takeover.tookMs };

@@ -1,6 +1,7 @@
 /**
- * Finds what a new tenant would adopt from the metadata log and the registry, and which stored names would change their meaning.
- * Groups, transactions and connections are spread over the brokers, so `client/admin/tenants/tenant-adoption.ts` adds those.
+ * Plans the adoption of existing resources by a new tenant, which gets everything that has its prefix. It finds those resources in the
+ * metadata log and the schema registry, and the stored names whose meaning would change. Consumer groups, transactions and connections are
+ * spread over the brokers, so `client/admin/tenants/tenant-adoption.ts` adds those.
  */
 import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../../config/tables/topic-table.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
@@ -89,7 +90,10 @@ function planTable(image: ImageView, tenant: string, topic: TopicView): Part {
     : { adopted, conflicts: [{ ...finding, message: `${lacks}, so it would not be created.` }] };
 }
 
-/** Mirrors `share/dead-letters/letter-targets.ts`. */
+/**
+ * Finds the share groups whose dead letters would go to another topic, or be dropped, after the adoption. It follows the rules of
+ * `share/dead-letters/letter-targets.ts`.
+ */
 function planGroupSettings(image: ImageView, prefix: string): Part {
   const groups = [...image.configuredResources(ConfigResourceType.GROUP)];
   const conflicts = groups.flatMap((group): AdoptionFinding[] => {
@@ -100,7 +104,7 @@ function planGroupSettings(image: ImageView, prefix: string): Part {
       const remedy = `Create ${prefix}${topic} with errors.deadletterqueue.group.enable=true, move its readers there, and accept the conflict.`;
       return [{ code, message, remedy }];
     }
-    // A group of another tenant has that tenant's prefix before this name.
+    // A group of another tenant is not affected, because that tenant's prefix is put before the name of its dead-letter topic.
     if (!topic.startsWith(prefix) || findNamePrefix(image, group) !== "") return [];
     const message = `${letters} would be dropped, because ${topic} would belong to the tenant and the group would not.`;
     return [{ code: "dead-letters-dropped", message, remedy: `Set the group's ${NAME_SETTING} to a topic outside the tenant.` }];
@@ -121,7 +125,7 @@ function planPermissions(image: ImageView, allAcls: readonly Acl[], prefix: stri
     warnings: [
       ...findingOf(
         "acls-reach-in",
-        // The boundary keeps the members of other tenants out.
+        // Members of other tenants are not listed, because they cannot access this tenant whatever the ACLs say.
         allowed.filter((principal) => findTenantOfMember(image, principal) === undefined),
         `These principals keep their ACLs inside the tenant, without its rates${allowed.includes(EVERY_USER) ? `, and ${EVERY_USER} includes all members` : ""}`,
         review,

@@ -1,4 +1,7 @@
-/** The registry's part of an adoption: the subjects that a new tenant gets, and the settings and aliases that would find other schemas. */
+/**
+ * Plans the schema registry's part when a new tenant adopts existing resources. It finds the subjects that the tenant gets, and the configs
+ * and aliases that would then refer to other schemas.
+ */
 import { readSchemaChoice, readTableMode, toSchemaSetting } from "../../../config/tables/topic-table.ts";
 import { getTopicValue } from "../../../config/topic-settings.ts";
 import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
@@ -56,7 +59,7 @@ export async function planSubjects(services: Services, tenant: Tenant, acls: rea
   };
 }
 
-/** The metadata as it would be after the creation. */
+/** Returns a view of the metadata as it would be after the tenant is created. */
 function withTenant(image: ImageView, tenant: Tenant): SharingSource {
   const entry = new Map([[TENANTS.layout.name(tenant.name), TENANTS.layout.codec.format(tenant)]]);
   return {
@@ -89,7 +92,10 @@ function checkChoices({ name, configs }: TopicView, before: TenantSubjects, afte
   });
 }
 
-/** A tenant's topic looks for the subjects of RecordNameStrategy in the tenant's context. Nothing says which ones its producers use. */
+/**
+ * Reports a conflict for a topic that uses RecordNameStrategy. In a tenant, such a topic looks for its subjects in the tenant's registry
+ * context. The broker cannot know which subjects the producers use, so it cannot check whether they exist there.
+ */
 function checkStrategies({ name, configs }: TopicView, scope: string): AdoptionFinding[] {
   return RECORD_PARTS.flatMap((part) => {
     if (getTopicValue(configs, `confluent.${part}.subject.name.strategy`) !== "RecordNameStrategy") return [];
@@ -133,7 +139,10 @@ function checkVersions(own: readonly Listed[], isOwn: (subject: string) => boole
   return [...ofSubjects, ...ofIds];
 }
 
-/** A subject of the context follows the ACLs of `subject::.shop:NAME` now, and those of a name with the tenant's prefix afterwards. */
+/**
+ * Finds the ACLs that would no longer apply to an adopted subject. For the tenant "shop", a subject in its registry context follows the
+ * ACLs of `subject::.shop:NAME` now. Afterwards it follows those of a name with the tenant's prefix.
+ */
 function checkAcls(
   allAcls: readonly Acl[],
   subjects: ReadonlySet<string>,
