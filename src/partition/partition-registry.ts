@@ -319,6 +319,7 @@ export class PartitionRegistry {
         }
         this.#copies.prepare(log);
         log.startServing(this.#arrivals.getGuardEndMs(log), this.#producers);
+        this.#producers?.trimLoaded(log);
         if (room !== undefined) this.#abortOrphans(log, orphans, room);
         this.#follow(log, now);
         this.#add(log);

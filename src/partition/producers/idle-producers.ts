@@ -3,7 +3,7 @@
  * broker has too many. A forgotten producer can go on writing, but a retry of its last batches would be a duplicate.
  *
  * So a producer is kept for `RETRY_MINUTES` after its last write, unless the setting is shorter. That time is counted by timers, and
- * starts over when the partition is opened. No wall clock and no record timestamp can shorten it. If the broker is full of such
+ * starts over when the partition is opened. No record timestamp can shorten it, and the wall clock only in `trimLoaded`. If the broker is full of such
  * producers, Produce rejects new ones instead (decision 0072).
  */
 
@@ -36,6 +36,9 @@ const CROWDED_SHARE = 7 / 8;
 /** An application's idle producers are not forgotten early if their memory is less than this share of the largest application's. */
 const SPARED_SHARE = 1 / 4;
 
+/** A takeover can double the entries. More than that come only from checkpoints that still hold forgotten producers. */
+const OVERFULL_FACTOR = 2;
+
 /** Returns for how long the state of a producer's last batches must be kept, whatever clocks and timestamps say. */
 export function getRetryMs(config: Pick<Config, "getNumber">): number {
   return config.getNumber("producer.id.expiration.ms") > RETRY_MINUTES * MINUTE_MS ? RETRY_MINUTES * MINUTE_MS : 0;
@@ -63,6 +66,15 @@ export class IdleProducers implements ProducerMemory {
       this.minute += 1;
       return this.budget.items > MAX_PRODUCERS_PER_PARTITION || this.#isCrowded() ? this.#makeRoom() : undefined;
     });
+  }
+
+  /**
+   * Call it when a log has begun to serve. The checkpoint of an idle partition keeps the producers that were forgotten since, so the
+   * checkpoints together may exceed the memory. Only then is the stored time of the last write trusted.
+   */
+  trimLoaded(log: Pick<PartitionLog, "expireProducers">): void {
+    if (this.budget.bytes > this.budget.limitBytes * OVERFULL_FACTOR)
+      log.expireProducers(this.#options.clock.earliestWallMs(), RETRY_MINUTES * MINUTE_MS);
   }
 
   #isCrowded(): boolean {

@@ -125,6 +125,24 @@ test("idle producers make room, the oldest first, and those of a small applicati
   expect(await broker.send({ user: "neighbour", producerId: 2 })).toMatchObject({ errorCode: 0, baseOffset: 0n });
 });
 
+test("a new leader does not keep the forgotten producers of any number of checkpoints", async () => {
+  const broker = new Broker();
+  const log = await broker.open(0);
+  const open = await broker.send({ user: "careless", producerId: 1, isTransactional: true });
+  const producers = Array.from({ length: 3 * LIMIT }, (_, index) => ({
+    ...newProducerEntry(1e6 + index, 0),
+    lastUsedMs: broker.api.clock.earliestWallMs() - DAY_MS / 2,
+  }));
+  log.restoreCheckpoint({ endOffset: 1, leaderEpochs: [], producers, aborted: [] }, 1);
+  const recent = { user: "neighbour", producerId: 2 };
+  const { baseOffset } = await broker.send(recent);
+  await broker.upload(0, true);
+  await broker.replace(DELIVERY_TIMEOUT_MS);
+  expect(broker.entryCount).toBe(2);
+  expect(await broker.send(recent)).toMatchObject({ errorCode: 0, baseOffset });
+  expect((await broker.open(0)).listOpenTransactions()).toMatchObject([{ firstOffset: Number(open.baseOffset) }]);
+});
+
 test("a batch does not overtake the throttled one before it when there is room again", async () => {
   const broker = new Broker();
   await broker.flood(2 * LIMIT);
