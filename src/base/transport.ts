@@ -159,6 +159,8 @@ export interface TransportListener {
 }
 
 export interface Transport {
+  /** The file descriptors that may be in use before listeners pause. Undefined if there is no such limit. */
+  readonly descriptorCount?: number;
   /** Throws Trouble "listen-port-in-use", "listen-bad-address" or "listen-failed". */
   listen(options: ListenOptions, events: AcceptEvents): TransportListener;
   /** Resolves when connected, with `tls` after the handshake; rejects otherwise. Its events are those of an accepted connection. */

@@ -2,7 +2,9 @@
 
 import { readAcceptLimits } from "../config/accept-limits.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
+import { deriveConnectionLimit } from "../config/limits.ts";
 import { REST_PROXY_MODE, REST_PROXY_SETTING } from "../config/rest-proxy-setting.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import { getClusterDefaults } from "../metadata/maps/cluster-defaults.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { KafkaServer } from "../server/kafka-server.ts";
@@ -10,7 +12,13 @@ import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { RegisteredParts } from "./parts.ts";
 import type { World } from "./world.ts";
 
-export function makeServer(config: Config, world: World, traffic: ZoneTraffic): KafkaServer {
+export function makeServer(config: Config, world: World, traffic: ZoneTraffic, clientState: ClientState): KafkaServer {
+  const tryGetSetLimit = () => (config.isSet("max.connections") ? config.getNumber("max.connections") : undefined);
+  const budget = clientState.count(
+    "connections",
+    deriveConnectionLimit(config.memoryBytes, world.transport.descriptorCount),
+    tryGetSetLimit,
+  );
   return new KafkaServer({
     ...world,
     traffic,
@@ -27,6 +35,7 @@ export function makeServer(config: Config, world: World, traffic: ZoneTraffic): 
     requestMemoryBytes: config.requestMemoryBytes,
     backlog: config.getNumber("socket.listen.backlog.size"),
     acceptLimits: readAcceptLimits(config),
+    applicationLimit: { clientState, budget, isEnforced: () => tryGetSetLimit() === undefined },
   });
 }
 

@@ -158,7 +158,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     // 1. Listeners, and the lock of an existing WAL.
     const traffic = new ZoneTraffic(config, world);
     const clientState = new ClientState({ ...world, limits: deriveClientStateLimits(config.memoryBytes) });
-    const server = makeServer(config, world, traffic);
+    const server = makeServer(config, world, traffic, clientState);
     server.check(config.listeners);
     const opening = tryOpenKerberos(config, world.getGssapi);
     const kerberos = opening && (await opening);
@@ -353,7 +353,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const lag = wireLag(parts, coordinators, cluster, server.applications);
   services.add("begun", lag?.sampler);
   services.add("begun", lag?.findings);
-  observeClientState(parts, coordinators, lag);
+  observeClientState(parts, lag);
   const stats = wireStats({ ...parts, recovered }, cluster, status, coordinators.groups, lag);
   services.add("handed-over", stats?.sampler);
   services.add("begun", stats?.faults);

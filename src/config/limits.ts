@@ -137,6 +137,20 @@ export function deriveClientStateLimits(limitBytes: number): ClientStateLimits {
   };
 }
 
+/** The partitions in all fetch sessions. Each takes about 400 bytes, so they get a tenth of the memory. */
+export function deriveFetchPartitionLimit(limitBytes: number): number {
+  return Math.floor(limitBytes / 4_096);
+}
+
+/** With fewer file descriptors, the broker's own ones could use up the reserve, so none is kept. */
+const FEWEST_SHARED_DESCRIPTORS = 4_096;
+
+/** The connections from which applications grow from a reserve. One application is stopped 5% above it, and leaves descriptors free. */
+export function deriveConnectionLimit(limitBytes: number, descriptorCount = Number.POSITIVE_INFINITY): number {
+  const byDescriptors = descriptorCount < FEWEST_SHARED_DESCRIPTORS ? Number.POSITIVE_INFINITY : descriptorCount * 0.9;
+  return Math.floor(Math.min(limitBytes / 24_576, byDescriptors));
+}
+
 /**
  * The least time for which an admin request waits for the controller, if the client's timeout is too short to be meant as one. Such a
  * client only wants the change to be started, and may treat a timeout as success. So the change is not withdrawn at this deadline.

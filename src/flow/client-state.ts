@@ -1,7 +1,7 @@
 /**
  * Everything that clients can make one broker keep in memory: how much there is of each kind, its limit, and which application has most.
  *
- * A kind either has a budget of bytes here (`state/state-budget.ts`), or has a limit of its own and only reports. The module that keeps the
+ * A kind has a budget of bytes or of items here (`state/state-budget.ts`), or has a limit of its own and only reports. The module that keeps the
  * state asks `identify` for the owner, asks the budget before it grows, and tells the budget each change. Decision 0071 has the reasons.
  */
 
@@ -20,6 +20,16 @@ const BUDGETED_KINDS = {
   share_state: ["partitions of share groups", "Reuse share groups, and delete those that are no longer used"],
 } as const;
 
+/** The kinds whose budget counts items. They end with their clients, so no takeover adds them, and they are not part of the sum. */
+const COUNTED_KINDS = {
+  connections: ["connections", "Reuse clients, and close those that are no longer used"],
+  share_sessions: ["share sessions", "Close the consumers that are no longer used"],
+  fetch_partitions: ["partitions of fetch sessions", "Close the consumers that are no longer used"],
+} as const;
+
+const KINDS = { ...BUDGETED_KINDS, ...COUNTED_KINDS };
+
+type CountedKind = keyof typeof COUNTED_KINDS;
 export type BudgetedKind = keyof typeof BUDGETED_KINDS;
 export type ClientStateLimits = Readonly<Record<BudgetedKind | "total", number>>;
 
@@ -83,6 +93,7 @@ export class ClientState {
   readonly #options: ClientStateOptions;
   readonly #owners: StateOwners;
   readonly #all: readonly StateBudget[];
+  readonly #counted = new Map<string, StateBudget>();
   readonly #rejections = new Map<string, Rejections>();
   readonly #observed = new Map<string, ObservedKind>();
 
@@ -99,7 +110,8 @@ export class ClientState {
     this.#all = Object.values(this.budgets);
     this.#owners = new StateOwners(
       options.clock,
-      (owner) => this.#all.some(({ bytesByOwner }) => bytesByOwner[owner] !== 0) || this.#wasRejected(owner),
+      (owner) =>
+        [...this.#all, ...this.#counted.values()].some(({ bytesByOwner }) => bytesByOwner[owner] !== 0) || this.#wasRejected(owner),
     );
     this.#declareMetrics(options.metrics);
   }
@@ -107,6 +119,27 @@ export class ClientState {
   /** Returns the application of a request. `client` is its connection. */
   identify(client: StateClient, clientId: string | null): StateOwner {
     return this.#owners.identify(client, clientId);
+  }
+
+  /**
+   * Opens the budget of a kind that is limited by its number. Each item counts as one byte there. If an operator has set a limit,
+   * `tryGetSetLimit` returns it for the report, and the caller enforces it.
+   */
+  count(kind: CountedKind, limitItems: number, tryGetSetLimit?: () => number | undefined): StateBudget {
+    const budget = new StateBudget(limitItems, {
+      isFull: () => false,
+      onRejected: (owner) => this.#noteRejected(kind, owner),
+      explain: (owner) => this.#explain(kind, owner),
+    });
+    this.#counted.set(kind, budget);
+    this.observe(kind, {
+      read: () => ({
+        items: budget.items,
+        limitItems: tryGetSetLimit?.() ?? limitItems,
+        rejections: this.#rejections.get(kind)?.count ?? 0,
+      }),
+    });
+    return budget;
   }
 
   observe(kind: string, source: ObservedKind): void {
@@ -146,8 +179,8 @@ export class ClientState {
     for (const [name, items] of this.#observed.get(kind)?.listOwners?.() ?? []) yield { name, items, weight: items, isRejected: false };
     const nowMs = this.#options.clock.monotonicMs();
     const rejectedMs = this.#rejections.get(kind)?.lastMs;
-    for (const [budgeted, { itemsByOwner, bytesByOwner }] of Object.entries(this.budgets)) {
-      if (kind !== budgeted && kind !== "total") continue;
+    for (const [budgeted, { itemsByOwner, bytesByOwner }] of [...Object.entries(this.budgets), ...this.#counted]) {
+      if (kind === "total" ? this.#counted.has(budgeted) : kind !== budgeted) continue;
       for (let owner = 0; owner < MAX_OWNERS; owner++) {
         const isRejected = nowMs - (rejectedMs?.get(owner) ?? Number.NEGATIVE_INFINITY) < REJECTED_MS;
         const name = isRejected || bytesByOwner[owner]! > 0 ? this.#owners.tryGetName(owner) : undefined;
@@ -173,7 +206,7 @@ export class ClientState {
     return { ...most.name, items: most.items, isRejected: most.isRejected };
   }
 
-  #noteRejected(kind: BudgetedKind, owner: StateOwner): void {
+  #noteRejected(kind: BudgetedKind | CountedKind, owner: StateOwner): void {
     const nowMs = this.#options.clock.monotonicMs();
     const rejections = this.#rejections.getOrInsertComputed(kind, () => ({ count: 0, loggedMs: -LOG_INTERVAL_MS, lastMs: new Map() }));
     rejections.count++;
@@ -185,10 +218,12 @@ export class ClientState {
     this.#options.logger.warn("client-state.rejected", this.#explain(kind, owner), fields);
   }
 
-  #explain(kind: BudgetedKind, owner: StateOwner): string {
-    const [noun, remedy] = BUDGETED_KINDS[kind];
-    const count = this.budgets[kind].itemsByOwner[owner];
+  #explain(kind: BudgetedKind | CountedKind, owner: StateOwner): string {
+    const [noun, remedy] = KINDS[kind];
+    const counted = this.#counted.get(kind);
+    const count = (counted ?? this.budgets[kind as BudgetedKind]).itemsByOwner[owner];
     const added = count === 0 ? "" : `, and this application has added ${count} of them`;
+    if (counted !== undefined) return `The broker has reached its limit of ${counted.limitBytes} ${noun}${added}. ${remedy}.`;
     return `The broker's memory for ${noun} is full${added}. ${remedy}, or give the broker more memory.`;
   }
 

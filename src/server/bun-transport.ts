@@ -80,6 +80,10 @@ export class BunTransport implements Transport {
     this.#highestDescriptor = descriptorLimit - Math.min(RESERVED_DESCRIPTORS_MAX, Math.ceil(descriptorLimit / 4));
   }
 
+  get descriptorCount(): number {
+    return this.#highestDescriptor;
+  }
+
   listen(options: ListenOptions, events: AcceptEvents): TransportListener {
     const listener = new BunListener(options, events, this);
     this.#listeners.add(listener);

@@ -76,6 +76,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   clientSoftwareVersion = "unknown";
   /** The client id of the latest request that had one. */
   clientId: string | null = null;
+  private isCharged = false;
   rack: string | undefined;
   usesStoredNames: boolean;
 
@@ -584,7 +585,12 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private findRefusal({ handler, clientId }: RoutedRequest): Rejection | undefined {
     const refusal = this.login?.findRefusal(handler.api.key);
-    return refusal && { kind: "rejected", reason: "login", message: refusal.reason, fault: refusal.fault, clientId, api: handler.api.name };
+    if (refusal !== undefined)
+      return { kind: "rejected", reason: "login", message: refusal.reason, fault: refusal.fault, clientId, api: handler.api.name };
+    if (this.isCharged || this.login?.isDone === false) return undefined;
+    const message = this.shared.charge?.(this, clientId);
+    this.isCharged = message === undefined;
+    return message === undefined ? undefined : { kind: "rejected", reason: "application-limit", message, clientId, api: handler.api.name };
   }
 
   /** Switches the connection to the limits and the request memory of authenticated clients. */

@@ -56,7 +56,7 @@ export interface RoutedRequest {
 /** The reason why a connection must be closed. `message` names the API and the version, and `clientId` names the client. */
 export interface Rejection {
   readonly kind: "rejected";
-  readonly reason: "unserved" | "malformed" | "login";
+  readonly reason: "unserved" | "malformed" | "login" | "application-limit";
   readonly message: string;
   readonly fault?: ConnectionFault | undefined;
   readonly clientId: string | null;

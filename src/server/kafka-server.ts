@@ -30,6 +30,7 @@ import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AcceptControl } from "./accept-control.ts";
+import { ApplicationConnections, type ApplicationConnectionsOptions } from "./application-connections.ts";
 import { BanFilter } from "./bans/ban-filter.ts";
 import { StrangerWatch } from "./bans/stranger-watch.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
@@ -66,6 +67,7 @@ export interface KafkaServerOptions {
   readonly backlog: number;
   /** The limits that apply until `limitAccepting` replaces them. */
   readonly acceptLimits: AcceptLimits;
+  readonly applicationLimit?: ApplicationConnectionsOptions;
   /** Ends the process after a bug, such as a failed assertion in a handler. */
   readonly onBug: (error: unknown) => void;
 }
@@ -117,6 +119,7 @@ export class KafkaServer {
   private measureAddress: (host: string) => number = () => 0;
   private catchUp: (() => Promise<void>) | undefined;
   readonly #tasks: PeriodicTasks;
+  readonly #charged: ApplicationConnections<Connection> | undefined;
   readonly #memoryWaits: LastingCondition;
   private nextConnectionId = 1;
   private onEmpty: (() => void) | undefined;
@@ -127,6 +130,7 @@ export class KafkaServer {
     const { clock, metrics, limits } = options;
     this.options = options;
     this.#tasks = new PeriodicTasks(options);
+    this.#charged = options.applicationLimit && new ApplicationConnections(options.applicationLimit);
     this.standstill = new Standstill(clock);
     this.gate = new MemoryGate(options.requestMemoryBytes);
     this.#memoryWaits = watchMemoryWaits(this.gate, clock, options.logger);
@@ -206,6 +210,7 @@ export class KafkaServer {
       },
       admit: (connection) => this.#admit(connection),
       findCrowding: (principal, listener) => this.tenantConnections.findRefusal(resolveUser(principal).tenantName, listener),
+      charge: (connection, clientId) => this.#charged?.charge(connection, clientId),
       logClosed: (connection, cause) => this.logClosed(connection, cause),
       handlerFailed: (connection, request, error) => this.handlerFailed(connection, request, error),
       forget: (connection) => this.forget(connection),
@@ -445,9 +450,20 @@ export class KafkaServer {
     const connection = new Connection(this.nextConnectionId++, listenerName, socket, this.shared, identity);
     this.connections.add(connection);
     this.accepted.add(1);
+    for (const silent of this.#charged?.add(connection) ?? []) this.#closeSilent(silent);
     if (identity.login === undefined && identity.isTls !== true) this.#admit(connection);
     if (this.isDraining) connection.drain();
     return connection;
+  }
+
+  /** It does not use `logClosed`, which would count a failed authentication against the address. */
+  #closeSilent(connection: Connection): void {
+    const [reason, message] = ["application-limit", "the broker has too many connections, and this one has sent no request"] as const;
+    const fields = { reason, remote: connection.remoteAddress, listener: connection.listenerName };
+    this.closes.get(reason)?.add(1);
+    this.options.logger.warn("connection.closed-by-broker", message, fields);
+    this.#charged?.forget(connection);
+    connection.terminate();
   }
 
   #admit(connection: Connection): void {
@@ -550,6 +566,7 @@ export class KafkaServer {
   private forget(connection: Connection): void {
     this.connections.delete(connection);
     this.tenantConnections.forget(connection);
+    this.#charged?.forget(connection);
     if (connection.listenerName !== HTTP_USER_LISTENER) this.accepting.closed(connection.listenerName, connection.remoteAddress);
     if (this.connections.size === 0) this.onEmpty?.();
   }

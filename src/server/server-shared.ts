@@ -42,6 +42,7 @@ export const CLOSE_REASONS = [
   "user-deleted",
   "tenant",
   "tenant-limit",
+  "application-limit",
   "tls",
   "cut-off",
 ] as const;
@@ -96,6 +97,8 @@ export interface ServerShared<Connection> {
   admit?(connection: Connection): void;
   /** Returns why a tenant's connection limit would reject a new connection of this principal, or undefined if it would not. */
   findCrowding?(principal: string, listener: string): LoginRefusal | undefined;
+  /** Charges the connection to the application of its first request. Returns the reason if that application has too many. */
+  charge?(connection: Connection, clientId: string | null): string | undefined;
   /** Logs the closing of a connection, and counts it in the metric. */
   logClosed(connection: Connection, cause: CloseCause): void;
   /** Reports an exception from a request handler. A failed assertion ends the process, and any other error is logged. */

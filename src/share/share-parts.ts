@@ -3,6 +3,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import type { Config } from "../config/config.ts";
 import type { ShareStatePort } from "../coordinator/share-state-port.ts";
+import type { ClientState } from "../flow/client-state.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { Decompress } from "../partition/batch/record-content.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
@@ -11,6 +12,7 @@ import type { DeadLetterPort } from "./dead-letter-port.ts";
 
 export interface ShareParts {
   readonly config: Config;
+  readonly clientState: Pick<ClientState, "count">;
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly partitions: Pick<PartitionRegistry, "isCurrent">;
   readonly state: ShareStatePort;

@@ -3,7 +3,8 @@
  * principal, and to the connection that used it last. When it ends, its member's records are released.
  */
 
-import type { OwnerName } from "../flow/state/state-owners.ts";
+import type { StateBudget } from "../flow/state/state-budget.ts";
+import { UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../protocol/session-epoch.ts";
 import { streamKey } from "../storage/types.ts";
 import type { SharePartition } from "./share-partition.ts";
@@ -34,7 +35,7 @@ export class ShareSession {
   /** A counter that rises with each request and when the session ends. A request with an earlier value acquires no more records. */
   turn = 0;
   /** The application that has opened the session. */
-  opener: OwnerName | undefined;
+  owner = UNKNOWN_OWNER;
   waiting: WaitingFetch | undefined;
   connection: AbortSignal | undefined;
   readonly onClosed: () => void;
@@ -84,14 +85,15 @@ export class ShareSession {
 }
 
 export class ShareSessions {
-  /** How often a session was rejected at the limit. */
-  rejections = 0;
   readonly #sessions = new Map<string, ShareSession>();
-  readonly #maxSessions: number;
+  readonly #budget: StateBudget;
+  readonly #hasReserve: boolean;
   readonly #onEnded: (session: ShareSession) => void;
 
-  constructor(maxSessions: number, onEnded: (session: ShareSession) => void) {
-    this.#maxSessions = maxSessions;
+  /** Without a reserve, all applications are rejected at the budget's limit, as in Kafka. */
+  constructor(budget: StateBudget, hasReserve: boolean, onEnded: (session: ShareSession) => void) {
+    this.#budget = budget;
+    this.#hasReserve = hasReserve;
     this.#onEnded = onEnded;
   }
 
@@ -111,17 +113,25 @@ export class ShareSessions {
    * Finds or creates the member's share session for a request, and checks the request's session epoch. OPENING_EPOCH empties an existing
    * session, and the member keeps its acquired records. After CLOSING_EPOCH the caller must call `end`.
    */
-  enter(groupId: string, memberId: string, epoch: number, { principal, closed }: SessionClient): ShareSession | SessionRefusal {
+  enter(
+    groupId: string,
+    memberId: string,
+    epoch: number,
+    { principal, closed }: SessionClient,
+    owner = UNKNOWN_OWNER,
+  ): ShareSession | SessionRefusal {
     const key = keyOf({ groupId, memberId });
     let session = this.#sessions.get(key);
     if (closed.aborted || (session !== undefined && session.principal !== principal)) return "no-session";
     if (session === undefined) {
       if (epoch !== OPENING_EPOCH) return "no-session";
-      if (this.#sessions.size >= this.#maxSessions) {
-        this.rejections++;
+      if (this.#hasReserve ? !this.#budget.hasRoom(owner, 1) : this.#budget.isFull) {
+        this.#budget.noteRejected(owner);
         return "too-many";
       }
       session = new ShareSession(groupId, memberId, principal, (ended) => this.end(ended));
+      session.owner = owner;
+      this.#budget.add(owner, 1, 1);
       this.#sessions.set(key, session);
     } else if (epoch === OPENING_EPOCH) session.clear();
     else if (epoch !== CLOSING_EPOCH && epoch !== session.epoch) return "wrong-epoch";
@@ -133,6 +143,7 @@ export class ShareSessions {
   end(session: ShareSession): void {
     if (this.#sessions.get(keyOf(session)) !== session) return;
     this.#sessions.delete(keyOf(session));
+    this.#budget.add(session.owner, -1, -1);
     this.#pass(session, undefined);
     this.#onEnded(session);
     session.clear();

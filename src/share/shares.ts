@@ -41,7 +41,8 @@ export class Shares {
     this.#parts = parts;
     this.#timers = new TimerQueue(parts.clock);
     this.#memory = new LoadedMemory(this.#timers);
-    this.sessions = new ShareSessions(parts.config.getNumber("group.share.max.share.sessions"), ({ groupId, memberId }) => {
+    const budget = parts.clientState.count("share_sessions", parts.config.getNumber("group.share.max.share.sessions"));
+    this.sessions = new ShareSessions(budget, !parts.config.isSet("group.share.max.share.sessions"), ({ groupId, memberId }) => {
       for (const partition of this.#groups.get(groupId)?.values() ?? []) partition.abandon(memberId);
     });
     this.#metrics = new ShareMetrics(parts, {

@@ -5,13 +5,16 @@
  * A session can be used from any connection, but only by the principal that created it, because its responses reveal topics. The session
  * epoch orders the requests. It is checked again when the response is built, because another request may have used the session during the
  * long poll.
+ *
+ * The partitions of all sessions have a budget. An application that has used up its share fetches without a session.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
-import type { OwnerName } from "../../flow/state/state-owners.ts";
+import type { StateBudget } from "../../flow/state/state-budget.ts";
+import type { OwnerName, StateOwner } from "../../flow/state/state-owners.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import { type FetchTarget, isSameTopic } from "./fetch-read.ts";
-import { type PartitionName, type PartitionResult, SessionPartitions } from "./session-partitions.ts";
+import { type PartitionName, type PartitionResult, SessionPartitions, weighPartition } from "./session-partitions.ts";
 
 export interface FetchSession {
   readonly id: number;
@@ -19,6 +22,9 @@ export interface FetchSession {
   readonly usesTopicIds: boolean;
   /** The application that has opened the session. */
   readonly opener?: OwnerName | undefined;
+  readonly owner: StateOwner;
+  /** What the owner is charged for the partitions. */
+  weight: number;
   readonly createdMs: number;
   lastUsedMs: number;
   /** The epoch that the next request must carry. */
@@ -74,6 +80,7 @@ export class FetchSessions {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #maxSessions: number;
+  readonly #budget: StateBudget;
   /** Least recently used first. */
   readonly #sessions = new Map<number, FetchSession>();
   #evictions = 0;
@@ -83,7 +90,8 @@ export class FetchSessions {
    */
   #refusal = { untilMs: 0, upToSize: 0 };
 
-  constructor(clock: Clock, random: Random, maxSessions: number) {
+  constructor(clock: Clock, random: Random, maxSessions: number, budget: StateBudget) {
+    this.#budget = budget;
     this.#clock = clock;
     this.#random = random;
     this.#maxSessions = maxSessions;
@@ -119,13 +127,36 @@ export class FetchSessions {
       return { kind: "sessionless", targets: dropRepeated(request) };
     }
     this.#touch(session);
+    const grown = session.partitions.weight - session.weight;
+    if (grown > 0 && !this.#admit(session.owner, grown)) {
+      this.#end(session);
+      return { kind: "unknown-session" };
+    }
+    if (grown !== 0) this.#charge(session, grown);
     session.epoch = nextSessionEpoch(session.epoch);
     return { kind: "incremental", session, epoch: session.epoch };
   }
 
   #end(session: FetchSession): void {
     this.#sessions.delete(session.id);
+    this.#charge(session, -session.weight);
     session.partitions.close();
+  }
+
+  #charge(session: FetchSession, weight: number): void {
+    session.weight += weight;
+    this.#budget.add(session.owner, weight, weight);
+  }
+
+  /** Stale sessions are evicted first, because the session of a client that has gone would otherwise stay. */
+  #admit(owner: StateOwner, weight: number): boolean {
+    while (this.#budget.isFull) {
+      const oldest = this.#sessions.values().next().value;
+      if (oldest === undefined || this.#clock.monotonicMs() - oldest.lastUsedMs <= MIN_EVICTION_AGE_MS) break;
+      this.#end(oldest);
+      this.#evictions += 1;
+    }
+    return this.#budget.admit(owner, weight);
   }
 
   #touch(session: FetchSession): void {
@@ -136,11 +167,13 @@ export class FetchSessions {
 
   /** Creates a session from the response to a full fetch. Returns its id, or NO_SESSION if there is no room. */
   create(
-    { principal, usesTopicIds, opener }: Pick<FetchSession, "opener" | "principal" | "usesTopicIds">,
+    { principal, usesTopicIds, opener, owner }: Pick<FetchSession, "opener" | "owner" | "principal" | "usesTopicIds">,
     targets: readonly FetchTarget[],
     results: readonly PartitionResult[],
   ): number {
     const nowMs = this.#clock.monotonicMs();
+    const weight = targets.reduce((sum, target) => sum + weighPartition(usesTopicIds ? target.topicId : target.topicName), 0);
+    if (!this.#admit(owner, weight)) return NO_SESSION;
     if (this.#sessions.size >= this.#maxSessions && !this.#tryEvict(targets.length, nowMs)) return NO_SESSION;
     const partitions = new SessionPartitions(usesTopicIds);
     for (const target of targets) partitions.put(target);
@@ -148,7 +181,9 @@ export class FetchSessions {
     partitions.remember(results);
     const id = this.#newId();
     const epoch = nextSessionEpoch(OPENING_EPOCH);
-    this.#sessions.set(id, { id, principal, usesTopicIds, opener, createdMs: nowMs, lastUsedMs: nowMs, epoch, partitions });
+    const session = { id, principal, usesTopicIds, opener, owner, weight: 0, createdMs: nowMs, lastUsedMs: nowMs, epoch, partitions };
+    this.#sessions.set(id, session);
+    this.#charge(session, partitions.weight);
     return id;
   }
 
@@ -159,7 +194,7 @@ export class FetchSessions {
     }
   }
 
-  /** Returns whether `create` would now create a session with `size` partitions. */
+  /** Returns whether there is a slot for a session with `size` partitions. */
   hasRoom(size: number): boolean {
     return this.#sessions.size < this.#maxSessions || this.#findVictim(size, this.#clock.monotonicMs()) !== undefined;
   }

@@ -27,6 +27,9 @@ export interface PartitionResult {
   readonly isDiverging: boolean;
 }
 
+/** A partition counts once against the budget. It counts several times if its topic's name is too long to be valid. */
+export const weighPartition = (topic: string): number => 1 + (topic.length >> 8);
+
 interface SessionTopic {
   readonly members: Map<number, Member>;
   /** The topic's metadata, for checking ACLs. It is set while some of the topic's partitions may be asleep, and so skipped by reads. */
@@ -96,6 +99,7 @@ export class SessionPartitions {
   /** The partitions that `listAwake` returned last. */
   #listed: readonly Member[] = [];
   #size = 0;
+  #weight = 0;
   #awakeCount = 0;
   #nextTurn = 0;
   #hasWoken = false;
@@ -107,6 +111,11 @@ export class SessionPartitions {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** The sum of `weighPartition`. */
+  get weight(): number {
+    return this.#weight;
   }
 
   get hasSleepers(): boolean {
@@ -131,6 +140,7 @@ export class SessionPartitions {
       member = new Member(this, topic, target, this.#nextTurn++);
       topic.members.set(target.partition, member);
       this.#size += 1;
+      this.#weight += weighPartition(key);
     }
     target.topicName ||= member.target.topicName;
     member.target = target;
@@ -144,6 +154,7 @@ export class SessionPartitions {
     member.follow(undefined);
     this.#putToSleep(member);
     this.#size -= 1;
+    this.#weight -= weighPartition(this.#keyOf(name));
     topic.members.delete(name.partition);
     if (topic.members.size === 0) this.#topics.delete(this.#keyOf(name));
   }

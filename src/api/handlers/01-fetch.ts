@@ -23,6 +23,7 @@
  *   directory id, high watermark) are ignored.
  */
 
+import { deriveFetchPartitionLimit } from "../../config/limits.ts";
 import { toOwnerName } from "../../flow/state/state-owners.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -77,7 +78,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     const { config, clock, random, metrics, waiters } = services;
     this.#counts = new RecordCounts(services);
     const limitItems = config.getNumber("max.incremental.fetch.session.cache.slots");
-    this.#sessions = new FetchSessions(clock, random, limitItems);
+    const budget = services.clientState.count("fetch_partitions", deriveFetchPartitionLimit(config.memoryBytes));
+    this.#sessions = new FetchSessions(clock, random, limitItems, budget);
     services.clientState.observe("fetch_sessions", {
       read: () => ({ items: this.#sessions.size, limitItems }),
       listOwners: () => this.#sessions.listOpeners(),
@@ -212,8 +214,9 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     let selected: boolean[] | undefined;
     if (fetch.kind === "full") {
       const { principal } = context.connection;
+      const owner = this.services.clientState.identify(context.connection, context.clientId);
       response.sessionId = this.#sessions.create(
-        { principal, usesTopicIds: context.apiVersion >= 13, opener: toOwnerName(context.connection, context.clientId) },
+        { principal, owner, usesTopicIds: context.apiVersion >= 13, opener: toOwnerName(context.connection, context.clientId) },
         fetch.targets,
         read.reads.map(toResult),
       );

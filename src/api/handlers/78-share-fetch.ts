@@ -11,7 +11,6 @@
  * Unlike in Kafka, transaction markers and empty batches are never acquired, and aborted batches are not sent.
  */
 
-import { toOwnerName } from "../../flow/state/state-owners.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
@@ -42,7 +41,7 @@ import {
 } from "../share/share-requests.ts";
 import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 
-type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "clock" | "logger" | "quotas" | "waiters">;
+type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "clientState" | "clock" | "logger" | "quotas" | "waiters">;
 
 /** The maximum number of unknown partitions in a session. A session keeps them, because they may just have been created. */
 const MAX_UNKNOWN_PARTITIONS = 1_000;
@@ -85,11 +84,11 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     const epoch = request.shareSessionEpoch;
     const acknowledges = request.topics.some(({ partitions }) => partitions.some((one) => one.acknowledgementBatches.length > 0));
     if (isMalformedRenewal(request) || (epoch === OPENING_EPOCH && acknowledges)) return refuse(errorOf(ErrorCodes.INVALID_REQUEST));
-    const session = shares.sessions.enter(member.groupId, member.memberId, epoch, context.connection);
+    const owner = services.clientState.identify(context.connection, context.clientId);
+    const session = shares.sessions.enter(member.groupId, member.memberId, epoch, context.connection, owner);
     // The error is delayed, as in Kafka, because an immediate retry would not find room for a session either.
     if (session === "too-many") await services.waiters.wait([], 1, Math.max(0, request.maxWaitMs), context.connection.closed);
     if (typeof session === "string") return refuse(SESSION_ERRORS[session]);
-    session.opener ??= toOwnerName(context.connection, context.clientId);
     if (epoch !== CLOSING_EPOCH && !this.#update(session, request)) {
       shares.sessions.end(session);
       return refuse({

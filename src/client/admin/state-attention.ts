@@ -13,14 +13,18 @@ const NOUNS: Readonly<Record<string, string>> = {
   members: "group members",
   offsets: "committed offsets",
   share_state: "partitions of share groups",
+  fetch_partitions: "partitions in fetch sessions",
   total: "items of client state",
 };
 
 /** What happens at the limit, and the remedy, for each kind of state that is limited by count and not by memory. */
 const OUTLOOKS: Readonly<Record<string, string>> = {
-  connections: "At the limit, new connections wait. Close unused clients, or set max.connections.per.ip.",
+  connections:
+    "At the limit, an application that keeps opening connections loses the new ones. If max.connections is set, all new connections wait. Close unused clients, or give the broker more memory and file descriptors.",
   applications: "At the limit, `weir cluster clients` forgets the oldest ones. Give the clients of an application the same client id.",
   fetch_sessions: "At the limit, consumers fetch without a session, which costs more. Raise max.incremental.fetch.session.cache.slots.",
+  fetch_partitions:
+    "At the limit, an application that keeps adding them fetches without a session. Close unused consumers, or give the broker more memory.",
   share_sessions:
     "At the limit, further members of share groups receive no records. Close unused consumers, or raise group.share.max.share.sessions.",
   lag_series: "Above the limit, groups without members have no lag metrics. Delete the groups that are no longer used.",
@@ -40,6 +44,7 @@ const getShare = ({ items, bytes = 0, limitItems, limitBytes }: ClientStateField
 export function judgeClientState(broker: number, kinds: readonly ClientStateFields[]): StateAttention[] {
   const full = kinds.filter((each) => getShare(each) >= NEARLY_FULL_SHARE || each.application?.isRejected === true);
   const isTotalExplained = full.some(({ kind, limitBytes }) => kind !== "total" && limitBytes !== undefined);
+  const isTotalFull = kinds.some((each) => each.kind === "total" && getShare(each) >= 1);
   return full.flatMap((usage): StateAttention[] => {
     const { kind, items, bytes = 0, limitItems, limitBytes, application } = usage;
     const remedy = limitBytes === undefined ? OUTLOOKS[kind] : MEMORY_OUTLOOK;
@@ -49,7 +54,9 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
     const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
     const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";
     const message = `Broker ${broker} has ${items} ${NOUNS[kind] ?? kind.replaceAll("_", " ")}, ${limit}.${shared}${describe(application)}`;
-    const isHarmful = limitBytes !== undefined || (kind === "share_sessions" && getShare(usage) >= 1);
+    // Below the limit nobody is harmed, and a steady rate of new producers keeps a broker there. At the limit it rations all applications.
+    const isRationed = getShare(usage) >= 1 || application?.isRejected === true || (limitBytes !== undefined && isTotalFull);
+    const isHarmful = isRationed && (limitBytes !== undefined || kind === "share_sessions" || kind === "connections");
     return [{ severity: isHarmful ? "warning" : "info", message, remedy }];
   });
 }

@@ -71,8 +71,12 @@ export class StateBudget {
   /** Like `hasRoom`, but false is counted and logged as a rejection. After true, the caller calls `add` when it creates the state. */
   admit(owner: StateOwner, bytes: number): boolean {
     if (this.hasRoom(owner, bytes)) return true;
-    this.#host.onRejected(owner);
+    this.noteRejected(owner);
     return false;
+  }
+
+  noteRejected(owner: StateOwner): void {
+    this.#host.onRejected(owner);
   }
 
   /** Returns the message for a client that was rejected. It names no other application. */

@@ -4,10 +4,12 @@ import type { ApiHandler } from "../../../src/api/handler.ts";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { AcceptEvents, ConnectionEvents, ListenOptions, TransportConnection, TransportListener } from "../../../src/base/transport.ts";
 import { type AcceptLimits, readAcceptLimits } from "../../../src/config/accept-limits.ts";
+import type { ApplicationConnectionsOptions } from "../../../src/server/application-connections.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { KafkaServer } from "../../../src/server/kafka-server.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
+import { makeClientState } from "../support/client-state.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { answersIn, frameOf, makeDeferred, SERIAL_KEY, serialHandler, TEST_LIMITS, TEST_LOGINS, type TestResponse } from "./fakes.ts";
 
@@ -23,7 +25,12 @@ interface LogLine {
 
 const limitsOf = (settings: Readonly<Record<string, string>> = {}): AcceptLimits => readAcceptLimits(fakeConfig(settings));
 
-function makeServer(handlers: readonly ApiHandler[], memoryBytes = 16_000_000, limits: Readonly<Record<string, string>> = {}) {
+function makeServer(
+  handlers: readonly ApiHandler[],
+  memoryBytes = 16_000_000,
+  limits: Readonly<Record<string, string>> = {},
+  applicationLimit?: ApplicationConnectionsOptions,
+) {
   const lines: LogLine[] = [];
   const log = (event: string, message: string, fields?: LogFields): void => void lines.push({ event, message, fields });
   const logger: Logger = { debug: log, info: log, warn: log, error: log };
@@ -38,6 +45,7 @@ function makeServer(handlers: readonly ApiHandler[], memoryBytes = 16_000_000, l
     requestMemoryBytes: memoryBytes,
     backlog: 4096,
     acceptLimits: limitsOf(limits),
+    ...(applicationLimit && { applicationLimit }),
     onBug: failOnBug,
   });
   const [listener] = server.open([{ name: "PLAINTEXT", securityProtocol: "PLAINTEXT", host: "127.0.0.1", port: 0 }]);
@@ -114,6 +122,52 @@ async function connect(port: number) {
 }
 
 const echo = serialHandler((request) => ({ records: new Uint8Array(request.payload) }));
+
+describe("at the limit of connections that follows from the memory", () => {
+  const LIMIT = 32;
+
+  function start(isEnforced = true) {
+    const clientState = makeClientState(new SystemClock());
+    const budget = clientState.count("connections", LIMIT);
+    const made = makeServer([echo], undefined, {}, { clientState, budget, isEnforced: () => isEnforced });
+    const isServed = async (clientId: string): Promise<boolean> => {
+      const client = await connect(made.port);
+      await client.send(frameOf(SERIAL_KEY, 1, 1, Buffer.alloc(1), clientId));
+      return (await client.wait(1)).length === 1;
+    };
+    const flood = async (): Promise<number> => {
+      let servedCount = 0;
+      for (let index = 0; index < 3 * LIMIT; index++) if (await isServed(`careless-${index}`)) servedCount++;
+      return servedCount;
+    };
+    return { ...made, clientState, budget, isServed, flood };
+  }
+
+  test("the application that keeps connecting loses its new connections, and a neighbour is served", async () => {
+    const { server, clientState, budget, isServed, flood } = start();
+    expect(await flood()).toBeWithin(LIMIT, LIMIT * 1.1);
+    expect(await isServed("neighbour")).toBe(true);
+    expect(clientState.report().at(-1)).toMatchObject({ kind: "connections", application: { clientId: "careless-*", isRejected: true } });
+    await server.drain(1000);
+    expect(budget.items).toBe(0);
+  });
+
+  test("the oldest connections without a request are closed, and a neighbour is served", async () => {
+    const { server, port, budget, isServed } = start();
+    const oldest = await connect(port);
+    for (let left = 3 * LIMIT; left > 0; left--) await connect(port);
+    expect(await isServed("neighbour")).toBe(true);
+    expect(budget.items).toBe(LIMIT);
+    await oldest.closed();
+    await server.drain(1000);
+  });
+
+  test("with max.connections set, no application is rejected below it", async () => {
+    const { server, flood } = start(false);
+    expect(await flood()).toBe(3 * LIMIT);
+    await server.drain(1000);
+  });
+});
 
 describe("over real sockets", () => {
   test("large and small frames come back whole and in order", async () => {

@@ -285,6 +285,20 @@ test("the sessions of a broker are limited, and a closed one makes room", async 
   expect([await a.ack(), await world.member("c").take()]).toEqual([0, ["0-0x2"]]);
 });
 
+test("at the default limit of sessions, only the application that keeps opening them is rejected", async () => {
+  const { world } = await start(1);
+  const { shares, clientState } = world.api.services;
+  const client = { principal: "User:careless", host: "10.0.0.1", closed: new AbortController().signal };
+  const owner = clientState.identify(client, "job");
+  for (let member = 0; member < 3_000; member++) shares.sessions.enter("other", `${member}`, 0, client, owner);
+  expect(shares.sessions.size).toBeWithin(2_000, 2_200);
+  expect((await world.member("c").fetch()).error).toBe(0);
+  expect(clientState.report().find(({ kind }) => kind === "share_sessions")?.application).toMatchObject({
+    clientId: "job",
+    isRejected: true,
+  });
+});
+
 test("a broker without its lease acquires nothing, and confirms only what it has stored", async () => {
   let hasLease = true;
   const confirmations = { noteArrival: () => ({ callCount: 0, submittedLsn: 0 as never }), confirm: async () => true };

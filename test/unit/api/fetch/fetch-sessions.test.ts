@@ -3,6 +3,7 @@ import type { FetchTarget } from "../../../../src/api/fetch/fetch-read.ts";
 import { FetchSessions, MIN_EVICTION_AGE_MS, NO_SESSION } from "../../../../src/api/fetch/fetch-sessions.ts";
 import type { PartitionResult } from "../../../../src/api/fetch/session-partitions.ts";
 import { nextSessionEpoch } from "../../../../src/protocol/session-epoch.ts";
+import { makeClientState } from "../../support/client-state.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
@@ -14,21 +15,43 @@ function result(fields: Partial<PartitionResult> = {}): PartitionResult {
   return { errorCode: 0, highWatermark: 0, logStartOffset: 0, recordsBytes: 0, isDiverging: false, ...fields };
 }
 
-function made(maxSessions: number) {
+function made(maxSessions: number, maxPartitions = 1_000_000) {
   const clock = new ManualClock();
-  return { clock, sessions: new FetchSessions(clock, new SeededRandom(3), maxSessions) };
+  const budget = makeClientState(clock).count("fetch_partitions", maxPartitions);
+  return { clock, budget, sessions: new FetchSessions(clock, new SeededRandom(3), maxSessions, budget) };
 }
 
-const OWNER = { principal: "User:a", usesTopicIds: false };
+const OWNER = { principal: "User:a", usesTopicIds: false, owner: 2 };
 
-const create = (sessions: FetchSessions, size: number) =>
+const create = (sessions: FetchSessions, size: number, owner = OWNER.owner) =>
   sessions.create(
-    OWNER,
+    { ...OWNER, owner },
     Array.from({ length: size }, (_, index) => target(index)),
     Array.from({ length: size }, () => result()),
   );
 
 const request = (fields: object) => ({ ...OWNER, sessionId: 0, sessionEpoch: 0, targets: [], forgotten: [], ...fields });
+
+describe("the budget of partitions", () => {
+  test("an application that keeps opening sessions gets none, another one does, and stale ones make room", async () => {
+    const { clock, budget, sessions } = made(1_000, 1_000);
+    for (let left = 500; left > 0; left--) create(sessions, 20);
+    expect(budget.items).toBeWithin(1_000, 1_100);
+    expect(create(sessions, 20, 3)).not.toBe(NO_SESSION);
+    await clock.advance(MIN_EVICTION_AGE_MS + 1);
+    expect(create(sessions, 20)).not.toBe(NO_SESSION);
+  });
+
+  test("a session that keeps growing ends, and its partitions are credited", () => {
+    const { budget, sessions } = made(10, 100);
+    const sessionId = create(sessions, 2);
+    const named = (topicName: string) => [{ ...target(0), topicName }];
+    sessions.open(request({ sessionId, sessionEpoch: 1, targets: named("x".repeat(25_600)), forgotten: [target(1)] }));
+    expect(budget.items).toBe(102);
+    expect(sessions.open(request({ sessionId, sessionEpoch: 2, targets: named("y".repeat(25_600)) })).kind).toBe("unknown-session");
+    expect([budget.items, sessions.size]).toEqual([0, 0]);
+  });
+});
 
 describe("the session cache", () => {
   test("full: a young session is not evicted; a stale one goes first; else the smallest old one, for a larger one only", async () => {

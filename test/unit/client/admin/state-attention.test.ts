@@ -22,6 +22,14 @@ test("a rejection is shown also if only the sum of all kinds is full", () => {
   ]);
 });
 
+test("a kind that is nearly full is a note until the broker rejects or rations it", () => {
+  const near = { ...groups, bytes: 900, application: { ...application, isRejected: false } };
+  const connections = { kind: "connections", items: 9, limitItems: 10 };
+  const judge = (...kinds: Parameters<typeof judgeClientState>[1]) => judgeClientState(1, kinds).map(({ severity }) => severity);
+  expect(judge(near, connections)).toEqual(["info", "info"]);
+  expect(judge(near, total, { ...connections, application })).toEqual(["warning", "warning"]);
+});
+
 test("a limit that only costs efficiency is a note, and room or a full table of applications is nothing", () => {
   const kinds = ["fetch_sessions", "applications"].map((kind) => ({ kind, items: 10, limitItems: 10 }));
   const roomy = { ...groups, bytes: 800, application: { ...application, isRejected: false } };
