@@ -110,7 +110,7 @@ export function findBrokerConfigError(config: Config, configs: ReadonlyMap<strin
   }
   const shared = isForOne ? ["zone.relay", REST_PROXY_MODE, SILENCED].find((name) => configs.has(name)) : undefined;
   if (shared !== undefined) return `All brokers must agree on ${shared}. Set it for the whole cluster, without a broker id.`;
-  const ofSilences = findSilencesError(splitList(configs.get(SILENCED) ?? ""));
+  const ofSilences = findSilencesError(splitList(configs.get(SILENCED) ?? ""), splitList(config.getDynamic(SILENCED).forAll ?? ""));
   if (ofSilences !== undefined) return `Invalid value for configuration ${SILENCED}: ${ofSilences}`;
   const secrets = names.filter(isSecret);
   if (secrets.length > 0) {

@@ -48,9 +48,10 @@ export function findSilenceError({ code, scope }: Pick<Silence, "code" | "scope"
   return scope === "group" && !code.startsWith("group-") ? `${code} is not about a group, so silence it for an application` : undefined;
 }
 
-export function findSilencesError(entries: readonly string[]): string | undefined {
+/** `stored` entries are not checked. Another release may have accepted one, and it must not block every change of the cluster's settings. */
+export function findSilencesError(entries: readonly string[], stored: readonly string[] = []): string | undefined {
   if (Buffer.byteLength(entries.join()) > BYTES_MAX) return `the list is longer than ${BYTES_MAX} bytes`;
-  for (const entry of entries) {
+  for (const entry of new Set(entries).difference(new Set(stored))) {
     const silence = tryReadSilence(entry);
     if (silence === undefined) return `${JSON.stringify(entry)} is neither CODE:group:GROUP nor CODE:application:CLIENT_ID`;
     const error = findSilenceError(silence);

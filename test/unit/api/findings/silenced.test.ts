@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test";
 import { Silenced } from "../../../../src/api/findings/silenced.ts";
-import { findSilencesError, tryReadSilence, writeSilence } from "../../../../src/config/findings/silences.ts";
+import { findBrokerConfigError } from "../../../../src/config/checks/setting-errors.ts";
+import { findSilencesError, SILENCED, tryReadSilence, writeSilence } from "../../../../src/config/findings/silences.ts";
 import { splitList } from "../../../../src/config/values.ts";
 import type { GroupFindingFields, OpenTransactionFields } from "../../../../src/protocol/lag/lag-report.ts";
+import { fakeConfig } from "../../support/fake-config.ts";
 import { Rig } from "../applications/rig.ts";
 
 const STUCK = { kind: "stuck", group: "g", topic: "t", partition: 0, partitions: 1, offset: 0, forMs: 1 } as const;
@@ -32,6 +34,14 @@ test("a transaction is silenced through the application that uses its id", () =>
   const isSilenced = (transactionalId: string) =>
     silence("transaction-old:application:shop").hasTransaction({ state: "ongoing", transactionalId } as OpenTransactionFields);
   expect([isSilenced("tx"), isSilenced("other")]).toEqual([true, false]);
+});
+
+test("an entry that another release has stored does not block changes, and a new wrong one is rejected", () => {
+  const forAll = "code-of-later-release:group:g";
+  const config = { ...fakeConfig(), getDynamic: (name: string) => ({ own: undefined, forAll: name === SILENCED ? forAll : undefined }) };
+  const findError = (value: string) => findBrokerConfigError(config, new Map([[SILENCED, value]]), false);
+  expect(findError(`${forAll},group-stuck:group:g`)).toBeUndefined();
+  expect(findError(`${forAll},group-stuk:group:g`)).toContain("group-stuk");
 });
 
 test("any name is one entry of the list", () => {
