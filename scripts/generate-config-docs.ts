@@ -99,7 +99,11 @@ function topicRows(isActing: boolean): readonly (readonly string[])[] {
 const LARGEST_BATCH = `
 ## The largest record batch
 
-\`max.message.bytes\` of a topic, or \`message.max.bytes\` for all topics, allows batches up to the smallest of these:
+By default a batch may have ${SETTINGS.get("message.max.bytes")?.default} bytes after compression, as in Kafka. For larger records, raise the limit in the cluster and in the producers.
+That is \`max.request.size\` in the Java producer, whose \`buffer.memory\` must be at least as large, and \`message.max.bytes\` in librdkafka.
+A fetch returns its first batch even above the consumer's fetch limits. For batches above 100 MB, raise \`receive.message.max.bytes\` in librdkafka's consumers.
+
+In the cluster, raise \`max.message.bytes\` of a topic, or \`message.max.bytes\` for all topics. They allow batches up to the smallest of these:
 
 - \`socket.request.max.bytes\`, 100 MiB by default
 - a third of \`ring.capacity.bytes\`
