@@ -40,8 +40,8 @@ export class BufferPool {
   }
 
   /**
-   * Returns a buffer with arbitrary content. Its length is at least `minBytes`, and at most twice the size that `minBytes` is rounded up
-   * to.
+   * Returns a buffer of at least `minBytes`, which is not zeroed. A new buffer has `minBytes` rounded up by `roundUp`, and a reused one may
+   * have up to twice that size. For example, a request for 100 KiB gets a new buffer of 112 KiB, or a reused one of 100 to 224 KiB.
    */
   take(minBytes: number): Uint8Array {
     this.#uses += 1;

@@ -70,8 +70,9 @@ export class Ownership {
     const change = { gained: [] as StreamId[], lost: [] as StreamId[], newLeaderEpoch: [] as StreamId[] };
     const before = this.#image;
     this.#image = image;
-    // Only changed partitions are compared, because every slot of the metadata log has other brokers' uploads. All are compared if this
-    // broker's own registration has changed, because that can affect partitions that no metadata record names.
+    // The metadata changes with every upload of any broker, so it would be too slow to check the leader of every partition each time.
+    // Usually only the partitions that have changed are checked. All are checked if this broker's epoch has changed, or if it was fenced or
+    // unfenced. That can change which partitions it leads, although no metadata record names them.
     const isAll = topicIds.has("*") || this.#describeSelf(before) !== this.#describeSelf(image);
     for (const topicId of changed) this.#compare(topicId, isAll ? undefined : image.listChangedPartitions(before, topicId), change);
     if (change.gained.length + change.lost.length + change.newLeaderEpoch.length === 0) return;

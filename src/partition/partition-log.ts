@@ -196,8 +196,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    * Returns true if the partition has just come from another broker. That broker may have rejected the first batches of an unknown
    * producer. Those are retried here, and later batches must not overtake them. `api/produce/first-batch-guard.ts` has the rule.
    */
-  expectsFirstBatches(bootMs: number): boolean {
-    return this.#guardEndMs !== undefined && bootMs < this.#guardEndMs;
+  expectsFirstBatches(monotonicMs: number): boolean {
+    return this.#guardEndMs !== undefined && monotonicMs < this.#guardEndMs;
   }
 
   get producerCount(): number {

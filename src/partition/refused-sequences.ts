@@ -43,7 +43,7 @@ export class RefusedSequences {
     return this.#refused.size;
   }
 
-  /** Notes a batch that was not appended, and that its client will retry. `nowMs` is boot time. */
+  /** Notes a batch that was not appended, and that its client will retry. `nowMs` is from `Clock.monotonicMs`. */
   note(place: SequencePlace, nowMs: number): void {
     const key = keyOf(place);
     const { producerEpoch: epoch, baseSequence } = place;

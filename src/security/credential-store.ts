@@ -50,8 +50,8 @@ export class CredentialStore {
   readonly #metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
   readonly random: Random;
   /**
-   * The key from which fake SCRAM salts for unknown users are derived. This broker's random one is used until the cluster stores a shared
-   * one, together with its first user.
+   * A random key from which this broker derives fake SCRAM salts for unknown users. It is used only while the cluster metadata has no such
+   * key. The broker that creates the cluster's first user stores its key there, and all brokers then use the stored key.
    */
   #ownDecoyKey: Uint8Array | undefined;
   readonly #getUsualIterations = CREDENTIALS.derive(() => this.#countIterations());

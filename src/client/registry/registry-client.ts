@@ -64,7 +64,10 @@ export function qualifyReference(from: string, subject: string): string {
   return subject.startsWith(":.") ? subject.replace(/^:\.:/, "") : getContextScope(from) + subject;
 }
 
-/** Rejects an empty name, "." and "..", because a path without that segment would be another request. */
+/**
+ * Encodes a subject's name as one segment of a URL path. Throws if the name is empty, "." or "..", because the URL would then address
+ * another resource. For example, `/subjects/../versions` is normalized to `/versions`.
+ */
 function toSegment(name: string): string {
   if (!/^\.{0,2}$/.test(name)) return encodeURIComponent(name.toWellFormed());
   throw mistake("invalid-subject", `"${name}" cannot be the name of a subject`);

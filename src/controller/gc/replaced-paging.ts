@@ -1,10 +1,14 @@
 /**
- * Segment objects that merging or log compaction has rewritten are kept for a while before they are deleted. This file chooses those whose
- * metadata moves from memory to an index object in the bucket (a *page*) meanwhile. A page is loaded back when its oldest object is due for
- * deletion, so no deletion is delayed. The page's other objects then wait in memory.
+ * After merging or log compaction has copied the records of a segment object, the old object stays in the bucket for
+ * `replaced.object.retention.ms`. To save memory meanwhile, the metadata of many old objects moves into one index object in the bucket (a
+ * *page*). This file chooses the objects for each page.
  *
- * No object moves to a page twice. For example, with a retention of 24 hours, the objects of a page were rewritten within 6 hours of each
- * other. When the page is loaded, all have at most 6 hours left, and an object with so little time left is never moved to a page.
+ * A page is loaded back into memory when its oldest object is due for deletion, so no deletion is delayed. The metadata of its other
+ * objects then stays in memory until they are deleted too.
+ *
+ * Two rules keep that metadata from moving to a page again. With a retention of 24 hours, they are:
+ * - The objects of one page were replaced within 6 hours of each other. So all are due within 6 hours when the page is loaded.
+ * - An object that is due within 6 hours never moves to a page.
  */
 import type { ObjectState } from "../../metadata/entities.ts";
 import { depthOf } from "../../metadata/pages/page-members.ts";

@@ -11,7 +11,10 @@ export const MAX_TASKS = 50_000;
 const MAX_SUBTOPOLOGIES = 1_000;
 /** The most topics that a topology may name. */
 const MAX_NAMED_TOPICS = 20_000;
-/** The length is limited, because the id of each task repeats the subtopology id. Kafka Streams uses a number. */
+/**
+ * The maximum number of characters in a subtopology id. Every task id contains its subtopology id, so a long one would be repeated for each
+ * task. The ids that Kafka Streams sends are short numbers, such as "0".
+ */
 export const MAX_SUBTOPOLOGY_ID_LENGTH = 255;
 
 /** Returns the topics that the subtopology's tasks read. */

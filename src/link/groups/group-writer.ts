@@ -142,8 +142,9 @@ export class GroupWriter {
   }
 
   /**
-   * Resumes copying the offsets of a group that had moved here and now runs at the source again. This applies to each copied topic that no
-   * member reads here, and in which the source's offsets have reached those here. Rejects with a Trouble.
+   * Makes the cluster link copy a consumer group's committed offsets again, after the group has moved to this cluster and then back to the
+   * source cluster. Copying resumes for a linked topic only if no member of the group reads it in this cluster, and if no partition's
+   * offset is higher in this cluster than in the source. Rejects with a Trouble.
    */
   giveBack(link: Link, { groupId, isShare, offsets, topics: names }: Order<"give-back">): Promise<void> {
     const { groups, logger } = this.#options;

@@ -26,7 +26,10 @@ const YIELDED_PAGES = 8;
  */
 export interface PageRules {
   readonly width: number;
-  /** The number of ranges at the start of a partition whose metadata stays in memory. The default is `width`. */
+  /**
+   * How many of a partition's oldest offset ranges keep their metadata in memory, and do not move to an index object in the bucket (a
+   * page). Retention deletes these ranges next. The default is `width`, the number of ranges in a full page.
+   */
   readonly keptCount?: number;
   /** Returns whether merging is done with the range. The default is true. */
   readonly isFinal?: (range: RangeEntry) => boolean;

@@ -15,7 +15,11 @@ function matches(pattern: string, name: string): boolean {
   return pattern.endsWith(WILDCARD) ? name.startsWith(pattern.slice(0, -1)) : name === pattern;
 }
 
-/** A pattern of `tenant` that matches a name of `other`. Each tenant also has the names with its own prefix. */
+/**
+ * Checks whether a user group or an OAuth client could belong to both tenants. Returns the first name pattern of `tenant` that overlaps a
+ * pattern of `other`, or undefined if none does. For example, `team-*` overlaps `team-ads`. A tenant's own prefix, such as `shop.*`, counts
+ * as one of its patterns.
+ */
 export function findOverlap(kind: "groups" | "clients", tenant: Assignee, other: Assignee): string | undefined {
   const list = (each: Assignee): string[] => [...(each[kind] ?? []), toTenantPrefix(each.name) + WILDCARD];
   return list(tenant).find((own) => list(other).some((foreign) => matches(own, foreign) || matches(foreign, own)));

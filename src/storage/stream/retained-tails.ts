@@ -19,8 +19,8 @@ interface RetainedRun {
   readonly endSequence: number;
   readonly count: number;
   /**
-   * The first block of the WAL write that contains the last of these batches. Once that block is overwritten, all the batches have been
-   * overwritten.
+   * The position in the WAL (log sequence number) at which the write with the newest of these uploaded batches begins. The WAL is circular,
+   * and overwrites its oldest data first. So once this position is overwritten, none of these batches can be read from the WAL.
    */
   readonly lastLsn: Lsn;
 }

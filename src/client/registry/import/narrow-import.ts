@@ -1,6 +1,9 @@
 /**
- * Restricts a schema import to part of the target registry if that has tenants. Every tenant inherits the registry-wide settings, so those
- * must not change. The source's registry-wide settings become settings of the imported contexts and subjects instead.
+ * Adapts a schema import to a target registry that has tenants. The import then writes either to one tenant's context, or only to subjects
+ * that belong to no tenant.
+ *
+ * The target's global settings, such as its compatibility level, must not change, because every tenant inherits them. So the source
+ * registry's global settings are set on each imported context or subject instead.
  */
 
 import type { JsonObject } from "../../../base/text/json.ts";

@@ -50,7 +50,10 @@ export function sealedTrouble(description: string, key: string): Trouble {
   return new Trouble({ code: SIDE_SEALED, message, retryable: false, exitCode: 70 });
 }
 
-/** A write to a remote WAL replica counts as still being transmitted until none of its bytes has been sent for this long. */
+/**
+ * The longest pause in the sending of a write to a remote WAL replica. If the network has taken bytes of the write within this time, the
+ * write counts as still being sent. After a longer pause it counts as waiting for the replica.
+ */
 export const SENDING_PAUSE_MS = 100;
 
 export interface WalSide {
