@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { ApiHandler } from "../src/api/handler.ts";
 import { createApiHandlers } from "../src/api/served-apis.ts";
 import type { ApiServices } from "../src/api/services.ts";
+import { KAFKA_VERSION } from "../src/broker/version.ts";
 import { apiRanges } from "../src/protocol/api-ranges.ts";
 
 export const compatibilityPath = join(import.meta.dir, "../docs/compatibility.md");
@@ -48,12 +49,12 @@ const evidence = `## What the tests run against
 
 | Thing | How it is tested |
 |---|---|
-| Java client and perf tools 4.4.0, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
-| Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [differences.md](differences.md#clients) |
-| Kafka's command-line tools 4.4.0 | about 240 invocations with and without authentication; output compared with that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
+| Java client and perf tools ${KAFKA_VERSION}, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
+| Consumer groups: Java client ${KAFKA_VERSION}, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [differences.md](differences.md#clients) |
+| Kafka's command-line tools ${KAFKA_VERSION} | about 240 invocations with and without authentication; output compared with that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
 | MirrorMaker 2 4.3.2 | records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
-| Kafka Streams 4.4.0, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
-| Kafka Streams 4.4.0, streams protocol | counts each input once on three brokers while the coordinator and an instance are killed, and standbys take over (\`test/long/applications/streams.test.ts\`) |
+| Kafka Streams ${KAFKA_VERSION}, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
+| Kafka Streams ${KAFKA_VERSION}, streams protocol | counts each input once on three brokers while the coordinator and an instance are killed, and standbys take over (\`test/long/applications/streams.test.ts\`) |
 | Kafka Connect 4.3.2 | a distributed worker starts from its three compacted topics and continues where it was (\`test/nightly/applications/connect.test.ts\`) |
 | kafka-features | describes, upgrades, also to a release, and downgrades; responses compared with recorded ones of Apache Kafka 4.4 (\`test/long/kafka/features.test.ts\`) |
 | kafka-reassign-partitions, kafka-leader-election, kafka-metadata-quorum and kafka-cluster | plan, move, check, move back; describe; unregister; responses compared with recorded ones of Apache Kafka 4.4 (\`test/long/kafka/admin.test.ts\`) |
@@ -63,7 +64,7 @@ const evidence = `## What the tests run against
 | kafka-consumer-groups and the formatters of \`__consumer_offsets\` | list, describe, reset, delete, read (\`test/long/kafka/groups-tools.test.ts\`) |
 | Share groups and streams groups | about 300 requests, valid and invalid; every field compared with recorded responses of Apache Kafka 4.4 (\`test/conformance/kafka/queue-answers.test.ts\`) |
 | Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/nightly/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [schema-registry.md](schema-registry.md) |
-| Apache Kafka 4.4.0 | the raw-connection tests of \`test/conformance/\` also pass against it (\`CONFORMANCE_PORT\`), except those that concern only Weir |
+| Apache Kafka ${KAFKA_VERSION} | the raw-connection tests of \`test/conformance/\` also pass against it (\`CONFORMANCE_PORT\`), except those that concern only Weir |
 
 [What has run where](what-was-tested.md) covers machines, containers, object stores and clouds.
 `;

@@ -1,7 +1,7 @@
 #!/usr/bin/env bun
 /**
  * Generates src/protocol/messages/, error-codes.ts and api-ranges.ts from the jars of Apache Kafka, and the schemas and codecs that only
- * tests need. The results are committed; run it again only for another Kafka version.
+ * tests need. The results are committed; run it again only for another Kafka version (docs/development.md).
  *
  *     bun scripts/generate-protocol.ts [--jars DIR] [--check]
  *
@@ -13,6 +13,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { KAFKA_VERSION } from "../src/broker/version.ts";
 import { type MessageDefinition, parseJsonWithComments, parseMessage, type RawMessage } from "./protocol/definitions.ts";
 import {
   type ApiPair,
@@ -22,7 +23,7 @@ import {
   emitIndex,
   emitRecordFile,
   emitRecordIndex,
-  generatedHeader,
+  GENERATED_HEADER,
   kebab,
   type RecordPair,
   recordName,
@@ -30,7 +31,6 @@ import {
 import { readJar } from "./protocol/jar.ts";
 import { kafkaTables } from "./protocol/kafka-tables.ts";
 
-const KAFKA_VERSION = "4.4.0";
 /** Jars of coordinators, and the internal topic whose records each defines. */
 const COORDINATORS = [
   { jar: "kafka-group-coordinator", topic: "__consumer_offsets" },
@@ -130,7 +130,7 @@ function schemaOf(raw: RawMessage): unknown {
 /** Content of every generated file, by its path from the top of the repository. */
 async function generate(folder: string): Promise<Map<string, string>> {
   const files = new Map<string, string>();
-  const header = generatedHeader(KAFKA_VERSION);
+  const header = GENERATED_HEADER;
   const put = (path: string, text: string): void => void files.set(`${MESSAGES}/${path}`, text);
   const clients = await loadMessages(jarPath(folder, "kafka-clients"));
   const schemas: unknown[] = clients.map(({ raw }) => schemaOf(raw));

@@ -113,8 +113,27 @@ export function contains(range: VersionRange | undefined, version: number): bool
   return range !== undefined && version >= range.from && version <= range.to;
 }
 
+const KNOWN_KEYS = {
+  message: "type apiKey name validVersions flexibleVersions latestVersionUnstable listeners fields commonStructs".split(" "),
+  struct: "name versions fields".split(" "),
+  // `mapKey` and `zeroCopy` choose the Java types of Kafka's own classes, and do not change the bytes on the wire.
+  field: [
+    ..."name type versions nullableVersions taggedVersions flexibleVersions tag default ignorable entityType about fields".split(" "),
+    ...["mapKey", "zeroCopy"],
+  ],
+};
+
+/** A key that a new Kafka release adds may change the bytes on the wire, so it must not be ignored. */
+function checkKeys(raw: RawMessage | RawStruct | RawField, kind: keyof typeof KNOWN_KEYS, path: string): void {
+  const unknown = Object.keys(raw).find((key) => !KNOWN_KEYS[kind].includes(key));
+  if (unknown !== undefined) throw new Error(`${path}: unknown key "${unknown}"; implement it in scripts/protocol/definitions.ts`);
+  for (const field of raw.fields ?? []) checkKeys(field, "field", `${path}.${field.name}`);
+}
+
 /** Undefined for a message that has no valid version any more. */
 export function parseMessage(raw: RawMessage): MessageDefinition | undefined {
+  checkKeys(raw, "message", raw.name);
+  for (const struct of raw.commonStructs ?? []) checkKeys(struct, "struct", `${raw.name}.${struct.name}`);
   const validVersions = parseVersions(raw.validVersions);
   if (validVersions === undefined) return undefined;
   const structs: StructDefinition[] = [];

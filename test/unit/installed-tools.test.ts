@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { KAFKA_VERSION } from "../../src/broker/version.ts";
 import { isS3ServerBuilt, whyNoKafkaPeer, whyNoPythonClient } from "../support/installed-tools.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { mustRunTool, repositoryRoot, runTool } from "../support/tools.ts";
@@ -14,6 +15,11 @@ const OUTDATED = "other versions than test/support/kafka-peer/pom.xml names";
 async function markReady(home: string, pom: string): Promise<void> {
   writeFileSync(join(home, ".ready"), await mustRunTool(["cksum"], { stdin: pom }));
 }
+
+test("the tests install the release of Kafka that Weir follows", () => {
+  const versions = ["kafka.version", "kafka.tools.version"].map((name) => new RegExp(`<${name}>([^<]+)`).exec(POM)?.[1]);
+  expect(versions).toEqual([KAFKA_VERSION, KAFKA_VERSION]);
+});
 
 test("Kafka's tools count only if they were installed from this pom.xml", async () => {
   using home = new TemporaryFolder("kafka-peer");

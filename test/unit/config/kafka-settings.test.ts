@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { dumpConfig, limitsOf, renderBrokerSettings, renderGroupSettings } from "../../../scripts/generate-kafka-settings.ts";
+import { KAFKA_VERSION } from "../../../src/broker/version.ts";
 import { KAFKA_SETTINGS } from "../../../src/config/kafka-settings.ts";
 import { KAFKA_MEANINGS, SETTINGS } from "../../../src/config/settings.ts";
 import { describeExpected, normaliseValue } from "../../../src/config/values.ts";
@@ -12,7 +13,7 @@ import { kafkaPeerHome } from "../../support/installed-tools.ts";
 
 /** Where Kafka's jars may lie: named by the environment, or where the peer that the conformance tests run was unpacked. */
 const library = [process.env.KAFKA_LIB_DIR, join(kafkaPeerHome, "broker-lib")].find(
-  (folder) => folder !== undefined && existsSync(join(folder, "kafka_2.13-4.4.0.jar")),
+  (folder) => folder !== undefined && existsSync(join(folder, `kafka_2.13-${KAFKA_VERSION}.jar`)),
 );
 const oracleMissing =
   library === undefined

@@ -1,6 +1,7 @@
 /** Where Kafka's jars and a JDK are, for tests that ask Kafka itself. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { KAFKA_VERSION } from "../../../../src/broker/version.ts";
 import { kafkaPeerHome as home } from "../../../support/installed-tools.ts";
 
 export interface KafkaJars {
@@ -8,16 +9,16 @@ export interface KafkaJars {
   readonly classPath: string;
 }
 
-/** Undefined, with the reason, where a JDK of at least 17 or the jars of Kafka 4.4.0 are missing. */
+/** Undefined, with the reason, where a JDK of at least 17 or the jars of `KAFKA_VERSION` are missing. */
 export function findKafkaJars(): KafkaJars | { readonly missing: string } {
   const java = Bun.which("javac") === null ? null : Bun.which("java");
   if (java === null) return { missing: "no JDK" };
   const version = Number(/version "(\d+)/.exec(Bun.spawnSync([java, "-version"]).stderr.toString())?.[1] ?? 0);
   if (version < 17) return { missing: `a JDK of at least 17, this one is ${version}` };
   for (const folder of [join(home, "broker-lib"), join(home, "libs"), home]) {
-    if (existsSync(folder) && readdirSync(folder).includes("kafka-clients-4.4.0.jar")) return { classPath: join(folder, "*") };
+    if (existsSync(folder) && readdirSync(folder).includes(`kafka-clients-${KAFKA_VERSION}.jar`)) return { classPath: join(folder, "*") };
   }
-  return { missing: `no kafka-clients-4.4.0.jar under ${home}` };
+  return { missing: `no kafka-clients-${KAFKA_VERSION}.jar under ${home}` };
 }
 
 /** Runs a single-file Java program; throws with its stderr when it fails. */
