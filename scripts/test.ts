@@ -2,13 +2,15 @@
  * npm test: runs suites, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
- *   npm test [-- [SUITE|PATH]... [-t PATTERN] [--no-skips] [--since COMMIT] [--record-timings]]
+ *   npm test [-- [SUITE|PATH]... [-t PATTERN] [--no-skips] [--since COMMIT] [--shard N/COUNT] [--record-timings]]
  *
- * The default suites are native, fast, chaos and conformance. CI adds slow and long. A PATH is handed to `bun test`. test/README.md describes the suites.
+ * The default suites are fast and smoke. CI adds rest, which stands for all others except nightly. A PATH is handed to `bun test`.
+ * test/README.md describes the suites.
  *
  *   -t PATTERN         only the tests whose title matches. The others count as skipped
  *   --no-skips         a skipped test fails, unless test/allowed-skips.ts lists it
  *   --since COMMIT     of the suite nightly, only the files that watch something which has changed since then
+ *   --shard N/COUNT    of the files that start processes, only one of COUNT parts, which take about the same time
  *   --record-timings   updates test/timings.json, by which the slowest files begin first
  */
 import { spawn } from "node:child_process";
@@ -57,9 +59,12 @@ function divide(speed: "fast" | "slow"): readonly Suite[] {
 }
 
 /** Their tests often wait for processes and timers. Their files share the lanes, and the slowest begin first. */
-const WAITING_SUITES = ["chaos", "conformance", "long", "nightly"];
+const WAITING_SUITES = ["smoke", "chaos", "conformance", "long", "nightly"];
 const WAITING_LANES = 4;
-const DEFAULT_SUITES = ["native", "fast", "chaos", "conformance"];
+const DEFAULT_SUITES = ["fast", "smoke"];
+const REST_SUITES = ["native", "slow", "chaos", "conformance", "long"];
+/** These files of conformance/ show that the executable serves real clients. They need no S3 server. */
+const SMOKE_TESTS = ["kafka/round-trip", "docs/tour", "product/executable"].map((name) => `test/conformance/${name}.test.ts`);
 const SLOWEST_SHOWN = 20;
 
 /** Default limit of one test. It is generous because the machine may be busy, and only ends a hang. */
@@ -161,6 +166,7 @@ async function buildS3Servers(): Promise<void> {
 }
 
 function listPaths(suite: string): readonly string[] {
+  if (suite === "smoke") return SMOKE_TESTS.map((path) => `./${path}`);
   if (suite !== "nightly" || flags.since === undefined) return [`./test/${suite}`];
   const changed = tryCapture("git", ["diff", "--name-only", "--no-renames", "--merge-base", flags.since, "--"]);
   if (changed === undefined) throw new ScriptFailure(`git cannot compare the checkout with ${flags.since}`);
@@ -170,15 +176,19 @@ function listPaths(suite: string): readonly string[] {
   return concerned;
 }
 
-const isChosen = (name: string): boolean => (positionals.length === 0 ? DEFAULT_SUITES : positionals).includes(name);
+const chosen = positionals.length === 0 ? DEFAULT_SUITES : positionals.flatMap((name) => (name === "rest" ? REST_SUITES : [name]));
+const isChosen = (name: string): boolean => chosen.includes(name);
 
 function chooseWaiting(): readonly Suite[] {
   const names = WAITING_SUITES.filter(isChosen);
-  const own = positionals.filter((arg) => ![...WAITING_SUITES, ...Object.keys(COMPUTING_SUITES)].includes(arg));
+  const own = chosen.filter((arg) => ![...WAITING_SUITES, ...Object.keys(COMPUTING_SUITES)].includes(arg));
   const paths = [...names.flatMap(listPaths), ...own];
   if (paths.length === 0) return [];
-  const timings = ["--timings=test/timings.json", ...(flags["record-timings"] ? ["--update-timings"] : [])];
-  return [{ name: names.join("-") || "paths", lanes: WAITING_LANES, listArguments: () => [...timings, ...paths] }];
+  const options = ["--timings=test/timings.json"];
+  if (flags["record-timings"]) options.push("--update-timings");
+  if (flags.shard !== undefined) options.push(`--shard=${flags.shard}`);
+  if (positionals.includes("rest") && !isChosen("smoke")) options.push(...SMOKE_TESTS.map((path) => `--path-ignore-patterns=${path}`));
+  return [{ name: names.join("-") || "paths", lanes: WAITING_LANES, listArguments: () => [...options, ...paths] }];
 }
 
 await runMain(async () => {
@@ -186,7 +196,10 @@ await runMain(async () => {
   mkdirSync("build/test", { recursive: true });
   const computing = Object.entries(COMPUTING_SUITES).flatMap(([name, suites]) => (isChosen(name) ? suites : []));
   const waiting = chooseWaiting();
-  if (WAITING_SUITES.some(isChosen)) await buildS3Servers();
+  if (flags.shard !== undefined && computing.length > 0) throw new ScriptFailure("--shard divides only the suites that start processes");
+  // With --shard, bun test would keep only that part's times.
+  if (flags.shard !== undefined && flags["record-timings"]) throw new ScriptFailure("--record-timings does not work with --shard");
+  if (WAITING_SUITES.some((name) => name !== "smoke" && isChosen(name))) await buildS3Servers();
   const outcomes = (await Promise.all([runInTurn(computing, waiting.length > 0), runInTurn(waiting, false)])).flat();
   const times = outcomes.flatMap((outcome) => outcome.times).sort((left, right) => right.seconds - left.seconds);
   for (const { file, seconds } of times.slice(0, SLOWEST_SHOWN)) console.error(`slowest: ${seconds.toFixed(0).padStart(4)} s  ${file}`);

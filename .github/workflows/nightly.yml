@@ -7,32 +7,12 @@ permissions:
   contents: read
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    container:
-      image: rust:1.95-bookworm
-      # The tests make network namespaces, mounts and loop devices.
-      options: --privileged --init --volume /dev:/dev
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: ./.github/actions/tools
-      - run: .ci/run --all
-      - uses: actions/upload-artifact@v4
-        if: failure()
-        with:
-          name: logs
-          path: |
-            build/ci
-            build/test
-            build/chaos/logs-*
+    uses: ./.github/workflows/gate.yml
   aging:
     runs-on: ubuntu-24.04
     timeout-minutes: 160
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.95.0-bookworm
       # Each broker has a mount namespace.
       options: --privileged --init
     steps:

@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 75
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.95.0-bookworm
       # The tests make network namespaces, mounts and loop devices.
       options: --privileged --init --volume /dev:/dev
     steps:

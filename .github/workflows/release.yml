@@ -10,27 +10,7 @@ permissions:
 jobs:
   test:
     if: github.event_name == 'push'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    container:
-      image: rust:1.95-bookworm
-      # The tests make network namespaces, mounts and loop devices.
-      options: --privileged --init --volume /dev:/dev
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: ./.github/actions/tools
-      - run: .ci/run --all
-      - uses: actions/upload-artifact@v4
-        if: failure()
-        with:
-          name: logs
-          path: |
-            build/ci
-            build/test
-            build/chaos/logs-*
+    uses: ./.github/workflows/gate.yml
   image:
     needs: test
     runs-on: ubuntu-24.04
@@ -75,10 +55,15 @@ jobs:
     timeout-minutes: 45
     permissions:
       contents: write
+    env:
+      RUSTUP_TOOLCHAIN: 1.95.0
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target aarch64-unknown-linux-gnu
+      # The packages for arm64 are started under QEMU, whose installation needs these lists.
+      - run: sudo apt-get update -qq
       - run: npm run release -- "$GITHUB_REF_NAME" --publish
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,6 +1,9 @@
 /** What must hold before a release is published, and its notes. */
 import { ScriptFailure } from "./process.ts";
 
+/** The compiler of released packages. The Dockerfile and the workflows name it too, and a test compares them. */
+export const RELEASE_RUST = "1.95.0";
+
 export interface ReleaseFacts {
   readonly tag: string;
   readonly version: string;

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { BUILT_FROM } from "../../../scripts/lib/commit.ts";
+import { RELEASE_RUST } from "../../../scripts/lib/release-rules.ts";
 import { mustRunTool, repositoryRoot, runTool } from "../../support/tools.ts";
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
@@ -17,7 +18,14 @@ test("the Dockerfiles differ only in where the executable comes from", () => {
 test("the compilers have exact versions and run on the builder's architecture, and Rust is the one of CI", () => {
   const stages = FROM_SOURCE.match(/^FROM .*/gm)!.slice(0, -2);
   expect(stages.filter((line) => !/^FROM --platform=\$\{BUILDPLATFORM:-linux\} \w+:\d+\.\d+\.\d+-\S*bookworm/.test(line))).toEqual([]);
-  expect(read(".github/workflows/release.yml")).toContain(`image: ${/rust:\d+\.\d+/.exec(stages.join())![0]}-bookworm`);
+  const workflows = ["gate", "nightly", "pull-request", "release"].map((name) => read(`.github/workflows/${name}.yml`));
+  const named = [stages.join(), ...workflows].map((text) => /(?:rust:|RUSTUP_TOOLCHAIN: )([\d.]+)/.exec(text)?.[1]);
+  expect(named).toEqual(named.map(() => RELEASE_RUST));
+});
+
+test("the workflow runs every job of the release gate", () => {
+  const jobs = /^GATE=\((.+)\)$/m.exec(read(".ci/jobs"))![1]!.split(" ");
+  expect(read(".github/workflows/gate.yml")).toContain(`name: [${jobs.join(", ")}]`);
 });
 
 test.each([
