@@ -39,8 +39,8 @@ const sizes = {
   checkpointBatches: 100,
 };
 
-/** These only describe the real process, for a report or a profile. No decision of a broker depends on them. */
-const OF_PROCESS = ["describeMachine", "findMemoryStorage", "profiler", "recentLog"];
+/** These only describe the real process, for a report, a warning or a profile. No decision of a broker depends on them. */
+const OF_PROCESS = ["credentialWatch", "describeMachine", "findMemoryStorage", "profiler", "recentLog"];
 
 test.skipIf(!hasAddon)("the simulated world has what the real one has, and some options more", () => {
   const scheduler = new Scheduler(1);

@@ -1,3 +1,4 @@
+// Watches: src/console/pages/groups src/console/api/groups src/group/history src/api/applications
 /** A group whose members make several mistakes, in the commands, the HTTP API and the pages. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser } from "playwright-core";

@@ -140,6 +140,8 @@ test("a WAL that is lost after a failover still aborts the transactions that had
   west.command(FAILOVER);
   transact(west, producer, "lost");
   loseWal(west, 2);
+  // The coordinator learns of the loss at its next poll of the metadata log. An earlier commit counts as one before the abandonment.
+  west.run(5_000);
   expect(() => end(west, producer, "commit")).toThrow("EndTxn");
   // The failover's gap was lost too, and the lost record lay behind it.
   expect(getView(west).committedEndOffset).toBe(2 * SKIPPED_OFFSETS);

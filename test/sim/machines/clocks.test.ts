@@ -1,6 +1,8 @@
 /** One of two clocks, a broker's or the bucket's, is eight days off: when something is written, or when it is looked at later. */
+
 import { expect, test } from "bun:test";
 import { buildPlainBatch } from "../../../src/coordinator/plain-batch.ts";
+import { RETRY_MINUTES } from "../../../src/partition/producers/idle-producers.ts";
 import {
   addPartitionsToTxnApi,
   newAddPartitionsToTxnRequest,
@@ -124,11 +126,16 @@ class Scene extends ScriptedHosts {
   }
 }
 
-/** What is gone 75 s after the clocks have changed. An idle broker hears the bucket's time once a minute. */
-function listGone(before: Clocks, after: Clocks): readonly string[] {
+/** An idle broker hears the bucket's time once a minute. */
+const HEARD_MS = 75_000;
+/** Producer state is kept for retries this long, whatever the clocks say. */
+const RETRIES_OVER_MS = HEARD_MS + RETRY_MINUTES * 60_000;
+
+/** What is gone `waitMs` after the clocks have changed. */
+function listGone(before: Clocks, after: Clocks, waitMs = HEARD_MS): readonly string[] {
   const scene = new Scene(before);
   scene.setClocks(after);
-  scene.run(75_000);
+  scene.run(waitMs);
   expect(scene.history.findings).toEqual([]);
   return Object.entries(scene.listKept()).flatMap(([name, isKept]) => (isKept ? [] : [name]));
 }
@@ -140,10 +147,14 @@ test.each<[string, Clocks, Clocks]>([
   ["the bucket's clock was behind", { bucket: -8 * DAYS }, {}],
 ])("nothing expires when %s", (_, before, after) => {
   expect(listGone(before, after)).toEqual([]);
+  expect(listGone(before, after, RETRIES_OVER_MS)).not.toContain("producerState");
 });
 
 test("all of it expires when both clocks say so", () => {
-  expect(listGone({}, { broker: 8 * DAYS, bucket: 8 * DAYS })).toHaveLength(9);
+  const later = { broker: 8 * DAYS, bucket: 8 * DAYS };
+  const gone = listGone({}, later, RETRIES_OVER_MS);
+  expect(gone).toHaveLength(9);
+  expect(listGone({}, later)).toEqual(gone.filter((name) => name !== "producerState"));
 });
 
 test("a transaction that began while the clock was ahead times out all the same", () => {

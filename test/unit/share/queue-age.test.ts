@@ -15,7 +15,8 @@ async function start(group: Record<string, string> = {}) {
   const common = { ...services, clock, nodeId: services.config.nodeId, peers: NO_PEERS, onBug };
   const index = { initialized: new Map([[world.topicId, { name: "t", partitions: [0] }]]) };
   const groups = () => [{ kind: "share", groupId: "g", index, members: new Map() }];
-  const shard = { isServing: true, groups, pending: { has: () => false } } as unknown as LagShard;
+  const offsets = { getSummary: () => ({ lastCommitMs: 0, isRepeated: false }) };
+  const shard = { isServing: true, groups, offsets, pending: { has: () => false } } as unknown as LagShard;
   const sampler = new LagSampler({ ...common, ...toLagSources(services), shareOwners: new ShareOwners(common), listShards: () => [shard] });
   return {
     world,
