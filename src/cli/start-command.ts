@@ -232,7 +232,7 @@ async function superviseBrokers(
     const config = buildConfig(inheritance.values, brokers.find((broker) => broker.nodeId === nodeId)!.overrides);
     const own = { ...inheritance, values: config.values, machineWals: nodeId === nodeIds[0] ? inheritance.machineWals : undefined };
     const broker = states.watch(nodeId, (takeReport) =>
-      startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, clock, (line) => {
+      startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, config.memoryBytes, clock, (line) => {
         if (!takeReport(line) && !chosen.takeLine(nodeId, line)) writeError(line);
       }),
     );

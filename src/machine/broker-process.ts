@@ -19,12 +19,13 @@ const LAST_WORDS = "weir: ";
 export function startBrokerProcess(
   nodeId: number | undefined,
   inheritance: unknown,
+  memoryBytes: number,
   clock: Clock,
   writeError: (line: string) => void,
 ): BrokerProcess {
   // With this argument, `ps` shows which broker a process is.
   const name = nodeId === undefined ? [] : ["--override", `node.id=${nodeId}`];
-  const child = spawnOwnProgram(["start", "--child-of", String(process.pid), ...name], { inheritance, stderr: "pipe" });
+  const child = spawnOwnProgram(["start", "--child-of", String(process.pid), ...name], { inheritance, memoryBytes, stderr: "pipe" });
   const lastWords: string[] = [];
   const reading = readLines(child.stderr, (line) => {
     if (line.startsWith(LAST_WORDS)) lastWords.push(line);

@@ -4,9 +4,11 @@
  *
  * The settings arrive on stdin, because every user of a machine can read the arguments of a process.
  */
+
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
+import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { messageOf, Trouble, usage } from "../base/trouble.ts";
 
@@ -66,13 +68,15 @@ export function readInheritance(): unknown {
 export interface ChildOptions<Stderr> {
   readonly inheritance: unknown;
   readonly stderr: Stderr;
+  /** The child's share of the memory. The garbage collector otherwise lets the heap grow as if the child had the whole machine. */
+  readonly memoryBytes?: number;
   readonly ipc?: (message: never) => void;
 }
 
 /** The child writes to the stdout of this process. Throws Trouble "process-not-started". */
 export function spawnOwnProgram<Stderr extends "pipe" | "inherit">(
   args: readonly string[],
-  { inheritance, stderr, ipc }: ChildOptions<Stderr>,
+  { inheritance, stderr, ipc, memoryBytes }: ChildOptions<Stderr>,
 ): Subprocess<Uint8Array, "inherit", Stderr> {
   const cwd = findSpareDirectory();
   const stdin = packInheritance(inheritance);
@@ -80,6 +84,7 @@ export function spawnOwnProgram<Stderr extends "pipe" | "inherit">(
     return Bun.spawn([...listRunningProgram(), ...args, INHERIT_FLAG], {
       argv0: process.argv0,
       stdio: [stdin, "inherit", stderr],
+      ...(memoryBytes === undefined ? {} : { env: { BUN_JSC_forceRAMSize: `${Math.floor(memoryBytes)}`, ...readProcessEnvironment() } }),
       ...(cwd === undefined ? {} : { cwd }),
       ...(ipc === undefined ? {} : { ipc: (message: unknown) => ipc(message as never) }),
     });

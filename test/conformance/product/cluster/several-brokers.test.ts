@@ -4,6 +4,8 @@
 import { expect } from "bun:test";
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { tryReadFile } from "../../../../src/base/system/try-read-file.ts";
+import { readMemoryLimitBytes } from "../../../../src/config/memory-limit.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../../support/tools.ts";
@@ -90,6 +92,8 @@ testIf(hasWeir, weirMissing)(
     await first.produce(values.slice(0, 100));
     const before = findBrokers(killed);
     expect([...before.keys()].sort()).toEqual([1, 2, 3]);
+    const shareBytes = Math.floor(readMemoryLimitBytes(tryReadFile) / BROKERS);
+    expect(readFileSync(`/proc/${before.get(1)}/environ`, "utf8").split("\0")).toContain(`BUN_JSC_forceRAMSize=${shareBytes}`);
     process.kill(before.get(2) ?? 0, "SIGKILL");
     await killed.waitForLog("supervisor.restarts");
     await waitUntil("broker 2 runs again", () => (findBrokers(killed).get(2) ?? before.get(2)) !== before.get(2));
