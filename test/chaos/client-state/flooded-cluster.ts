@@ -2,16 +2,16 @@
  * One careless application against two brokers with 1 GiB each: it fills both, asks one for ten times its limit, and goes on when the other is killed. A
  * neighbour with the same user and host must work throughout, and `weir cluster` must name the application.
  *
- * The brokers get their memory through `machine.brokers`, and the test compares their peak resident memory with it. The garbage collector is
- * told the same size, which it would otherwise read from the cgroup.
+ * Each broker has a memory cgroup of its own, so the kernel kills one that needs more.
  */
-import { readFileSync } from "node:fs";
+
 import { tryReadFile } from "../../../src/base/system/try-read-file.ts";
-import { readMemoryLimitBytes } from "../../../src/config/memory-limit.ts";
+import { deriveClientStateLimits } from "../../../src/config/limits.ts";
 import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
+import { LimitedMemory } from "../../support/limited-memory.ts";
 import { askUntil, LocalBrokers } from "../../support/local-brokers.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
 import { createTopicRaw } from "../../support/raw-client.ts";
@@ -22,6 +22,10 @@ import { NEIGHBOUR_TOPIC, runNeighbour } from "./neighbour.ts";
 
 const GIBIBYTE = 1024 ** 3;
 const CONNECTIONS = 100;
+/** The steps that each connection has in flight. */
+const PIPELINED = 3;
+/** A group id of this length counts twice as many bytes. With short ids, ten times the limit of groups would take two million steps. */
+const LONG_ID_CHARS = 30_000;
 const ROUND_STEPS = 2_000;
 const SHARDS = 50;
 /** A lower value makes a quick run. */
@@ -34,8 +38,9 @@ const ELSEWHERE = new Set<number>([
 ]);
 
 export interface FloodResult {
-  readonly memoryBytes: number;
-  /** The peak resident memory of the killed broker, and of the one that took over. */
+  /** The brokers that the kernel has killed for lack of memory. */
+  readonly kills: number;
+  /** The peak anonymous memory of the killed broker, and of the one that took over. */
   readonly peakBytes: readonly number[];
   /** What each broker had of the kind before the kill, and the survivor in the end. */
   readonly items: readonly number[];
@@ -43,8 +48,14 @@ export interface FloodResult {
   readonly shown: readonly string[];
 }
 
-function readPeakBytes({ pid }: WeirProcess): number {
-  return Number(/^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) * 1024;
+/** Samples the memory that the kernel cannot reclaim. The resident size would include the executable's pages. */
+function watchPeak(broker: WeirProcess) {
+  const timer = setInterval(() => {
+    const kibibytes = /^RssAnon:\s+(\d+) kB/m.exec(tryReadFile(`/proc/${broker.pid}/status`) ?? "")?.[1] ?? 0;
+    peak.bytes = Math.max(peak.bytes, Number(kibibytes) * 1024);
+  }, 100);
+  const peak = { bytes: 0, [Symbol.dispose]: () => clearInterval(timer) };
+  return peak;
 }
 
 async function readUsage(broker: WeirProcess, kind: string) {
@@ -67,7 +78,7 @@ class CarelessApplication {
   }
 
   /** Makes at least `count` steps that the broker accepts or rejects. Each connection has another client id. */
-  async send(broker: WeirProcess, count: number): Promise<void> {
+  async send(broker: WeirProcess, count: number, nameChars = this.#flood.nameChars ?? 0): Promise<void> {
     const open = () => Promise.all(Array.from({ length: CONNECTIONS }, () => KafkaConnection.open(broker.kafkaPort)));
     const connections = this.#connections.get(broker) ?? (await open());
     this.#connections.set(broker, connections);
@@ -77,7 +88,7 @@ class CarelessApplication {
     const run = async (connection: KafkaConnection): Promise<void> => {
       connection.clientId = `careless-${crypto.randomUUID()}`;
       while (left > 0) {
-        const name = `reporting-job-${this.#nextName++}`;
+        const name = `reporting-job-${this.#nextName++}`.padEnd(nameChars, "x");
         const shard = shardOfKey(name, SHARDS);
         if (elsewhere.size === SHARDS) elsewhere.clear();
         if (elsewhere.has(shard)) continue;
@@ -86,7 +97,15 @@ class CarelessApplication {
         if (!ELSEWHERE.has(code)) left--;
       }
     };
-    await Promise.all(connections.map(run));
+    await Promise.all(connections.flatMap((connection) => Array.from({ length: PIPELINED }, () => run(connection))));
+  }
+
+  /** Asks a full broker for `times` its limit. `steps` have filled it. */
+  async exceed(broker: WeirProcess, steps: number, times: number): Promise<void> {
+    if (this.#flood.kind !== "groups") return this.send(broker, Math.ceil(times * steps));
+    // The usual ids take what is left of the reserve.
+    await this.send(broker, Math.ceil(steps / 10));
+    await this.send(broker, Math.ceil((times * deriveClientStateLimits(GIBIBYTE).groups) / (2 * LONG_ID_CHARS)), LONG_ID_CHARS);
   }
 
   /** Returns the number of steps that filled the broker. */
@@ -116,33 +135,39 @@ async function prepare({ kafkaPort }: WeirProcess): Promise<void> {
 }
 
 export async function floodCluster(flood: Flood): Promise<FloodResult> {
-  const machineBytes = readMemoryLimitBytes(tryReadFile);
-  const shares = Math.min(64, Math.ceil(machineBytes / GIBIBYTE));
-  const settings = { cloud: "none", "machine.brokers": `${shares}`, "group.initial.rebalance.delay.ms": "0", ...flood.settings };
-  const memoryBytes = Math.floor(machineBytes / shares);
+  const settings = { cloud: "none", "logger.level": "warn", "group.initial.rebalance.delay.ms": "0", ...flood.settings };
+  using survivorMemory = new LimitedMemory(GIBIBYTE);
+  using victimMemory = new LimitedMemory(GIBIBYTE);
   await using cluster = new LocalBrokers();
-  for (const id of [1, 2]) await cluster.add(id, settings, weirExecutable, { BUN_JSC_forceRAMSize: `${memoryBytes}` });
+  await cluster.add(1, settings, weirExecutable, {}, [], survivorMemory.wrapper);
+  await cluster.add(2, settings, weirExecutable, {}, [], victimMemory.wrapper);
   const [survivor, victim] = [cluster.get(1), cluster.get(2)];
+  using survivorPeak = watchPeak(survivor);
+  using victimPeak = watchPeak(victim);
   const show = async () => (await runTool([weirExecutable, "cluster", "--bootstrap-server", survivor.bootstrap])).stdout;
   await prepare(survivor);
   using careless = new CarelessApplication(flood);
 
   const steps = await careless.fill(survivor);
-  await careless.send(survivor, (TIMES_THE_LIMIT - 1) * steps);
+  await careless.exceed(survivor, steps, TIMES_THE_LIMIT - 1);
   await careless.send(victim, Math.ceil((await careless.fill(victim)) / 10));
   await runNeighbour(survivor.bootstrap, "before");
   const shown = [await show()];
   const items = [(await readUsage(survivor, flood.kind)).items, (await readUsage(victim, flood.kind)).items];
-  const peakBytes = [readPeakBytes(victim)];
 
   await victim.kill();
   await runNeighbour(survivor.bootstrap, "during");
   const isLoading = async () =>
     (await survivor.readMetric("weir_group_partitions_loading"))! + (await survivor.readMetric("weir_offline_partitions"))!;
   await askUntil(isLoading, (count) => count === 0, 120_000);
-  await careless.send(survivor, Math.ceil(steps / 4));
+  await careless.exceed(survivor, steps, 1 / 4);
   await runNeighbour(survivor.bootstrap, "after");
   shown.push(await show());
   items.push((await readUsage(survivor, flood.kind)).items);
-  return { memoryBytes, peakBytes: [...peakBytes, readPeakBytes(survivor)], items, shown };
+  return {
+    kills: survivorMemory.countKills() + victimMemory.countKills(),
+    peakBytes: [victimPeak.bytes, survivorPeak.bytes],
+    items,
+    shown,
+  };
 }

@@ -1,4 +1,5 @@
 /** Careless applications, one for each kind of client state. They send raw requests, which cost the sender little. */
+
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/messages/join-group.ts";
@@ -15,16 +16,20 @@ import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/message
 import { ZERO_UUID } from "../../../src/protocol/reader.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { fetchRequest, fetchVersion, readMetadata } from "../../support/raw-client.ts";
+import { NEIGHBOUR_TOPIC } from "./neighbour.ts";
 import { takeTransactionalId, writeWithNewProducer } from "./producer-floods.ts";
 
 /** The topic that all floods use. */
 export const WIDE = { name: "wide", partitions: 50 };
+const MANY_TOPICS = [WIDE.name, ...Array.from({ length: 30 }, (_, index) => `topic-${index}`.padEnd(200, "x"))];
 const LONG_SESSION_MS = 1_800_000;
 
 export interface Flood {
   /** The label `kind` of the limit that it reaches. */
   readonly kind: string;
   readonly settings?: Readonly<Record<string, string>>;
+  /** Names are padded to this length, so that fewer steps fill a broker. */
+  readonly nameChars?: number;
   /** Tries to create state under a name that is new, and returns the error code. */
   step(connection: KafkaConnection, name: string): Promise<number>;
 }
@@ -53,8 +58,14 @@ export async function joinClassic(connection: KafkaConnection, groupId: string, 
   return { errorCode: (await connection.request(syncGroupApi, 3, sync)).errorCode, memberId };
 }
 
-async function beatConsumer(connection: KafkaConnection, groupId: string, memberId: string, memberEpoch = 0): Promise<number> {
-  const joining = { rebalanceTimeoutMs: 60_000, subscribedTopicNames: [WIDE.name], topicPartitions: [] };
+async function beatConsumer(
+  connection: KafkaConnection,
+  groupId: string,
+  memberId: string,
+  memberEpoch = 0,
+  subscribedTopicNames = [NEIGHBOUR_TOPIC],
+): Promise<number> {
+  const joining = { rebalanceTimeoutMs: 60_000, subscribedTopicNames, topicPartitions: [] };
   const request = newConsumerGroupHeartbeatRequest({ groupId, memberId, memberEpoch, ...joining });
   return (await connection.request(consumerGroupHeartbeatApi, 1, request)).errorCode;
 }
@@ -65,7 +76,7 @@ async function beatShare(connection: KafkaConnection, groupId: string, memberEpo
 }
 
 async function beatStreams(connection: KafkaConnection, groupId: string, memberEpoch: number): Promise<number> {
-  const topology = { epoch: 0, subtopologies: [newSubtopology({ subtopologyId: "0", sourceTopics: [WIDE.name] })] };
+  const topology = { epoch: 0, subtopologies: [newSubtopology({ subtopologyId: "0", sourceTopics: [NEIGHBOUR_TOPIC] })] };
   const joining = { rebalanceTimeoutMs: 60_000, processId: "p", topology, activeTasks: [], standbyTasks: [], warmupTasks: [] };
   const request = newStreamsGroupHeartbeatRequest({ groupId, memberId: "m", memberEpoch, ...(memberEpoch === 0 ? joining : {}) });
   return (await connection.request(streamsGroupHeartbeatApi, 0, request)).errorCode;
@@ -79,6 +90,7 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
   "groups-with-one-offset": { kind: "groups", step: (connection, name) => commitOffsets(connection, name, 1) },
   "classic-groups": {
     kind: "groups",
+    nameChars: 2_000,
     async step(connection, groupId) {
       const { errorCode, memberId } = await joinClassic(connection, groupId);
       return errorCode || (await connection.request(leaveGroupApi, 2, newLeaveGroupRequest({ groupId, memberId }))).errorCode;
@@ -86,14 +98,17 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
   },
   "consumer-groups": {
     kind: "groups",
+    nameChars: 2_000,
     step: async (connection, name) => (await beatConsumer(connection, name, "m")) || beatConsumer(connection, name, "m", -1),
   },
   "streams-groups": {
     kind: "groups",
+    nameChars: 2_000,
     step: async (connection, name) => (await beatStreams(connection, name, 0)) || beatStreams(connection, name, -1),
   },
   "share-groups": {
     kind: "groups",
+    nameChars: 2_000,
     step: async (connection, name) => (await beatShare(connection, name, 0, "none")) || beatShare(connection, name, -1, "none"),
   },
   "share-state": {
@@ -106,7 +121,8 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
     settings: { "group.consumer.session.timeout.ms": `${LONG_SESSION_MS}`, "group.consumer.max.session.timeout.ms": `${LONG_SESSION_MS}` },
     async step(connection, name) {
       let code = 0;
-      for (let member = 0; member < 5 && code === 0; member++) code = await beatConsumer(connection, name, `member-${member}`);
+      for (let member = 0; member < 2 && code === 0; member++)
+        code = await beatConsumer(connection, name, `member-${member}`, 0, MANY_TOPICS);
       return code;
     },
   },
