@@ -124,6 +124,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       write: (records, apply) => this.#write(records, apply),
       whenDurable: () => this.whenDurable(),
       onResized: (groupId) => this.memory.update(groupId),
+      admitGrowth: (groupId, bytes) => this.memory.admitGrowth(groupId, bytes),
     });
     this.#transactional = new TransactionalCommits({
       ...options,
@@ -234,6 +235,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       onGroup: (groupId, stored, { value }) => {
         this.#stored.note(groupId, value);
         this.#applyStoredGroup(groupId, stored);
+        this.#shareStored(groupId);
       },
       onUnreadable: reportUnreadable({
         ...this.#options,
@@ -267,6 +269,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
     else if (this.#groups.get(groupId)?.kind === "classic") this.#groups.delete(groupId);
   }
 
+  #shareStored(groupId: string): void {
+    const [group, record] = [this.#groups.get(groupId), this.#stored.get(groupId)];
+    if (group?.kind === "classic" && record !== undefined) group.roster.shareWith(record, group.protocolName);
+  }
+
   #getOrCreate(groupId: string): AnyGroup {
     return this.#groups.getOrInsertComputed(groupId, () => new ClassicGroup(groupId, this));
   }
@@ -275,7 +282,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   join(request: JoinRequest): Promise<JoinAnswer> {
     const { groupId, memberId, groupInstanceId: instanceId, owner } = request;
-    const full = this.memory.admitMember({ groupId, memberId, instanceId }, owner);
+    const known = this.#groups.get(groupId);
+    const grownBytes = known?.kind === "classic" ? known.roster.countJoinGrowth(request) : 0;
+    const full = this.memory.admitMember({ groupId, memberId, instanceId }, owner) ?? this.memory.admitGrowth(groupId, grownBytes);
     const answer = full === undefined ? this.#join(request) : Promise.resolve(refuseJoin("", full));
     this.memory.update(groupId);
     return answer;
@@ -310,6 +319,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const group = this.#groups.get(request.groupId);
     if (group?.kind === "consumer") return this.kinds.consumer.sync(group, request);
     if (group?.kind !== "classic") return Promise.resolve(refuseSync("unknown-member"));
+    const full = this.memory.admitGrowth(group.groupId, group.roster.countSyncGrowth(request));
+    if (full !== undefined) return Promise.resolve(refuseSync(full));
     const { promise, resolve } = Promise.withResolvers<SyncAnswer>();
     group.sync(request, resolve);
     return promise;
@@ -598,6 +609,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       const groupId = readGroupKey(key);
       if (groupId === undefined) continue;
       this.#stored.note(groupId, value);
+      this.#shareStored(groupId);
       if (this.#groups.has(groupId)) this.memory.update(groupId);
     }
     this.#log.append(batches, done);

@@ -35,7 +35,7 @@ import { CoordinatorShard } from "./coordinator-shard.ts";
 import { describeGroup } from "./describe-group.ts";
 import type { GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
 import type { GroupKinds } from "./group-kinds.ts";
-import type { Joiner } from "./group-memory.ts";
+import type { GroupMemory, Joiner } from "./group-memory.ts";
 import { declareGroupMetrics, type GroupCounts, type GroupMetrics } from "./group-metrics.ts";
 import {
   type ClientZone,
@@ -340,16 +340,20 @@ export class GroupCoordinator {
    * Runs a request on a consumer, share or streams group. If the request joins the group or changes its offsets, the caller must provide
    * `entry`, for the checks of cluster links and of memory limits.
    */
-  async ask<Answer>(groupId: string, request: (kinds: GroupKinds) => Answer | Promise<Answer>, entry?: Entry): Promise<Answer | Refusal> {
+  async ask<Answer>(
+    groupId: string,
+    request: (kinds: GroupKinds, memory: GroupMemory) => Answer | Promise<Answer>,
+    entry?: Entry,
+  ): Promise<Answer | Refusal> {
     const shard = await (entry === undefined ? this.#shards.shardOf(groupId) : this.#admit(groupId, entry.use, () => entry.topics));
     if (!(shard instanceof CoordinatorShard)) return { error: shard, message: "" };
-    if (entry?.adds === undefined) return request(shard.kinds);
+    if (entry?.adds === undefined) return request(shard.kinds, shard.memory);
     const { owner, isShared, memberId, instanceId } = entry.adds;
     const shared = isShared && entry.topics !== "any" ? this.#countPartitions(entry.topics) : undefined;
     const full = shard.memory.admitMember({ groupId, memberId, instanceId, shared }, owner);
     if (full !== undefined) return { error: full, message: "" };
     try {
-      return await request(shard.kinds);
+      return await request(shard.kinds, shard.memory);
     } finally {
       shard.memory.update(groupId);
     }
@@ -403,7 +407,10 @@ export class GroupCoordinator {
     const { groupId, memberId, memberEpoch, instanceId, asksForShutdown } = request;
     const answer = await this.ask(
       groupId,
-      heartbeat,
+      (kinds, memory) => {
+        memory.claim(groupId, owner);
+        return heartbeat(kinds);
+      },
       joinedTopics && {
         use: memberEpoch > 0 ? "member" : "heartbeat",
         topics: joinedTopics,

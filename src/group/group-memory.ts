@@ -6,11 +6,21 @@
  * an owner. `update` compares a group with what was last charged for it, so a missed call is corrected by the next one.
  */
 
+import { isSameList } from "../base/collections/lists.ts";
 import type { ClientState } from "../flow/client-state.ts";
 import { type StateOwner, UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 import type { AnyGroup } from "./any-group.ts";
 import type { StoredGroups } from "./classic/stored-groups.ts";
-import { GROUP_BYTES, JOINED_GROUP_BYTES, MEMBER_BYTES, OFFSET_BYTES, PENDING_OFFSET_BYTES, SHARE_STATE_BYTES } from "./group-sizes.ts";
+import {
+  countGrowth,
+  estimateShareStateBytes,
+  FREE_METADATA_CHARS,
+  GROUP_BYTES,
+  JOINED_GROUP_BYTES,
+  MEMBER_BYTES,
+  OFFSET_BYTES,
+  PENDING_OFFSET_BYTES,
+} from "./group-sizes.ts";
 import type { CommitRequest, FullError } from "./group-types.ts";
 import { estimateWatchedBytes } from "./lag/lag-order.ts";
 import type { OffsetStore } from "./offsets/offset-store.ts";
@@ -50,6 +60,7 @@ export interface Joiner {
 export class GroupMemory {
   readonly #sources: GroupMemorySources;
   readonly #accounts = new Map<string, Account>();
+  #idleSize = NOTHING;
   #isClosed = false;
 
   constructor(sources: GroupMemorySources) {
@@ -68,16 +79,31 @@ export class GroupMemory {
       const { initialized, initializing } = group?.kind === "share" ? group.index : {};
       if (initialized?.has(topicId) !== true && initializing?.has(topicId) !== true) states += count;
     }
-    return this.#admit(groupId, owner, { members: isNew ? MEMBER_BYTES : 0, share_state: states * SHARE_STATE_BYTES });
+    return this.#admit(groupId, owner, { members: isNew ? MEMBER_BYTES : 0, share_state: states * estimateShareStateBytes(groupId) });
+  }
+
+  /** Returns an error if the budget of members has no room for `bytes` of larger subscriptions or assignments. */
+  admitGrowth(groupId: string, bytes: number): FullError | undefined {
+    return bytes === 0 ? undefined : this.#admit(groupId, UNKNOWN_OWNER, { members: bytes });
+  }
+
+  /** Gives a group that has no owner yet to the application that uses it. */
+  claim(groupId: string, owner: StateOwner = UNKNOWN_OWNER): void {
+    const account = this.#accounts.get(groupId);
+    if (account?.owner === UNKNOWN_OWNER) Object.assign(account, { owner, unowned: account.size });
   }
 
   /**
-   * Returns an error if the memory budgets have no room for the new offsets of an OffsetCommit. A request that only replaces offsets is
-   * always admitted. Call `update` when the request has ended.
+   * Returns an error if the memory budgets have no room for the new offsets of an OffsetCommit, or for longer metadata. Call `update` when
+   * the request has ended.
    */
   admitOffsets({ groupId, offsets, owner = UNKNOWN_OWNER }: Pick<CommitRequest, "groupId" | "offsets" | "owner">): FullError | undefined {
     let bytes = 0;
-    for (const at of offsets) if (this.#sources.offsets.get(groupId, at) === undefined) bytes += OFFSET_BYTES;
+    for (const at of offsets) {
+      const before = this.#sources.offsets.get(groupId, at);
+      const { length } = at.metadata;
+      bytes += before === undefined ? OFFSET_BYTES + length : countGrowth(before.metadata.length, length, FREE_METADATA_CHARS);
+    }
     return bytes === 0 ? undefined : this.#admit(groupId, owner, { offsets: bytes });
   }
 
@@ -88,8 +114,8 @@ export class GroupMemory {
       const bytes = kind === "groups" && !groups.has(groupId) ? GROUP_BYTES.classic : (wanted[kind] ?? 0);
       if (bytes > 0 && !clientState.budgets[kind].admit(owner, bytes)) return `${kind}-full`;
     }
-    const account = this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING });
-    if (account.owner !== owner) Object.assign(account, { owner, unowned: account.size });
+    this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING });
+    this.claim(groupId, owner);
     return undefined;
   }
 
@@ -125,14 +151,26 @@ export class GroupMemory {
     const [committed, open] = [offsets.getSummary(groupId), pending.countOf(groupId)];
     // The lag sampler's memory is charged only for a group with members. The sampler has its own limit for groups without members.
     const watchedBytes = members > 0 ? estimateWatchedBytes(group, committed) : 0;
-    // The stored record of a classic group repeats the subscriptions, and has the assignments.
-    const storedBytes = isClassic && members > 0 ? (stored.get(groupId)?.length ?? 0) : 0;
+    const storedBytes = members > 0 ? (stored.get(groupId)?.length ?? 0) : 0;
     const memberBytes = members * MEMBER_BYTES + watchedBytes + (isClassic ? group.roster.sizeBytes + storedBytes : group.memberBytes);
     const joinedBytes = stored.get(groupId) === undefined ? 0 : JOINED_GROUP_BYTES;
     const groupBytes = GROUP_BYTES[group.kind] + 2 * groupId.length + (isClassic ? joinedBytes : group.ownBytes);
     const offsetBytes = committed.sizeBytes + open * PENDING_OFFSET_BYTES;
     const states = group.kind === "share" ? group.stateCount : 0;
-    return [1, groupBytes, members, memberBytes, committed.count + open, offsetBytes, states, states * SHARE_STATE_BYTES];
+    const size = [
+      1,
+      groupBytes,
+      members,
+      memberBytes,
+      committed.count + open,
+      offsetBytes,
+      states,
+      states * estimateShareStateBytes(groupId),
+    ];
+    if (members > 0) return size;
+    // The abandoned groups of an application mostly have one size, and then share its array.
+    if (!isSameList(size, this.#idleSize)) this.#idleSize = size;
+    return this.#idleSize;
   }
 
   #charge(account: Account, size: Size): void {

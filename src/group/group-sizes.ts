@@ -1,20 +1,35 @@
 /** Estimates of the memory that groups take, in bytes of the heap. Decision 0071 compares them with measurements. */
 import type { GroupType } from "./group-types.ts";
 
-export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 1_200, consumer: 2_400, share: 2_000, streams: 2_400 };
-/** The additional bytes of a classic group that has had members: its stored record, and the emptied maps of its members. */
-export const JOINED_GROUP_BYTES = 800;
+export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 600, consumer: 950, share: 800, streams: 1_300 };
+/** The additional bytes of a classic group that has had members, for its stored record. */
+export const JOINED_GROUP_BYTES = 200;
 /** The bytes of one member, without its subscription and its assignment. */
 export const MEMBER_BYTES = 1_200;
 export const OFFSET_BYTES = 140;
 /** The bytes for each topic in which a group has committed offsets. */
-export const OFFSET_TOPIC_BYTES = 500;
+export const OFFSET_TOPIC_BYTES = 250;
 export const PENDING_OFFSET_BYTES = 700;
+
 /**
- * The bytes of a share group's state for one partition. They are charged at the group's coordinator, although the state is spread over all
- * brokers.
+ * Returns the bytes of a share group's state for one partition. They are charged at the group's coordinator, although the state is spread
+ * over all brokers.
  */
-export const SHARE_STATE_BYTES = 750;
+export function estimateShareStateBytes(groupId: string): number {
+  return 560 + 2 * groupId.length;
+}
+
+/**
+ * An offset's metadata, and a member's subscription or assignment, may always grow to these sizes. They vary in normal use, and existing
+ * state must keep working at a limit.
+ */
+export const FREE_METADATA_CHARS = 32;
+export const FREE_MEMBER_BYTES = 1_024;
+
+/** Returns the part of a growth that needs room in a budget. */
+export function countGrowth(before: number, after: number, free: number): number {
+  return Math.max(0, after - Math.max(before, free));
+}
 
 const SLOT_BYTES = 8;
 const OBJECT_BYTES = 32;
@@ -25,7 +40,7 @@ const MAP_BYTES = 256;
  * it is removed.
  */
 export function estimateBytes(value: unknown): number {
-  if (typeof value === "string") return OBJECT_BYTES + value.length;
+  if (typeof value === "string") return 2 * OBJECT_BYTES + value.length;
   if (typeof value !== "object" || value === null) return 0;
   if (value instanceof Uint8Array) return 2 * OBJECT_BYTES + value.length;
   if (value instanceof Map) return MAP_BYTES + sumBytes(value.keys()) + sumBytes(value.values());

@@ -17,6 +17,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { SmallMap } from "../../base/collections/small-map.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { Timer } from "../../coordinator/timer-queue.ts";
 import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
@@ -56,12 +57,12 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   #stateTimestampMs: number | undefined;
   #subscribedTopics: ReadonlySet<string> | undefined;
   /** Dynamic members that have received their id and have not rejoined (KIP-394), each with its timer. */
-  readonly #pendingJoins = new Map<string, Timer>();
+  readonly #pendingJoins = new SmallMap<string, Timer>();
   /** The members that have received their JoinGroup response, and have not sent SyncGroup yet. */
-  readonly #pendingSyncs = new Set<string>();
-  /** Runs while the group waits for its members to join. */
-  readonly joinTimer: Timer;
-  readonly #syncTimer: Timer;
+  readonly #pendingSyncs = new SmallMap<string, true>();
+  /** Runs while the group waits for its members to join. An empty group has no timers. */
+  #joinTimer: Timer | undefined;
+  #syncTimer: Timer | undefined;
   /** True if a member has joined during the current delay of the initial rebalance, which is then extended. */
   #hasNewMember = false;
   /** The time by which the first rebalance of an empty group may still be extended to wait for more members. */
@@ -72,8 +73,6 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.groupId = groupId;
     this.#host = host;
     this.#stateTimestampMs = host.wallMs();
-    this.joinTimer = host.timers.create(() => this.#onJoinTimer());
-    this.#syncTimer = host.timers.create(() => this.#onSyncTimer());
   }
 
   static restore(groupId: string, stored: StoredGroup, host: GroupHost): ClassicGroup {
@@ -112,6 +111,11 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   /** The wall-clock time of the last change of state. */
   get stateTimestampMs(): number | undefined {
     return this.#stateTimestampMs;
+  }
+
+  get joinTimer(): Timer {
+    this.#joinTimer ??= this.#host.timers.create(() => this.#onJoinTimer());
+    return this.#joinTimer;
   }
 
   get pendingJoinCount(): number {
@@ -271,7 +275,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const formerLeader = this.roster.leaderId ?? "";
     const member = this.#newMember({ ...old, memberId: newId, clientId: old.clientId, clientHost: old.clientHost }, old.assignment);
     this.roster.replace(old, member);
-    if (this.#pendingSyncs.delete(oldId)) this.#pendingSyncs.add(newId);
+    if (this.#pendingSyncs.delete(oldId)) this.#pendingSyncs.set(newId, true);
     this.#updateMember(member, request, answer);
     member.session.start(member.sessionTimeoutMs);
     const keepsGeneration = this.#state === "Stable" && this.roster.selectProtocol() === this.#protocolName;
@@ -333,7 +337,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   #prepareRebalance(reason: string): void {
     if (this.#state === "CompletingRebalance") this.#failSyncs("rebalance-in-progress");
     this.#pendingSyncs.clear();
-    this.#syncTimer.cancel();
+    this.#syncTimer?.cancel();
     const isInitial = this.#state === "Empty";
     this.#moveTo("PreparingRebalance");
     this.#wasEmptyBefore = isInitial;
@@ -379,7 +383,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
    * removed. Static members are removed only by their session timeout.
    */
   #completeJoin(): void {
-    this.joinTimer.cancel();
+    this.#joinTimer?.cancel();
     const absent = [...this.roster.all()].filter((member) => member.answerJoin === undefined && member.groupInstanceId === undefined);
     for (const member of absent) this.#remove(member, "rebalance-timeout");
     if (absent.length > 0) this.#host.onMembersExpired(this, idsOf(absent), "did not rejoin in time");
@@ -403,12 +407,16 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       this.roster.answerJoin(member, this.#describeGeneration(member, this.roster.leaderId === member.memberId));
       member.session.start(member.sessionTimeoutMs);
       member.isNew = false;
-      this.#pendingSyncs.add(member.memberId);
+      this.#pendingSyncs.set(member.memberId, true);
     }
+    this.#syncTimer ??= this.#host.timers.create(() => this.#onSyncTimer());
     this.#syncTimer.start(this.roster.maxRebalanceTimeoutMs());
   }
 
   #becomeEmpty(): void {
+    this.#syncTimer?.cancel();
+    this.#syncTimer = undefined;
+    this.#joinTimer = undefined;
     this.#protocolName = undefined;
     this.#moveTo("Empty");
     this.#subscribedTopics = readGroupTopics(this);
@@ -420,7 +428,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   /** Removes the members that never sent SyncGroup in this generation, because nobody would consume their partitions. */
   #onSyncTimer(): void {
     if (!this.#canRebalance() || this.#pendingSyncs.size === 0) return;
-    const late = [...this.#pendingSyncs].map((memberId) => this.roster.get(memberId)).filter((member) => member !== undefined);
+    const late = [...this.#pendingSyncs.keys()].map((memberId) => this.roster.get(memberId)).filter((member) => member !== undefined);
     for (const member of late) this.#remove(member, "rebalance-timeout");
     this.#host.onMembersExpired(this, idsOf(late), "did not send SyncGroup in time");
     this.#prepareRebalance("members did not send SyncGroup in time");
@@ -436,7 +444,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       return;
     }
     this.#pendingSyncs.delete(member.memberId);
-    if (this.#pendingSyncs.size === 0) this.#syncTimer.cancel();
+    if (this.#pendingSyncs.size === 0) this.#syncTimer?.cancel();
     if (this.#state === "Stable") {
       answer(this.#describeAssignment(member));
       return;
@@ -610,8 +618,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   /** Ends the group, because it is deleted or its coordinator has moved. Waiting requests receive `error`. */
   end(error: GroupError): void {
     this.#state = "Dead";
-    this.joinTimer.cancel();
-    this.#syncTimer.cancel();
+    this.#joinTimer?.cancel();
+    this.#syncTimer?.cancel();
     for (const timer of this.#pendingJoins.values()) timer.cancel();
     this.#pendingJoins.clear();
     for (const member of this.roster.all()) {

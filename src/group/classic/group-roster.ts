@@ -8,9 +8,11 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { SmallMap } from "../../base/collections/small-map.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { Timer } from "../../coordinator/timer-queue.ts";
-import type { ClientIdentity, JoinAnswer, MemberProtocol, SyncAnswer } from "../group-types.ts";
+import { countGrowth, FREE_MEMBER_BYTES } from "../group-sizes.ts";
+import type { ClientIdentity, JoinAnswer, JoinRequest, MemberProtocol, SyncAnswer, SyncRequest } from "../group-types.ts";
 import { NO_BYTES } from "../group-types.ts";
 import type { Membership } from "../history/history-types.ts";
 
@@ -31,12 +33,15 @@ export interface Member extends ClientIdentity {
   membership: Membership | undefined;
 }
 
+/** For a smaller subscription, a view would save too little. */
+const SHARED_FROM_BYTES = 512;
+
 export class GroupRoster {
-  readonly #members = new Map<string, Member>();
+  readonly #members = new SmallMap<string, Member>();
   /** Maps each instance id to its member id. */
-  readonly #staticIds = new Map<string, string>();
+  readonly #staticIds = new SmallMap<string, string>();
   /** The number of members that support each protocol. */
-  readonly #supporters = new Map<string, number>();
+  readonly #supporters = new SmallMap<string, number>();
   #awaitingJoinCount = 0;
   #sizeBytes = 0;
   leaderId: string | undefined;
@@ -45,7 +50,7 @@ export class GroupRoster {
     return this.#members.size;
   }
 
-  /** The bytes of the members' ids and subscriptions. */
+  /** The bytes of the members' ids, and of the subscriptions that are not part of the stored record. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -162,6 +167,42 @@ export class GroupRoster {
     return new Map(Array.from(this.#members.values(), (member) => [member.memberId, member.assignment]));
   }
 
+  /** Returns the bytes by which a JoinGroup enlarges the subscription of a present member. */
+  countJoinGrowth({ memberId, groupInstanceId, protocols }: JoinRequest): number {
+    const member = this.#members.get(memberId || (this.#staticIds.get(groupInstanceId ?? "") ?? ""));
+    return member === undefined ? 0 : countGrowth(sumProtocolBytes(member.protocols), sumProtocolBytes(protocols), FREE_MEMBER_BYTES);
+  }
+
+  /** Returns the bytes by which the leader's SyncGroup enlarges the assignments. */
+  countSyncGrowth({ memberId, assignments }: SyncRequest): number {
+    if (memberId !== this.leaderId) return 0;
+    let [before, after] = [0, 0];
+    for (const member of this.#members.values()) {
+      before += member.assignment.length;
+      after += assignments.get(member.memberId)?.length ?? 0;
+    }
+    return countGrowth(before, after, this.size * FREE_MEMBER_BYTES);
+  }
+
+  /**
+   * Replaces large subscriptions by views of the group's stored record, which has the same bytes in the order of the members. No view of an
+   * earlier record stays, because it would keep all of that record in memory.
+   */
+  shareWith(record: Uint8Array, protocolName: string | undefined): void {
+    let from = 0;
+    for (const member of this.#members.values()) {
+      if (member.protocols.every(({ metadata }) => metadata.length < SHARED_FROM_BYTES)) continue;
+      const protocols = member.protocols.map(({ name, metadata }) => {
+        const isWanted = name === protocolName && metadata.length >= SHARED_FROM_BYTES;
+        const at = isWanted ? Buffer.prototype.indexOf.call(record, metadata, from) : -1;
+        if (at < 0) return { name, metadata: isView(metadata) ? copyBytes(metadata) : metadata };
+        from = at + metadata.length;
+        return { name, metadata: record.subarray(at, from) };
+      });
+      this.updateProtocols(member, protocols);
+    }
+  }
+
   maxRebalanceTimeoutMs(): number {
     let most = 0;
     for (const member of this.#members.values()) most = Math.max(most, member.rebalanceTimeoutMs);
@@ -187,7 +228,10 @@ export class GroupRoster {
   }
 
   #countProtocols(member: Member, change: 1 | -1): void {
-    const protocolBytes = member.protocols.reduce((sum, { name, metadata }) => sum + name.length + metadata.length, 0);
+    const protocolBytes = member.protocols.reduce(
+      (sum, { name, metadata }) => sum + name.length + (isView(metadata) ? 0 : metadata.length),
+      0,
+    );
     this.#sizeBytes += change * (member.memberId.length + member.clientId.length + protocolBytes);
     for (const name of new Set(member.protocols.map((protocol) => protocol.name))) {
       const count = (this.#supporters.get(name) ?? 0) + change;
@@ -195,6 +239,13 @@ export class GroupRoster {
       else this.#supporters.set(name, count);
     }
   }
+}
+
+/** Whether `shareWith` has made these bytes. All other subscriptions are copies. */
+const isView = (bytes: Uint8Array): boolean => bytes.length >= SHARED_FROM_BYTES && bytes.byteOffset > 0;
+
+function sumProtocolBytes(protocols: readonly MemberProtocol[]): number {
+  return protocols.reduce((sum, { name, metadata }) => sum + name.length + metadata.length, 0);
 }
 
 /** Returns the metadata that the member has sent for the protocol. It is empty if the member does not support the protocol. */

@@ -6,12 +6,14 @@ import type { GroupView } from "./group-host.ts";
 import { type Member, metadataOf } from "./group-roster.ts";
 
 export const CONSUMER_PROTOCOL_TYPE = "consumer";
+const NO_TOPICS: ReadonlySet<string> = new Set();
 
 /**
  * Returns the topics that any member subscribes to. It is undefined if the group is no consumer group, or if a subscription cannot be read.
  */
 export function readGroupTopics({ protocolType, protocolName, roster }: GroupView): ReadonlySet<string> | undefined {
   if (protocolType !== CONSUMER_PROTOCOL_TYPE) return undefined;
+  if (roster.size === 0) return NO_TOPICS;
   const topics = new Set<string>();
   for (const member of roster.all()) {
     const subscribed = readSubscribedTopics(metadataOf(member, protocolName));

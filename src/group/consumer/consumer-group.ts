@@ -12,6 +12,7 @@
  * applies them).
  */
 
+import { SmallMap } from "../../base/collections/small-map.ts";
 import type { CommitKind, CommittedPartition, Committer, GroupError, GroupRecord, OffsetFetcher } from "../group-types.ts";
 import { FIRST_EPOCH, MemberGroup } from "../members/member-group.ts";
 import { count } from "../members/member-plans.ts";
@@ -37,20 +38,19 @@ import { eachPartition, partitionsOf, unionOf } from "./topic-partitions.ts";
 export class ConsumerGroup extends MemberGroup<ConsumerWords> {
   readonly kind = "consumer";
   readonly protocolType = "consumer";
-  readonly #owners = new Map<string, Map<number, string>>();
-  readonly #patterns = new Map<string, ResolvedPattern>();
+  readonly #owners = new SmallMap<string, Map<number, string>>();
+  readonly #patterns = new SmallMap<string, ResolvedPattern>();
   /** The number of members that use each topic, pattern, assignor and classic protocol. */
-  readonly #topicCounts = new Map<string, number>();
-  readonly #patternCounts = new Map<string, number>();
-  readonly #assignorCounts = new Map<string, number>();
-  readonly #protocolCounts = new Map<string, number>();
+  readonly #topicCounts = new SmallMap<string, number>();
+  readonly #patternCounts = new SmallMap<string, number>();
+  readonly #assignorCounts = new SmallMap<string, number>();
+  readonly #protocolCounts = new SmallMap<string, number>();
   #classicCount = 0;
   /** The permissions of the members that have sent a heartbeat since the group was loaded. It is empty without an authorizer. */
-  readonly viewers = new Map<string, Viewer>();
+  readonly viewers = new SmallMap<string, Viewer>();
 
   constructor(groupId: string) {
-    const epoch = { epoch: FIRST_EPOCH, metadataHash: 0n };
-    super(groupId, { subscription: UNKNOWN_SUBSCRIPTION, target: NO_ASSIGNMENT, progress: NO_PROGRESS, epoch });
+    super(groupId, BLANKS);
   }
 
   get classicCount(): number {
@@ -199,6 +199,13 @@ const UNKNOWN_SUBSCRIPTION: MemberSubscription = {
   pattern: "",
   serverAssignor: undefined,
   classic: undefined,
+};
+
+const BLANKS = {
+  subscription: UNKNOWN_SUBSCRIPTION,
+  target: NO_ASSIGNMENT,
+  progress: NO_PROGRESS,
+  epoch: { epoch: FIRST_EPOCH, metadataHash: 0n },
 };
 
 /**

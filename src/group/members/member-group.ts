@@ -6,8 +6,9 @@
  * Invariant: the state is the result of applying the records in order.
  */
 
+import { SmallMap } from "../../base/collections/small-map.ts";
 import type { Timer } from "../../coordinator/timer-queue.ts";
-import { estimateBytes } from "../group-sizes.ts";
+import { countGrowth, estimateBytes, FREE_MEMBER_BYTES } from "../group-sizes.ts";
 import type { CommitKind, CommittedPartition, Committer, GroupError, GroupRecord, GroupType, OffsetFetcher } from "../group-types.ts";
 import { type AwaitedMember, type HistoryGroup, type Membership, sendsHeartbeats } from "../history/history-types.ts";
 import { GroupZones } from "../zones/group-zones.ts";
@@ -38,16 +39,16 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
   /** The protocol type that ListGroups shows. */
   abstract readonly protocolType: string;
   readonly groupId: string;
-  readonly timers = new Map<string, MemberTimers>();
+  readonly timers = new SmallMap<string, MemberTimers>();
   readonly zones = new GroupZones();
   /** True if the subscribed topics may have changed since `metadataHash` was computed. */
   isMetadataStale = true;
   /** True from the start of a rebalance at this coordinator until every member has its assignment. */
   isRebalancing = false;
   readonly #blanks: Blanks<W>;
-  readonly #members = new Map<string, Member<W>>();
-  readonly #staticIds = new Map<string, string>();
-  readonly #targets = new Map<string, W["target"]>();
+  readonly #members = new SmallMap<string, Member<W>>();
+  readonly #staticIds = new SmallMap<string, string>();
+  readonly #targets = new SmallMap<string, W["target"]>();
   #epochRecord: W["epoch"];
   #targetEpoch = FIRST_EPOCH;
   #targetTimestampMs = 0;
@@ -120,6 +121,16 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
   get ownBytes(): number {
     this.#ownBytes ??= estimateBytes([...this.ownChanges()]);
     return this.#ownBytes;
+  }
+
+  /** Returns the bytes by which `changes` enlarge the subscriptions of present members. */
+  countGrowth(changes: readonly Change<W>[]): number {
+    let bytes = 0;
+    for (const change of changes as readonly CommonChange<W>[]) {
+      const before = change.kind === "member" ? this.#members.get(change.memberId) : undefined;
+      if (before !== undefined) bytes += countGrowth(estimateBytes(before.subscription), estimateBytes(change.value), FREE_MEMBER_BYTES);
+    }
+    return bytes;
   }
 
   members(): Iterable<Member<W>> {

@@ -50,6 +50,8 @@ export interface ShardGroupsOptions {
   whenDurable(): Promise<GroupError | undefined>;
   /** Is called after a change that may alter how much memory the group takes. */
   onResized?(groupId: string): void;
+  /** Returns an error if the group's members may not take `bytes` more. */
+  admitGrowth?(groupId: string, bytes: number): GroupError | undefined;
 }
 
 /** The group of a request, and the records that must be written first if it replaces another group. */
@@ -181,6 +183,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     onApplied: () => void = () => {},
   ): Promise<GroupError | undefined> {
     const { groups, write, whenDurable } = this.options;
+    const full = this.options.admitGrowth?.(group.groupId, group.countGrowth(changes));
+    if (full !== undefined) return Promise.resolve(full);
     const all = [...records, ...changes.map((change) => group.encode(change))];
     if (all.length === 0) {
       onApplied();

@@ -1,4 +1,5 @@
 /** The committed offsets in memory, by group, topic and partition. An offset that was never committed is absent, and never 0 (case B2). */
+import { SmallMap } from "../../base/collections/small-map.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { OFFSET_BYTES, OFFSET_TOPIC_BYTES } from "../group-sizes.ts";
 import type { CommittedOffset } from "../group-types.ts";
@@ -17,7 +18,7 @@ export interface OffsetSummary {
   readonly isRepeated: boolean;
 }
 
-class Topics extends Map<string, Map<number, CommittedOffset>> implements OffsetSummary {
+class Topics extends SmallMap<string, Map<number, CommittedOffset>> implements OffsetSummary {
   count = 0;
   sizeBytes = 0;
   lastCommitMs = 0;
@@ -80,7 +81,7 @@ export class OffsetStore {
 
   #addTopic(topics: Topics, topic: string): Map<number, CommittedOffset> {
     topics.sizeBytes += OFFSET_TOPIC_BYTES;
-    return topics.getOrInsert(topic, new Map());
+    return topics.getOrInsert(topic, new SmallMap());
   }
 
   #resize(topics: Topics, count: number, bytes: number): void {

@@ -2,6 +2,7 @@
  * The state of one share group, built from the log's records: its members, their partitions, and which partitions have state. A share group
  * has no committed offsets, and never expires.
  */
+import { SmallMap } from "../../base/collections/small-map.ts";
 import { NO_ASSIGNMENT } from "../consumer/consumer-group-types.ts";
 import type { GroupError, GroupRecord } from "../group-types.ts";
 import { FIRST_EPOCH, MemberGroup } from "../members/member-group.ts";
@@ -23,7 +24,7 @@ const BLANKS = {
 export class ShareGroup extends MemberGroup<ShareWords> {
   readonly kind = "share";
   readonly protocolType = "share";
-  readonly #topicCounts = new Map<string, number>();
+  readonly #topicCounts = new SmallMap<string, number>();
   #index = NO_STATES;
   #stateCount = 0;
 

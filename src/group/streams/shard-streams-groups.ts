@@ -154,6 +154,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
 
   #startInitialDelay(group: StreamsGroup, delayMs: number): void {
     group.initialDelay ??= this.options.timers.create(() => {
+      group.initialDelay = undefined;
       if (!this.isCurrent(group)) return;
       const changes = planDelayedTargets(group, this.#context(group.groupId, false));
       if (changes.length > 0) void this.commit(group, changes);

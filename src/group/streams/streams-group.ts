@@ -1,4 +1,5 @@
 /** The state of one Kafka Streams group: its stored records, and what members report that is not stored. No IO and no decisions. */
+import { SmallMap } from "../../base/collections/small-map.ts";
 import type { Timer } from "../../coordinator/timer-queue.ts";
 import type { TopologyDescription } from "../../protocol/messages/streams-group-topology-description-update.ts";
 import { estimateBytes } from "../group-sizes.ts";
@@ -46,14 +47,14 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   #descriptionBytes = 0;
   /** The wall-clock time at which a member was last asked for the description. */
   descriptionAskedMs: number | undefined;
-  readonly taskOffsets = new Map<string, TaskOffsets>();
+  readonly taskOffsets = new SmallMap<string, TaskOffsets>();
 
   #topology: Topology | undefined;
   #configured: ConfiguredTopology | undefined;
-  /** The subtopologies that read each topic. */
-  #readers = new Map<string, string[]>();
+  /** The subtopologies that read each topic. It is built on demand. */
+  #readers: Map<string, string[]> | undefined;
   /** The members that hold each task, in any role. In the middle of a load, a task can have several active owners. */
-  readonly #holders = new Map<TaskId, Set<string>>();
+  readonly #holders = new SmallMap<TaskId, Set<string>>();
 
   constructor(groupId: string) {
     super(groupId, BLANKS);
@@ -112,7 +113,7 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   // --- offsets ---
 
   isSubscribedTo(topic: string): boolean {
-    return this.size > 0 && this.#readers.has(topic);
+    return this.size > 0 && this.#getReaders().has(topic);
   }
 
   /**
@@ -129,7 +130,9 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
     if (generation === progress.epoch) return undefined;
     if (generation > progress.epoch) return "stale-member-epoch";
     for (const { topic, partition } of offsets) {
-      const epochs = (this.#readers.get(topic) ?? []).map((subtopologyId) => getActiveEpoch(progress, toTaskId(subtopologyId, partition)));
+      const epochs = (this.#getReaders().get(topic) ?? []).map((subtopologyId) =>
+        getActiveEpoch(progress, toTaskId(subtopologyId, partition)),
+      );
       if (!epochs.some((epoch) => epoch !== undefined && epoch <= generation)) return "stale-member-epoch";
     }
     return undefined;
@@ -151,10 +154,16 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   protected applyOwn({ value }: StreamsWords["own"]): void {
     this.#topology = value;
     this.#configured = undefined;
-    this.#readers = new Map();
-    for (const part of value?.subtopologies ?? []) {
-      for (const topic of listInputs(part)) this.#readers.set(topic, [...(this.#readers.get(topic) ?? []), part.subtopologyId]);
+    this.#readers = undefined;
+  }
+
+  #getReaders(): ReadonlyMap<string, readonly string[]> {
+    if (this.#readers !== undefined) return this.#readers;
+    this.#readers = new SmallMap();
+    for (const part of this.#topology?.subtopologies ?? []) {
+      for (const topic of listInputs(part)) this.#readers.getOrInsert(topic, []).push(part.subtopologyId);
     }
+    return this.#readers;
   }
 
   protected ownChanges(): StreamsWords["own"][] {
@@ -180,7 +189,10 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   protected override removeMember(memberId: string): void {
     super.removeMember(memberId);
     this.taskOffsets.delete(memberId);
-    if (this.size === 0) this.shutdownBy = undefined;
+    if (this.size > 0) return;
+    this.shutdownBy = undefined;
+    this.#configured = undefined;
+    this.#readers = undefined;
   }
 
   override end(): void {

@@ -4,6 +4,7 @@
  * Nothing here is stored. The zone of a member's connection is learned from its heartbeats, so a new coordinator ignores zones until it has
  * heard from every member.
  */
+import { SmallMap } from "../../base/collections/small-map.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { Zone } from "./zone-placement.ts";
 
@@ -71,7 +72,7 @@ export class GroupZones {
   /** The number of assigned partitions whose leader was in another zone than the member at the last review. */
   crossing = 0;
   /** The zone of the connection of each member that this coordinator has heard from. */
-  readonly #heard = new Map<string, Zone>();
+  readonly #heard = new SmallMap<string, Zone>();
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #reviewedEpoch: number | undefined;
   /** The hash of the target and zones for which the assignor last found nothing better. */

@@ -45,10 +45,10 @@ type Create = (h: ApiHarness, clientId: string, groupId: string) => Promise<{ re
 const commit: Create = async (h, clientId, groupId) =>
   (await ask(h, clientId, offsetCommitApi, 9, commitRequest(1n, { groupId }))).topics[0]!.partitions[0]!;
 
-function join(h: ApiHarness, clientId: string, groupId: string, metadataBytes = 10) {
+function join(h: ApiHarness, clientId: string, groupId: string, metadataBytes = 10, memberId = "") {
   const protocols = [{ name: "range", metadata: new Uint8Array(metadataBytes) }];
   const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 };
-  return ask(h, clientId, joinGroupApi, 3, newJoinGroupRequest({ groupId, protocolType: "other", protocols, ...timeouts }));
+  return ask(h, clientId, joinGroupApi, 3, newJoinGroupRequest({ groupId, memberId, protocolType: "other", protocols, ...timeouts }));
 }
 
 const beatConsumer: Create = (h, clientId, groupId) => {
@@ -86,6 +86,64 @@ test.each([
     expect(named).toMatchObject({ clientId: "careless-*", isRejected: true });
   },
 );
+
+const toTopics = (count: number): string[] => Array.from({ length: count }, (_, index) => `topic-${index}`.padEnd(100, "x"));
+
+/** Each creates small state in the group, and returns a function that changes it to about `bytes`. */
+const GROWTHS = {
+  async metadata(h: ApiHarness, clientId: string, groupId: string) {
+    await commit(h, clientId, groupId);
+    return async (bytes: number) => {
+      const request = commitRequest(2n, { groupId });
+      request.topics[0]!.partitions[0]!.committedMetadata = "x".repeat(bytes);
+      return (await ask(h, clientId, offsetCommitApi, 9, request)).topics[0]!.partitions[0]!;
+    };
+  },
+  async "classic subscription"(h: ApiHarness, clientId: string, groupId: string) {
+    const { memberId } = await join(h, clientId, groupId);
+    return (bytes: number) => join(h, clientId, groupId, bytes, memberId);
+  },
+  async "classic assignment"(h: ApiHarness, clientId: string, groupId: string) {
+    const { memberId, generationId } = await join(h, clientId, groupId);
+    return (bytes: number) => {
+      const assignments = [{ memberId, assignment: new Uint8Array(bytes) }];
+      return ask(h, clientId, syncGroupApi, 3, newSyncGroupRequest({ groupId, memberId, generationId, assignments }));
+    };
+  },
+  async "consumer subscription"(h: ApiHarness, clientId: string, groupId: string) {
+    await beatConsumer(h, clientId, groupId);
+    const memberEpoch = 2;
+    return (bytes: number) => {
+      const subscribedTopicNames = toTopics(Math.ceil(bytes / 100));
+      const request = newConsumerGroupHeartbeatRequest({ groupId, memberId: "m", memberEpoch, subscribedTopicNames });
+      return ask(h, clientId, consumerGroupHeartbeatApi, 1, request);
+    };
+  },
+};
+
+test.each([
+  ["metadata", "offsets", POLICY_VIOLATION],
+  ["classic subscription", "members", GROUP_MAX_SIZE_REACHED],
+  ["classic assignment", "members", GROUP_MAX_SIZE_REACHED],
+  ["consumer subscription", "members", GROUP_MAX_SIZE_REACHED],
+] as const)("a growing %s stops at the limit of %s, but may still vary a little", async (name, kind, code) => {
+  const h = await setUp({ [kind]: LIMIT });
+  const resizes = [];
+  for (let count = 0; count < 90 && h.services.clientState.budgets[kind].bytes < LIMIT / 2; count++)
+    resizes.push(await GROWTHS[name](h, "careless", `job-${count}`));
+  const codes = [];
+  for (const resize of resizes) codes.push((await resize(4_000)).errorCode);
+  expect([codes[0], codes.at(-1)]).toEqual([0, code]);
+  expect(h.services.clientState.budgets[kind].bytes).toBeLessThan(1.1 * LIMIT);
+  expect((await resizes.at(-1)!(30)).errorCode).toBe(0);
+  expect((await (await GROWTHS[name](h, "neighbour", "billing"))(4_000)).errorCode).toBe(0);
+});
+
+test("the state of a share group is charged with its id, which each partition repeats", async () => {
+  const h = await setUp();
+  await beatShare(h, "app", "g".repeat(10_000));
+  expect(h.services.clientState.budgets.share_state.bytes).toBeGreaterThan(4 * 10_000);
+});
 
 test("a loaded group is counted, and only what is added to it belongs to an application", async () => {
   const first = await setUp();
@@ -135,6 +193,21 @@ test("a classic group above message.max.bytes forms, and is loaded again", async
   groups.loadOwned();
   await settle();
   expect(await groups.describe("g")).toMatchObject({ state: "Stable", members: [{ clientId: "sink" }] });
+});
+
+test("a large subscription is kept once, also after a load", async () => {
+  const first = await setUp();
+  await formGroup(first, 100_000);
+  const read = ({ services }: ApiHarness) => {
+    const group = [...services.groups.listShards()][0]!.getGroup("g");
+    const [member] = group?.kind === "classic" ? group.roster.all() : [];
+    return [member?.protocols[0]?.metadata.length, Math.floor(services.clientState.budgets.members.bytes / 100_000)];
+  };
+  expect(read(first)).toEqual([100_000, 1]);
+  const h = crash(first, { "offsets.topic.num.partitions": "1" });
+  h.services.groups.loadOwned();
+  await settle();
+  expect(read(h)).toEqual([100_000, 1]);
 });
 
 test("a group that is too large even then is told so, with the setting that helps", async () => {
