@@ -90,7 +90,7 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
   "groups-with-one-offset": { kind: "groups", step: (connection, name) => commitOffsets(connection, name, 1) },
   "classic-groups": {
     kind: "groups",
-    nameChars: 2_000,
+    nameChars: 8_000,
     async step(connection, groupId) {
       const { errorCode, memberId } = await joinClassic(connection, groupId);
       return errorCode || (await connection.request(leaveGroupApi, 2, newLeaveGroupRequest({ groupId, memberId }))).errorCode;
@@ -98,17 +98,17 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
   },
   "consumer-groups": {
     kind: "groups",
-    nameChars: 2_000,
+    nameChars: 8_000,
     step: async (connection, name) => (await beatConsumer(connection, name, "m")) || beatConsumer(connection, name, "m", -1),
   },
   "streams-groups": {
     kind: "groups",
-    nameChars: 2_000,
+    nameChars: 8_000,
     step: async (connection, name) => (await beatStreams(connection, name, 0)) || beatStreams(connection, name, -1),
   },
   "share-groups": {
     kind: "groups",
-    nameChars: 2_000,
+    nameChars: 8_000,
     step: async (connection, name) => (await beatShare(connection, name, 0, "none")) || beatShare(connection, name, -1, "none"),
   },
   "share-state": {
