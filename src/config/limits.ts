@@ -129,10 +129,10 @@ export function deriveClientStateLimits(limitBytes: number): ClientStateLimits {
   return {
     producers: share(8),
     transactional_ids: share(8),
-    groups: share(8),
-    members: share(6),
-    offsets: share(6),
-    share_state: share(8),
+    groups: share(5),
+    members: share(5),
+    offsets: share(5),
+    share_state: share(5),
     total: share(5),
   };
 }
