@@ -92,7 +92,7 @@ class CarelessApplication {
         const shard = shardOfKey(name, SHARDS);
         if (elsewhere.size === SHARDS) elsewhere.clear();
         if (elsewhere.has(shard)) continue;
-        const code = await this.#flood.step(connection, name);
+        const code = await this.#flood.step(connection, name, broker.kafkaPort);
         if (code === ErrorCodes.NOT_COORDINATOR) elsewhere.add(shard);
         if (!ELSEWHERE.has(code)) left--;
       }
@@ -139,8 +139,9 @@ export async function floodCluster(flood: Flood): Promise<FloodResult> {
   using survivorMemory = new LimitedMemory(GIBIBYTE);
   using victimMemory = new LimitedMemory(GIBIBYTE);
   await using cluster = new LocalBrokers();
-  await cluster.add(1, settings, weirExecutable, {}, [], survivorMemory.wrapper);
-  await cluster.add(2, settings, weirExecutable, {}, [], victimMemory.wrapper);
+  const limit = flood.descriptors === undefined ? [] : ["prlimit", `--nofile=${flood.descriptors}`];
+  await cluster.add(1, settings, weirExecutable, {}, [], [...survivorMemory.wrapper, ...limit]);
+  await cluster.add(2, settings, weirExecutable, {}, [], [...victimMemory.wrapper, ...limit]);
   const [survivor, victim] = [cluster.get(1), cluster.get(2)];
   using survivorPeak = watchPeak(survivor);
   using victimPeak = watchPeak(victim);

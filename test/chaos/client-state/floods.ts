@@ -1,5 +1,6 @@
 /** Careless applications, one for each kind of client state. They send raw requests, which cost the sender little. */
 
+import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/messages/join-group.ts";
@@ -14,7 +15,7 @@ import {
 } from "../../../src/protocol/messages/streams-group-heartbeat.ts";
 import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
 import { ZERO_UUID } from "../../../src/protocol/reader.ts";
-import type { KafkaConnection } from "../../support/kafka-connection.ts";
+import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { fetchRequest, fetchVersion, readMetadata } from "../../support/raw-client.ts";
 import { NEIGHBOUR_TOPIC } from "./neighbour.ts";
 import { takeTransactionalId, writeWithNewProducer } from "./producer-floods.ts";
@@ -31,7 +32,9 @@ export interface Flood {
   /** Names are padded to this length, so that fewer steps fill a broker. */
   readonly nameChars?: number;
   /** Tries to create state under a name that is new, and returns the error code. */
-  step(connection: KafkaConnection, name: string): Promise<number>;
+  step(connection: KafkaConnection, name: string, port: number): Promise<number>;
+  /** The brokers' limit of file descriptors. */
+  readonly descriptors?: number;
 }
 
 export async function commitOffsets(connection: KafkaConnection, groupId: string, count: number): Promise<number> {
@@ -132,6 +135,24 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
       connection.clientId = `careless-${crypto.randomUUID()}`;
       await readMetadata(connection, []);
       return 0;
+    },
+  },
+  connections: {
+    kind: "connections",
+    // This process holds the connections to both brokers, and has a limit too.
+    descriptors: 5_000,
+    async step({ clientId }, _name, port) {
+      let leaked: KafkaConnection | undefined;
+      try {
+        leaked = await KafkaConnection.open(port);
+        leaked.clientId = clientId;
+        await readMetadata(leaked, []);
+        return 0;
+      } catch (error) {
+        // A full broker may also close a connection before its first request.
+        if (leaked?.isOpen ?? (error as NodeJS.ErrnoException).code !== "ECONNRESET") throw error;
+        return ErrorCodes.NETWORK_EXCEPTION;
+      }
     },
   },
   "fetch-sessions": {
