@@ -14,9 +14,10 @@ import type { World } from "./world.ts";
 
 export function makeServer(config: Config, world: World, traffic: ZoneTraffic, clientState: ClientState): KafkaServer {
   const tryGetSetLimit = () => (config.isSet("max.connections") ? config.getNumber("max.connections") : undefined);
+  const hasTls = config.listeners.some(({ securityProtocol }) => securityProtocol.endsWith("SSL"));
   const budget = clientState.count(
     "connections",
-    deriveConnectionLimit(config.memoryBytes, world.transport.descriptorCount),
+    deriveConnectionLimit(config.memoryBytes, hasTls, world.transport.descriptorCount),
     tryGetSetLimit,
   );
   return new KafkaServer({

@@ -145,10 +145,16 @@ export function deriveFetchPartitionLimit(limitBytes: number): number {
 /** With fewer file descriptors, the broker's own ones could use up the reserve, so none is kept. */
 const FEWEST_SHARED_DESCRIPTORS = 4_096;
 
-/** The connections from which applications grow from a reserve. One application is stopped 5% above it, and leaves descriptors free. */
-export function deriveConnectionLimit(limitBytes: number, descriptorCount = Number.POSITIVE_INFINITY): number {
+/** The memory for one connection. An idle one takes 4.9 kB with the kernel's part, and 11.3 kB with TLS. The rest is left to the broker. */
+const CONNECTION_BYTES = { plain: 6 * 1024, tls: 14 * 1024 };
+
+/**
+ * Returns the number of connections above which an application's growth is limited. One application is stopped 5% above it, and leaves
+ * file descriptors free.
+ */
+export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descriptorCount = Number.POSITIVE_INFINITY): number {
   const byDescriptors = descriptorCount < FEWEST_SHARED_DESCRIPTORS ? Number.POSITIVE_INFINITY : descriptorCount * 0.9;
-  return Math.floor(Math.min(limitBytes / 24_576, byDescriptors));
+  return Math.floor(Math.min(limitBytes / CONNECTION_BYTES[hasTls ? "tls" : "plain"], byDescriptors));
 }
 
 /**
