@@ -226,7 +226,8 @@ testIf(hasWeir, weirMissing)(
     await both.kill();
     await waitUntil("all have ended", () => children.every((pid) => !existsSync(`/proc/${pid}`)));
     writeFileSync(join(folder.path, "wal-2"), Buffer.alloc(1 << 20), { flag: "r+" });
-    await using weir = await WeirProcess.start(options);
+    // With cluster.brokers=one, the start ends after the report if broker 2 has happened to register last.
+    await using weir = await WeirProcess.start({ ...options, settings: { ...options.settings, "cluster.brokers": "many" } });
     await weir.waitForLog("wal.surplus-needed");
     expect(weir.log()).toContain("wal-2, which must be kept: it is missing, or its WAL header is damaged");
   },
