@@ -157,7 +157,8 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   try {
     // 1. Listeners, and the lock of an existing WAL.
     const traffic = new ZoneTraffic(config, world);
-    const clientState = new ClientState({ ...world, limits: deriveClientStateLimits(config.memoryBytes) });
+    const stateLimits = deriveClientStateLimits(config.memoryBytes, config.get("cluster.brokers") === "one");
+    const clientState = new ClientState({ ...world, limits: stateLimits });
     const server = makeServer(config, world, traffic, clientState);
     server.check(config.listeners);
     const opening = tryOpenKerberos(config, world.getGssapi);

@@ -123,18 +123,14 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
   };
 }
 
-/** The memory for state that clients create, for a process that may use `limitBytes`. Decision 0071 has the measurements. */
-export function deriveClientStateLimits(limitBytes: number): ClientStateLimits {
+/**
+ * The memory for state that clients create, for a process that may use `limitBytes`. A broker that is alone in its cluster needs no room
+ * for the state of a broker that it takes over. Decision 0071 has the measurements.
+ */
+export function deriveClientStateLimits(limitBytes: number, isAlone = false): ClientStateLimits {
   const share = (parts: number): number => Math.floor(limitBytes / parts);
-  return {
-    producers: share(8),
-    transactional_ids: share(8),
-    groups: share(5),
-    members: share(5),
-    offsets: share(5),
-    share_state: share(5),
-    total: share(5),
-  };
+  const total = share(isAlone ? 3 : 5);
+  return { producers: share(8), transactional_ids: share(8), groups: total, members: total, offsets: total, share_state: total, total };
 }
 
 /** The partitions in all fetch sessions. Each takes about 400 bytes, so they get a tenth of the memory. */

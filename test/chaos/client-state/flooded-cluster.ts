@@ -134,8 +134,25 @@ async function prepare({ kafkaPort }: WeirProcess): Promise<void> {
   }
 }
 
+const SETTINGS = { cloud: "none", "logger.level": "warn", "group.initial.rebalance.delay.ms": "0" };
+
+/** A broker that is alone in its cluster has higher limits. The application asks it for twice its limit. */
+export async function floodLoneBroker(flood: Flood): Promise<FloodResult> {
+  using memory = new LimitedMemory(GIBIBYTE);
+  await using cluster = new LocalBrokers();
+  await cluster.add(1, { ...SETTINGS, ...flood.settings, "cluster.brokers": "one" }, weirExecutable, {}, [], memory.wrapper);
+  const broker = cluster.get(1);
+  using peak = watchPeak(broker);
+  await prepare(broker);
+  using careless = new CarelessApplication(flood);
+  await careless.exceed(broker, await careless.fill(broker), 1);
+  await runNeighbour(broker.bootstrap, "after");
+  const { stdout } = await runTool([weirExecutable, "cluster", "--bootstrap-server", broker.bootstrap]);
+  return { kills: memory.countKills(), peakBytes: [peak.bytes], items: [(await readUsage(broker, flood.kind)).items], shown: [stdout] };
+}
+
 export async function floodCluster(flood: Flood): Promise<FloodResult> {
-  const settings = { cloud: "none", "logger.level": "warn", "group.initial.rebalance.delay.ms": "0", ...flood.settings };
+  const settings = { ...SETTINGS, ...flood.settings };
   using survivorMemory = new LimitedMemory(GIBIBYTE);
   using victimMemory = new LimitedMemory(GIBIBYTE);
   await using cluster = new LocalBrokers();

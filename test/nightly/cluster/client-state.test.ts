@@ -1,7 +1,7 @@
 // Watches: src/partition/producers src/transaction/transactional-ids.ts src/flow/client-state.ts src/flow/state src/server/application-connections.ts src/group/group-memory.ts src/group/group-sizes.ts test/chaos/client-state
 /** Each kind of client state at ten times its limit, through a kill. `-t NAME` runs one flood. */
 import { expect } from "bun:test";
-import { floodCluster } from "../../chaos/client-state/flooded-cluster.ts";
+import { floodCluster, floodLoneBroker } from "../../chaos/client-state/flooded-cluster.ts";
 import { FLOODS } from "../../chaos/client-state/floods.ts";
 import { canLimitMemory, noLimitedMemory } from "../../support/limited-memory.ts";
 import { testIf } from "../../support/tools.ts";
@@ -19,3 +19,15 @@ for (const [name, flood] of Object.entries(FLOODS))
     },
     900_000,
   );
+
+take(
+  "a lone broker keeps about as many members as release 0.4.0 had when it ran out of memory",
+  async () => {
+    const { kills, peakBytes, items, shown } = await floodLoneBroker(FLOODS["classic-members"]!);
+    console.log(`a lone broker: ${items[0]} members; a peak of ${Math.round(peakBytes[0]! / 2 ** 20)} MiB`);
+    expect(kills).toBe(0);
+    expect(items[0]).toBeGreaterThan(30_000);
+    expect(shown[0]!.replace(/\s+/g, " ")).toContain('The application "careless-');
+  },
+  900_000,
+);
