@@ -395,7 +395,7 @@ groups:
   - name: weir-groups
     rules:
       - alert: WeirClientStateFull
-        expr: max by (job, kind) (weir_client_state_bytes / weir_client_state_limit_bytes) >= 0.8
+        expr: max by (job, kind) (weir_application_state_bytes / weir_application_state_limit_bytes) >= 0.8
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -25,7 +25,7 @@ export const SETTING_SUBJECTS: Subjects = {
 
 /** The prefixes leave out `weir_`. */
 export const METRIC_SUBJECTS: Subjects = {
-  "Requests and connections": "request produce fetch waiting_fetches accept_ connections client_state_ quota_ telemetry_",
+  "Requests and connections": "request produce fetch waiting_fetches accept_ connections application_state_ quota_ telemetry_",
   "Consumer groups and streams groups": "findings group consumer_groups streams_ coordinator_ kafka_consumergroup_lag",
   "Share groups": "share_",
   Transactions: "transaction",

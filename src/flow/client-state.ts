@@ -237,10 +237,14 @@ export class ClientState {
       "Producers that the open partitions remember. A producer counts once in each.",
       () => this.budgets.producers.items,
     );
-    declare("weir_client_state_items", "What clients make this broker keep, such as producer entries, groups and connections.", "items");
-    declare("weir_client_state_bytes", "The estimated memory of that state.", "bytes");
-    declare("weir_client_state_limit_items", "The limit of a kind of state that is limited by its number.", "limitItems");
-    declare("weir_client_state_limit_bytes", "The limit of a kind of state that is limited by its memory.", "limitBytes");
-    declare("weir_client_state_rejections_total", "How often new state was rejected at its limit.", "rejections");
+    declare(
+      "weir_application_state_items",
+      "What clients make this broker keep, such as producer entries, groups and connections.",
+      "items",
+    );
+    declare("weir_application_state_bytes", "The estimated memory of that state.", "bytes");
+    declare("weir_application_state_limit_items", "The limit of a kind of state that is limited by its number.", "limitItems");
+    declare("weir_application_state_limit_bytes", "The limit of a kind of state that is limited by its memory.", "limitBytes");
+    declare("weir_application_state_rejections_total", "How often new state was rejected at its limit.", "rejections");
   }
 }

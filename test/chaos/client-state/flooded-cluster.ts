@@ -60,7 +60,7 @@ function watchPeak(broker: WeirProcess) {
 
 async function readUsage(broker: WeirProcess, kind: string) {
   const text = await broker.metrics();
-  const read = (name: string, ofKind = kind): number => sumSamples(text, `weir_client_state_${name}`, { kind: ofKind });
+  const read = (name: string, ofKind = kind): number => sumSamples(text, `weir_application_state_${name}`, { kind: ofKind });
   const isFull =
     read("limit_items") > 0
       ? read("items") >= read("limit_items")
