@@ -94,9 +94,9 @@ function servedTable(handlers: readonly ApiHandler[]): string {
   ].join("\n");
 }
 
-/** Services that answer everything with themselves: enough to make the handlers and ask them for their versions, never to serve. */
+/** Services that return themselves for everything, or 0 as a number. That is enough to make the handlers and ask for their versions. */
 function inertServices(): ApiServices {
-  const inert: object = new Proxy(() => undefined, { get: () => inert, apply: () => inert });
+  const inert: object = new Proxy(() => undefined, { get: (_, key) => (key === Symbol.toPrimitive ? () => 0 : inert), apply: () => inert });
   return inert as ApiServices;
 }
 
