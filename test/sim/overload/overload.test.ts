@@ -31,8 +31,7 @@ function flood(cluster: LimitedCluster) {
 test.each(["s3", "peer", "mirror-express"] as const)(
   "with %s a full network stays useful, a small producer gets through, nobody is harmed, and it is empty soon after",
   (kind) => {
-    // With mirror-express and the default seed, the small producer waits 2.9 s once. 29 other seeds stay below 1.9 s.
-    const cluster = new LimitedCluster(kind, kind === "mirror-express" ? 1 : undefined);
+    const cluster = new LimitedCluster(kind);
     const { producers, measure } = flood(cluster);
     const timesMs: number[] = [];
     cluster.trickle(0, (tookMs) => timesMs.push(tookMs));
