@@ -14,6 +14,12 @@ import type { EvacuationOrder } from "./evacuation-order.ts";
 import { spawnOwnProgram } from "./own-program.ts";
 import { readProcess, tryRaisePriority } from "./process-place.ts";
 
+/**
+ * The memory that the child's garbage collector plans with. It is no limit. The child shares the memory of a running broker, and loads the
+ * producer state of the failed one. If it planned with all of that memory, its garbage could get it killed in every attempt.
+ */
+const HEAP_HINT_BYTES = 256 * 1024 * 1024;
+
 export interface Evacuators {
   /** Runs `weir wal evacuate` for a broker, and resolves with its exit code. `signal` kills it. Rejects with Trouble "process-not-started". */
   evacuate(order: EvacuationOrder, parent?: EvacuationParent, signal?: AbortSignal): Promise<number>;
@@ -183,6 +189,7 @@ export class EvacuatorProcesses implements Evacuators {
     const process = spawnOwnProgram(["wal", "evacuate", "--standby"], {
       inheritance: this.#getInheritance(),
       stderr: "inherit",
+      memoryBytes: HEAP_HINT_BYTES,
       ipc: (message: ChildMessage) => void serve(child, message),
     });
     const child: Child = { process, parent: undefined, toldSlot: -1, startedMs: this.#clock.monotonicMs() };
