@@ -130,7 +130,7 @@ async function awaitCommits(
     await log.readToEnd();
     waiting = waiting.filter((object) => !isCommitted(object) && isBeingWritten(object));
   }
-  // // An object whose writer has stopped during the audit is not reported as an orphan.
+  // An object whose writer has stopped during the audit is not reported as an orphan.
   const hasJustEnded = ({ key }: ObjectInfo): boolean => {
     const epoch = writerEpochOf(key);
     return epoch !== undefined && !hasEnded(epoch, before) && hasEnded(epoch, log.image);

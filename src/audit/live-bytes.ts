@@ -47,7 +47,7 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
       total.liveBytes += sizeBytes + page.storedBytes;
       return;
     }
-    // // An object without a readable index counts as fully used. The audit's listing and its checksum verification report it.
+    // An object without a readable index counts as fully used. The audit's listing and its checksum verification report it.
     const index = await readIndexIfWhole(store, crc32c, key, sizeBytes);
     const liveBytes = index === undefined ? sizeBytes : measureObject(index, parts).liveBytes;
     total.liveBytes += liveBytes;

@@ -181,7 +181,7 @@ class PageWalk {
         return;
       }
       const own = log === undefined ? members : cutMembers(members, range.endOffset);
-      // // A forked topic may use only a page's first entries. The others are visited as unused, because they stay in the bucket as long as
+      // A forked topic may use only a page's first entries. The others are visited as unused, because they stay in the bucket as long as
       // the page does.
       const rest = members.slice(own.length);
       const path = [...pages, range.object];

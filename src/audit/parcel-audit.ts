@@ -63,7 +63,7 @@ export async function auditParcels(
       summary.unlisted.push(keepTrouble(error).message);
     }
   }
-  // // Read the metadata log again, because a broker that wrote a listed object may have registered during the listing.
+  // Read the metadata log again, because a broker that wrote a listed object may have registered during the listing.
   if (listed.length > 0) await log.readToEnd();
   for (const { objects, where, isSwept } of listed) {
     for (const { key, sizeBytes } of objects) {

@@ -125,7 +125,7 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
     }
     const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
     const { nodeId, walId } = users[0]!.range.object;
-    // // Retention ages records without a timestamp from their upload time, which is lost with the page. So use the page's newest
+    // Retention ages records without a timestamp from their upload time, which is lost with the page. So use the page's newest
     // timestamp.
     const maxTimestampMs = range.maxTimestampMs < 0 ? users[0]!.range.maxTimestampMs : range.maxTimestampMs;
     return { ...range, baseOffset, maxTimestampMs, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };

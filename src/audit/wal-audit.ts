@@ -90,7 +90,7 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
     const { key, sizeBytes } = object;
     const use = describeWalUse(object, log.image);
     if (use !== "orphaned") countObject(use === "in use" ? summary.inUse : summary.awaitingSweep, sizeBytes);
-    // // Check that the object still exists. Since the listing, a broker may have deleted it and removed its WAL from the metadata.
+    // Check that the object still exists. Since the listing, a broker may have deleted it and removed its WAL from the metadata.
     else if ((await store.head(key)) !== undefined) report({ finding: "orphaned", key, sizeBytes, detail: orphan, unreadable: [] });
   }
   for (const key of before.intersection(listHeaderKeys(log.image, place))) {

@@ -64,7 +64,7 @@ export class Backup {
    * store's.
    */
   static async openFor(clusterId: string, store: ObjectStore, world: BackupWorld): Promise<Backup> {
-    // // List the bucket before reading `weir.backup`. Otherwise the objects of a backup that another command has just begun could be
+    // List the bucket before reading `weir.backup`. Otherwise the objects of a backup that another command has just begun could be
     // mistaken for foreign objects.
     const [other] = (await store.list("")).objects;
     const bytes = await store.get(BACKUP_KEY);
@@ -130,7 +130,7 @@ export class Backup {
     const numbers = await this.listNumbers();
     const read = new Map<number, Point | null | undefined>();
     await forEachAtOnce(numbers, PARALLEL_READS, async (number) => read.set(number, await this.#read(number)));
-    // // If the newest listed manifest is gone, another command has added a point and pruned this one since the listing. So start again.
+    // If the newest listed manifest is gone, another command has added a point and pruned this one since the listing. So start again.
     if (read.get(numbers.at(-1)!) === null && (await this.listNumbers()).at(-1) !== numbers.at(-1)) return this.readManifests();
     const damaged = numbers.filter((number) => read.get(number) === undefined);
     const points = numbers.flatMap((number) => read.get(number) ?? []);
@@ -138,7 +138,7 @@ export class Backup {
     const isLinked = (point: Point, next: Point | undefined): boolean =>
       next === undefined || (point.number >= floor && (follows(next, point) || damaged.includes(point.number + 1)));
     let start = points.findLastIndex((point, at) => !isLinked(point, points[at + 1])) + 1;
-    // // Remove points without a metadata image from the start of the chain. A retried PUT can bring back the manifest of a pruned point.
+    // Remove points without a metadata image from the start of the chain. A retried PUT can bring back the manifest of a pruned point.
     // Pruning deletes a point's image before any of its data objects, so a missing image reveals that.
     while (start < points.length - 1 && !(await this.#hasImage(points[start]!))) start += 1;
     return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
@@ -212,7 +212,7 @@ export class Backup {
     const stored = await createOrRead(this.store, pointKey(point.number), bytes);
     if (Buffer.compare(stored, bytes) !== 0) return false;
     if ((await this.listNumbers()).at(-1) === point.number) return true;
-    // // A newer point exists. This point counts only if the next one follows it, because another command may have used this number and
+    // A newer point exists. This point counts only if the next one follows it, because another command may have used this number and
     // pruned it meanwhile.
     const next = await this.tryRead(point.number + 1);
     return next !== undefined && next.floor <= point.number && follows(next, point);

@@ -44,7 +44,7 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   following.use(cluster.log.onImage((image, changedTopicIds) => later.follow(image, changedTopicIds)));
   const waiting = { ...options, later };
   const baseMs = readTimeMs();
-  // // Without `__consumer_offsets`, no application has recorded its progress. Kafka Connect and Kafka Streams use consumer groups too.
+  // Without `__consumer_offsets`, no application has recorded its progress. Kafka Connect and Kafka Streams use consumer groups too.
   const hasApplications = later.base.getTopic(GROUPS_TOPIC) !== undefined;
   const unconfirmed = hasApplications ? [...(await new UploadWait(waiting, world).run())] : [];
 
@@ -53,7 +53,7 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   const lastWait = new UploadWait(waiting, world);
   const search = { ...waiting, baseMs, pointMs: readTimeMs() };
   const tracker = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
-  // // Wait for one more upload if the point has gained changelog records or transactions. Both can record an application's progress,
+  // Wait for one more upload if the point has gained changelog records or transactions. Both can record an application's progress,
   // because a transaction may contain committed offsets.
   if (changelogRanges.length > 0 || (hasUploads && tracker?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
   following.dispose();

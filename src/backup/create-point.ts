@@ -55,7 +55,7 @@ export async function createPoint(options: CreateOptions, world: BackupWorld): P
     const previous = await backup.readNewest(numbers);
     if (previous !== undefined) refuseOtherBucket(previous, bucket, movedAfter);
     const number = (numbers.at(-1) ?? 0) + 1;
-    // // Read the metadata log after listing the points, so that the new point's metadata is not older than that of any listed point.
+    // Read the metadata log after listing the points, so that the new point's metadata is not older than that of any listed point.
     await cluster.log.readToEnd();
     const isAncestor = previous !== undefined && (await refuseSetBack(options, previous, world));
     const trusted =

@@ -55,7 +55,7 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
     return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
   };
   const isLeftOut = (topic: TopicView, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
-    // // Without a tracker, transactional batches are left out, because the point may have no coordinator state that would end their
+    // Without a tracker, transactional batches are left out, because the point may have no coordinator state that would end their
     // transaction.
     if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return tracker === undefined;
     if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);

@@ -229,7 +229,7 @@ async function readWhole(
   const count = Math.max(1, Math.round(sizeBytes / RANGE_BYTES));
   const errors: unknown[] = [];
   let isMissing = false;
-  // // Errors are collected instead of thrown, so that all reads have ended before the buffer `into` is reused.
+  // Errors are collected instead of thrown, so that all reads have ended before the buffer `into` is reused.
   await forEachAtOnce(new Array(count).keys(), RANGES_AT_ONCE, async (index) => {
     if (isMissing || errors.length > 0) return;
     const [start, end] = [Math.floor((sizeBytes * index) / count), Math.floor((sizeBytes * (index + 1)) / count)];

@@ -21,7 +21,7 @@ const COUNTS_PER_CHUNK = 8_192;
  */
 export function isClosedAt({ source }: Point, image: ClusterImage, key: string): boolean {
   const writer = parseWriterKey(key);
-  // // Compare with the cluster's position in the metadata log, and not with the image's. The point's image is one entry ahead, and in the
+  // Compare with the cluster's position in the metadata log, and not with the image's. The point's image is one entry ahead, and in the
   // real log a broker may have registered in that entry.
   if (writer === undefined || writer.brokerEpoch > source.slot) return false;
   return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);

@@ -66,7 +66,7 @@ export async function pruneBackup(backup: Backup, options: PruneOptions, world: 
   const protectedKeys = await remove(keys);
   const points = keys.length - protectedKeys.size;
   const oldest = expired.find(({ number }) => protectedKeys.has(pointKey(number))) ?? first;
-  // // Objects are deleted only if the oldest remaining point is in the unbroken sequence (`chain`) up to the newest one. Any other point
+  // Objects are deleted only if the oldest remaining point is in the unbroken sequence (`chain`) up to the newest one. Any other point
   // may have newer metadata than the points after it. The objects then stay until that point is deleted.
   const sweeps = chain.includes(oldest) && (points > 0 || isUrgent);
   const total = sweeps ? await sweep(backup, oldest, chain.slice(0, chain.indexOf(oldest)), remove, world) : { objects: 0, bytes: 0 };
@@ -84,7 +84,7 @@ async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<b
  * was created with. So a schedule needs no consent after an outage, although all its points have expired.
  */
 function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
-  // // Release 0.2.0 does not store its `--keep`, so it is estimated from that release's newest point. It was at least the age that the
+  // Release 0.2.0 does not store its `--keep`, so it is estimated from that release's newest point. It was at least the age that the
   // points still retained then had reached.
   const unstated = all.findLast((point) => point.keepMs === undefined);
   // A schedule may create daily without `--keep`, and weekly with it. A daily point then counts with the last weekly `--keep`.
@@ -120,7 +120,7 @@ async function sweep(
   const committed = await findCommitted(backup, gone, (key) => isClosedAt(oldest, image, key));
   const chunks = new Set(oldest.snapshot.chunks.map(({ key }) => key));
   const isGarbage = (key: string): boolean => {
-    // // Keep every data object that the oldest point needs, even if its key names an earlier point. A restored cluster has such keys from
+    // Keep every data object that the oldest point needs, even if its key names an earlier point. A restored cluster has such keys from
     // the backup of its original. If a later point needs one, the oldest point does too.
     if (key.startsWith(DATA_PREFIX) && reached.has(key)) return false;
     const number = pointNumberOf(key);

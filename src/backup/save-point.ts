@@ -75,7 +75,7 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
  */
 async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
   const { cluster, backup, number, trusted, uploadIntervalMs } = step;
-  // // No search for partial transactions is needed if the previous point had none, and nothing was uploaded since.
+  // No search for partial transactions is needed if the previous point had none, and nothing was uploaded since.
   const hasWholeTransactions = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
   const stop = new AbortController();
   const complete = async () => {
@@ -84,7 +84,7 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
     const readTimeMs = (): number => readBackupTime(backup, world);
     return completePoint({ cluster, uploadIntervalMs, signal: stop.signal, builder, hasWholeTransactions, readTimeMs }, world);
   };
-  // // Collect the later records that the point needs while the copy runs. Brokers may delete those uploads before a long copy ends.
+  // Collect the later records that the point needs while the copy runs. Brokers may delete those uploads before a long copy ends.
   const completing = Promise.allSettled([complete()]);
   let result: CopyResult | undefined;
   try {

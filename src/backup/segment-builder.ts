@@ -91,7 +91,7 @@ export class SegmentBuilder {
       built.map(({ section }) => section),
       crc32c,
     );
-    // // The suffix that `yieldedKey` adds to the key makes a broker compress the object later.
+    // The suffix that `yieldedKey` adds to the key makes a broker compress the object later.
     const objectKey = yieldedKey(`${keyPrefixAt(0, writer, this.#records.length + 1)}-${nonce}`);
     await store.put(objectKey, bytes);
     const ranges = built.map(({ range }) => range);

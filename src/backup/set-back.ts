@@ -36,10 +36,10 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     message,
     "begin a new backup under another prefix; the points of this one can still be restored. If a copy of the cluster has added the newest points, delete their manifests below points/ instead",
   );
-  // // If the cluster's metadata is merely older than the point, refuse without leaving a marker. `object.store` may name a lagging replica
+  // If the cluster's metadata is merely older than the point, refuse without leaving a marker. `object.store` may name a lagging replica
   // of the bucket by mistake.
   if (image.slot <= slot && image.hashText !== hash) throw refusal;
-  // // A bucket that was rolled back gets new entries only after a broker has registered in it. So if the brokers are unchanged, there was
+  // A bucket that was rolled back gets new entries only after a broker has registered in it. So if the brokers are unchanged, there was
   // no rollback.
   if (newcomers.length === 0 && image.brokers().length === incarnations.length) return true;
 
@@ -55,7 +55,7 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     if (UNREADABLE.has(codeOf(error))) return false;
     throw error;
   }
-  // // A failure to write the marker is ignored, because the backup's bucket may be full.
+  // A failure to write the marker is ignored, because the backup's bucket may be full.
   await backup.store.put(markerKey, Buffer.from(`${message}\n`)).catch(ignoreTrouble);
   throw refusal;
 }

@@ -107,7 +107,7 @@ class Rotation {
       const endMs = nowMs + sliceMs;
       for (let index = 0; index < count && nowMs < endMs; index++) {
         queue.shift()!(Math.min(endMs, nowMs + MAX_SLICE_MS));
-        // // The task that was just resumed runs during this await.
+        // The task that was just resumed runs during this await.
         await undefined;
         nowMs = clock.monotonicMs();
       }

@@ -31,7 +31,7 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
     maxVersion: VERSION_NUMBERS[maxVersion],
     requestCert: clientAuth !== "none",
     rejectUnauthorized: clientAuth === "required",
-    // // With client certificates, session tickets are disabled. A resumed session would not check the certificate, which may have expired.
+    // With client certificates, session tickets are disabled. A resumed session would not check the certificate, which may have expired.
     ...(clientAuth === "none" ? {} : { secureOptions: constants.SSL_OP_NO_TICKET }),
   };
 }

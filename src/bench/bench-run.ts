@@ -280,7 +280,7 @@ export class BenchRun {
     const isUnread = this.#readers.some(({ check }) => check.readCount === 0 && check.skippedCount > 0);
     const failure = this.#failure?.message ?? doubt ?? (isUnread ? "all records were deleted before a group had read one" : null);
     const [load, { acknowledgedCount, abortedCount, batchCount }, violations] = [this.#load, this.#writes, this.#violations];
-    // // A complete run counts at least its planned duration, because at a low rate the last record is due well before the end.
+    // A complete run counts at least its planned duration, because at a low rate the last record is due well before the end.
     const elapsedMs = Math.round(isLoadComplete ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);
     const recordsPerSecond = (1000 * acknowledgedCount) / Math.max(1, elapsedMs);
     return {

@@ -55,7 +55,7 @@ export async function checkPermissions(
   ] as const;
   const lacking = missing.filter(([, , names]) => names.length > 0);
   if (lacking.length === 0) return { mayReadSettings: !onTopic.includes("DESCRIBE_CONFIGS") };
-  // // For a tenant's user, the suggested ACLs must include the tenant's prefix, because ACLs are stored with full names.
+  // For a tenant's user, the suggested ACLs must include the tenant's prefix, because ACLs are stored with full names.
   const tenant = await findOwnTenant(client).catch(ignoreTrouble);
   const prefix = tenant === undefined ? BENCH_PREFIX : `${tenant.name}.${BENCH_PREFIX}`;
   const needs = lacking.map(([noun, , names]) => `${names.join(", ")} on ${noun}`).join("; ");

@@ -123,7 +123,7 @@ export class Broker {
     });
     parts.fencing?.whenDeviceTaken.then((trouble) => this.fenceByWal(trouble));
     parts.owned.storage.whenUploadsFailed.then((reason) => {
-      // // During a graceful shutdown a failed upload does not fence the broker. The shutdown ends by itself, and reports what stays in the
+      // During a graceful shutdown a failed upload does not fence the broker. The shutdown ends by itself, and reports what stays in the
       // WAL.
       if (!this.isFenced && !this.isDraining) this.fenceByWal(uploadsFailed(reason));
     });
@@ -169,7 +169,7 @@ export class Broker {
     if (registry !== undefined) world.logger.info("registry.listening", describeConsole(config, registry.port, "registry"));
     services.start();
     metadata.keepProducerIds();
-    // // Loads the coordinators again, because groups and transactions whose records are only in the WAL appear once their partitions are
+    // Loads the coordinators again, because groups and transactions whose records are only in the WAL appear once their partitions are
     // open.
     recovered.run(storage.getRecoveredStreams()).then(() => coordinators.loadOwned(), world.onBug);
   }
@@ -200,10 +200,10 @@ export class Broker {
     const distrust = storeChecks.getDistrust();
     if (distrust !== undefined) problems.push({ text: `nothing is acknowledged: ${distrust.message}`, cause: findStoreCause(distrust) });
     problems.push(...cluster.fitness.describe().problems);
-    // // Opening the recovered partitions is the last step of a start, and ends without an operator's action.
+    // Opening the recovered partitions is the last step of a start, and ends without an operator's action.
     const { count, trouble } = recovered.left;
     if (count > 0 && trouble === undefined) problems.push({ text: `${count} recovered partitions are not open yet` });
-    // // A missing or damaged WAL lasts until an operator acts. It makes the broker unready, so that a rolling restart that waits for
+    // A missing or damaged WAL lasts until an operator acts. It makes the broker unready, so that a rolling restart that waits for
     // /readyz stops before it harms the next broker.
     if (this.missingWalIds.length > 0)
       problems.push({
@@ -283,7 +283,7 @@ export class Broker {
       waiters.drain();
       await answered;
       services.reach("answered");
-      // // A broker that has left the cluster uploads nothing, because it may not write to the metadata log. Any records still in its WAL
+      // A broker that has left the cluster uploads nothing, because it may not write to the metadata log. Any records still in its WAL
       // belong to deleted topics.
       await Promise.all([
         hasLeft ? undefined : storage.flushToObjects(abort.signal),
@@ -305,7 +305,7 @@ export class Broker {
     };
     const ended = await withDeadline(world.clock, deadlineMs, work(), giveUp).catch((error: unknown) => error);
     services.reach("ended");
-    // // The HTTP port is closed even after a timeout. A process that hangs in a disk write cannot exit, so its port would stay open
+    // The HTTP port is closed even after a timeout. A process that hangs in a disk write cannot exit, so its port would stay open
     // without answering.
     if (ended === "late") await http?.close();
     const remains = this.describeRemains(ended, isWalEmpty);
@@ -341,7 +341,7 @@ export class Broker {
     this.parts.server.abort();
     this.parts.services.fenceOff();
     void this.parts.peers.close();
-    // // The HTTP port is closed now, because a process that hangs in a disk write cannot exit, so its port would stay open without
+    // The HTTP port is closed now, because a process that hangs in a disk write cannot exit, so its port would stay open without
     // answering.
     void this.parts.http?.close();
     this.fence.resolve(reason);

@@ -129,7 +129,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     damage,
     listStreams: () => ownership.list(),
     store: clusterStore,
-    // // The position at which the WAL was opened is used, and not the one in the current metadata. If this process was fenced meanwhile,
+    // The position at which the WAL was opened is used, and not the one in the current metadata. If this process was fenced meanwhile,
     // that may be its successor's position, beyond the end of this WAL.
     committedPosition: opened.start,
     commits: metadata,
@@ -165,7 +165,7 @@ const TAKEOVER_CUT_SHARE = 3;
 function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "image">): CutRoom | undefined {
   if (config.isSet("upload.size.bytes")) return undefined;
   const ringBytes = config.ringCapacityBytes;
-  // // One upload takes at most a quarter of the WAL. The rest is for records that arrive during uploads and outages. With `wal=s3:` the
+  // One upload takes at most a quarter of the WAL. The rest is for records that arrive during uploads and outages. With `wal=s3:` the
   // limit is a third of the WAL's memory buffer (ring).
   const maxBytes = Math.min(ringBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4);
   if (config.get("cluster.brokers") !== "many") return { ringBytes, maxBytes };

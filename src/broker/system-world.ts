@@ -197,7 +197,7 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
     openPath: async (kind, path, createSizeBytes) => {
       const addon = loadAddon();
       await awaitWalDevice(addon, path);
-      // // Allows more writes in flight for the WAL replicas of other brokers. Otherwise this broker's own WAL writes would wait behind
+      // Allows more writes in flight for the WAL replicas of other brokers. Otherwise this broker's own WAL writes would wait behind
       // theirs.
       const replicasDepth = usesPeers(config) ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
       const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + replicasDepth, writeMethod: config.walWriteMethod };

@@ -166,7 +166,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
-      // // Failovers stay enabled until the replicas here are released. A replica's broker may be dead, and only this broker can fail it
+      // Failovers stay enabled until the replicas here are released. A replica's broker may be dead, and only this broker can fail it
       // over.
       const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())

@@ -44,7 +44,7 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     gate,
     shareState: shareParts.shareState,
     shareOwners: shareParts.shareOwners,
-    // // These peer calls skip the check that this broker was not failed over. They only announce that a group has moved, and their
+    // These peer calls skip the check that this broker was not failed over. They only announce that a group has moved, and their
     // response reveals no state that this broker owns.
     peers: parts.peers,
     reachSlot: (slot) => metadata.reach(slot),
@@ -74,7 +74,7 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     },
     // Reconciliation ends the transactions that a lost WAL has left open.
     start: () => reconciliation.start(),
-    // // Only reconciliation stops when a shutdown begins. The coordinators still answer while the partitions are handed over.
+    // Only reconciliation stops when a shutdown begins. The coordinators still answer while the partitions are handed over.
     beginDrain: () => reconciliation.close(),
     // Clients that wait for a rebalance would hold up a drain. They are sent to another coordinator, and later requests are refused.
     close() {

@@ -110,7 +110,7 @@ export function startHttp(
  * nobody can log in, as during a broker's start.
  */
 export function startHttpAlone(config: Config, world: World, getReadinessProblems: () => readonly string[]): { close(): Promise<void> } {
-  // // No certificate metrics are declared here, because the broker that this process starts later declares them.
+  // No certificate metrics are declared here, because the broker that this process starts later declares them.
   const certificates = new CertificateWatch({ ...world, metrics: { observedSeries: () => {} } });
   const authenticator = makeHttpAuthenticator(config, world, { failures: { note: () => {}, isBanned: () => false } });
   const status = { getReadinessProblems: () => getReadinessProblems().map(toCondition), getImpairments: () => [], getWarnings: () => [] };

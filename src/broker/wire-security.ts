@@ -80,7 +80,7 @@ function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Aut
     server.endInvalidLogins();
     server.endMemberLogins(added);
   };
-  // // Runs once now, because clients may have authenticated with certificates while the broker started, before it knew the tenants.
+  // Runs once now, because clients may have authenticated with certificates while the broker started, before it knew the tenants.
   endLogins();
   TENANTS.onChange(metadata, endLogins);
 }

@@ -189,7 +189,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
     const { stores, cluster, device, header, advertisedBy, formerNeighbours } = await prepareRegistration(first, lock, start);
 
-    // // 5. The registration. Before it, nothing is written to a WAL that the metadata log does not know.
+    // 5. The registration. Before it, nothing is written to a WAL that the metadata log does not know.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown, formerNeighbours }, start);
@@ -364,7 +364,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
     services,
   );
   metadata.onChange(() => {
-    // // Records the newest entry (slot) of the metadata log in the WAL's header. An error is ignored here, because it shows in the WAL's
+    // Records the newest entry (slot) of the metadata log in the WAL's header. An error is ignored here, because it shows in the WAL's
     // own state.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});
   });

@@ -54,7 +54,7 @@ export class TopicUploads {
 
   async #uploadOwn({ topicIds, withinMs }: UploadRequest): Promise<null> {
     const { storage, clock } = this.#options;
-    // // Skip partitions that are still recovering, because their WAL data is uploaded only after they are opened.
+    // Skip partitions that are still recovering, because their WAL data is uploaded only after they are opened.
     const streams = [...this.#listPartitions(topicIds)].filter((stream) => !storage.isRecovering(stream));
     if (storage.getWaitingBytes(streams) === 0) return null;
     const late = (): Trouble => new Trouble({ code: "upload-late", message: `no upload within ${withinMs} ms`, retryable: true });

@@ -47,7 +47,7 @@ export function readAcceptLimits(config: Config): AcceptLimits {
     maxPerAddress: config.getNumber("max.connections.per.ip"),
     addressOverrides: "overrides" in parsed ? parsed.overrides : new Map(),
     creationRate: config.getNumber("max.connection.creation.rate"),
-    // // The averaging window counts only the completed quota samples and not the current one, as in Kafka's class Rate.
+    // The averaging window counts only the completed quota samples and not the current one, as in Kafka's class Rate.
     rateWindowS: Math.max(1, config.getNumber("quota.window.num") - 1) * config.getNumber("quota.window.size.seconds"),
     getListener: read,
   };

@@ -198,7 +198,7 @@ function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<s
     }
     // An empty value of a setting without a default (KAFKA_X= in a compose file) is the same as none.
     if (raw.trim() === "" && setting.default === null && setting.type !== "string") continue;
-    // // A private key is rejected in any setting that is not a password, because clients can read those settings.
+    // A private key is rejected in any setting that is not a password, because clients can read those settings.
     if (setting.type !== "password" && raw.includes("PRIVATE KEY-----")) {
       throw badValue(key, raw, "a path or a name, not PEM text; the text of a key belongs in ssl.keystore.key", source);
     }

@@ -15,7 +15,7 @@ export function listLocalDefaults(given: readonly GivenValue[], resolve: (set: G
     return set && splitList(resolve(set));
   };
   const [listeners, advertised = []] = [readList("listeners"), readList("advertised.listeners")];
-  // // With one advertised PLAINTEXT listener the broker listens on 9092, because Docker may publish that as any port (`-p 19092:9092`).
+  // With one advertised PLAINTEXT listener the broker listens on 9092, because Docker may publish that as any port (`-p 19092:9092`).
   // Otherwise each listener is opened on its advertised port.
   const isUsual = advertised.length <= 1 && advertised.every((entry) => USUAL_NAME.test(entry));
   const defaults = {

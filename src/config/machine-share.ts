@@ -43,7 +43,7 @@ export function readVolumeLimits(config: Settings & Pick<Config, "wal">): Stated
   const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];
   const { path, filePath } = getWalKind(config.wal);
   if (path === undefined && (iops ?? bytesPerSecond) === undefined) return undefined;
-  // // The WAL files of a machine's brokers are in one folder, so they all share one volume.
+  // The WAL files of a machine's brokers are in one folder, so they all share one volume.
   return { iops, bytesPerSecond, walCount: filePath === undefined ? 1 : config.getNumber("machine.brokers") };
 }
 

@@ -29,7 +29,7 @@ export const MEMORY_DEFAULTS: readonly MemoryDefault[] = [
     { key: `group.${type}.heartbeat.interval.ms`, value: "500", least: `group.${type}.min.heartbeat.interval.ms` },
     { key: `group.${type}.min.heartbeat.interval.ms`, value: "500" },
   ]),
-  // // Merging runs often to free memory. One live record, such as a consumer's committed offset, keeps a whole object of deleted records
+  // Merging runs often to free memory. One live record, such as a consumer's committed offset, keeps a whole object of deleted records
   // until a merge has copied it.
   { key: "merge.interval.ms", value: "15000" },
 ];

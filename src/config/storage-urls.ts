@@ -147,7 +147,7 @@ function tryParseStore(value: string, kinds: readonly StoreKind[], fail: (expect
   const rewritten = kind === undefined ? kinds.map((other) => other.rewrite?.(value)).find(Boolean) : undefined;
   if (rewritten !== undefined) throw fail(rewritten);
   const place = kind?.parse(value.slice(kind.scheme.length), fail, listForms(kinds));
-  // // Credentials in any option are rejected, because the metadata log records the URL as it was written. That includes the first value of
+  // Credentials in any option are rejected, because the metadata log records the URL as it was written. That includes the first value of
   // a repeated option, which the store's parser does not look at.
   const options = new URLSearchParams(value.slice(splitOptions(value).path.length));
   if (place !== undefined && [...options.values()].some(hasCredentials)) throw fail("a URL without a password, a key or a signature");

@@ -91,7 +91,7 @@ export function getTopicValue(configs: Configs, name: TopicSettingName, config?:
   const setting = BY_NAME.get(name)!;
   const text = configs.get(name) ?? (config && findBrokerValue(config, setting));
   if (text === undefined) return DEFAULTS.get(setting);
-  // // A stored text that cannot be parsed falls back to the default. A numeric setting never does, because a default retention could
+  // A stored text that cannot be parsed falls back to the default. A numeric setting never does, because a default retention could
   // delete records.
   return parseValue(setting, text) ?? (typeof DEFAULTS.get(setting) === "number" ? Number(text) : DEFAULTS.get(setting));
 }
@@ -141,7 +141,7 @@ export function findTopicConfigError(config: Config, configs: Configs): string |
     const error = findValueError(setting.type, name, text, toCheck(setting));
     if (error !== undefined) return error;
   }
-  // // The compaction lags are compared as bigints, because two different longs can round to the same JavaScript number.
+  // The compaction lags are compared as bigints, because two different longs can round to the same JavaScript number.
   const minLag = BigInt(getEffectiveTopicSetting(config, configs, "min.compaction.lag.ms"));
   const maxLag = BigInt(getEffectiveTopicSetting(config, configs, "max.compaction.lag.ms"));
   if (minLag > maxLag) return `conflict topic config setting min.compaction.lag.ms (${minLag}) > max.compaction.lag.ms (${maxLag})`;

@@ -42,7 +42,7 @@ const MAX_REUSED_BYTES = 2 * 1024 ** 2;
 
 /** Throws if the process cannot be started. */
 export function startConfinedProcess(command: readonly string[], listener: ProcessListener): ConfinedProcess & StreamingProcess {
-  // // The child gets no stderr, with which it could forge log lines, and the runtime closes all other descriptors. The child stays in this
+  // The child gets no stderr, with which it could forge log lines, and the runtime closes all other descriptors. The child stays in this
   // process's session, because a kernel with autogroups compares nice values only within one.
   const child = Bun.spawn([...command], { argv0: "weir", cwd: "/", env: ENVIRONMENT, stdio: ["pipe", "pipe", "ignore"] });
   const kill = (): void => child.kill("SIGKILL");
@@ -65,7 +65,7 @@ export function startConfinedProcess(command: readonly string[], listener: Proce
       kill();
     }
   };
-  // // One buffer is reused for all requests, which is safe because the pipe copies what it cannot take at once. A new buffer for each
+  // One buffer is reused for all requests, which is safe because the pipe copies what it cannot take at once. A new buffer for each
   // would keep the garbage collector busy.
   let reused = Buffer.alloc(0);
   const join = (chunks: readonly Uint8Array[]): Uint8Array => {

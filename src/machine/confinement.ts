@@ -36,11 +36,11 @@ const readErrorName = (): string => getSystemErrorName(-read.i32(errorAddress));
  */
 export function becomeSubordinate(name: string, keepsPriority = false): void {
   libc.prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
-  // // Ignore SIGINT. Ctrl-C reaches the whole process group, and the parent may need its child while it stops.
+  // Ignore SIGINT. Ctrl-C reaches the whole process group, and the parent may need its child while it stops.
   libc.signal(SIGINT, SIG_IGN);
   const nameBytes = Buffer.from(`${name}\0`);
   libc.prctl(PR_SET_NAME, ptr(nameBytes), 0, 0, 0);
-  // // Disable core dumps. With a limit of 1, unlike 0, the kernel does not pipe a dump to a program either.
+  // Disable core dumps. With a limit of 1, unlike 0, the kernel does not pipe a dump to a program either.
   setLimit(RLIMIT_CORE, 1);
   tryTo(() => writeFileSync("/proc/self/oom_score_adj", "1000"));
   if (keepsPriority) return;
@@ -65,7 +65,7 @@ export function endAfterProcessorTime(ms: number): void {
 
 function tryLimitMemory(memoryBytes: number): string | undefined {
   const status = tryReadFile("/proc/self/status") ?? "";
-  // // Add the memory that is reserved but not resident to the limit. It is mostly for compiled code and the JavaScript engine's own
+  // Add the memory that is reserved but not resident to the limit. It is mostly for compiled code and the JavaScript engine's own
   // structures. Only the parent sees how much of it is used.
   const reservedBytes = getStatusBytes(status, "VmData") - getStatusBytes(status, "RssAnon");
   if (reservedBytes <= 0) return "The kernel does not limit its memory, because /proc does not show it.";

@@ -180,7 +180,7 @@ export class EvacuatorProcesses implements Evacuators {
     try {
       return this.#start();
     } catch {
-      // // The broker can serve without a standby process. A failover tries to start one again, and reports the reason if that fails.
+      // The broker can serve without a standby process. A failover tries to start one again, and reports the reason if that fails.
       return undefined;
     }
   }

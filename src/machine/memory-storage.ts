@@ -109,7 +109,7 @@ function searchDevice(link: string, files: StorageFiles, layersLeft: number): st
     const device = backing.startsWith("/dev/") && files.tryResolve(backing) !== undefined ? files.findDevice(backing) : undefined;
     if (device !== undefined) return stack("a loop device", searchDevice(`/sys/dev/block/${device}`, files, layersLeft - 1));
     const below = searchPath(backing, files, layersLeft - 1);
-    // // The result counts only if the backing file's folder exists here, because its path may be one of another mount namespace.
+    // The result counts only if the backing file's folder exists here, because its path may be one of another mount namespace.
     return stack("a loop device", below && files.tryResolve(dirname(backing)) && below);
   }
   const parts = files.list(`${disk}/slaves`).map((name) => searchDevice(`${disk}/slaves/${name}`, files, layersLeft - 1));

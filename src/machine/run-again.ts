@@ -41,7 +41,7 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
   if (!trySetStdin(libc, packInheritance(inheritance))) return () => {};
   const [path, ...script] = listRunningProgram();
   const words = [process.argv0, ...script, ...args, INHERIT_FLAG];
-  // // The path and all arguments are C strings in one buffer, which the `execv` call keeps alive. The path comes first.
+  // The path and all arguments are C strings in one buffer, which the `execv` call keeps alive. The path comes first.
   const text = Buffer.from([path, ...words].map((word) => `${word}\0`).join(""));
   const pointers = new BigUint64Array(words.length + 1);
   for (let index = 0, at = text.indexOf(0) + 1; index < words.length; at = text.indexOf(0, at) + 1)
@@ -51,7 +51,7 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
     if (directory !== undefined) process.chdir(directory);
     for (const signal of STOP_SIGNALS) {
       libc.sighold(signal);
-      // // Remove the signal's handler too. The other threads do not block the signal, and must not swallow it before they end with the old
+      // Remove the signal's handler too. The other threads do not block the signal, and must not swallow it before they end with the old
       // program.
       libc.signal(signal, SIG_DFL);
     }

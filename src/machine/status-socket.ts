@@ -37,7 +37,7 @@ const ANSWER_WITHIN_MS = 10_000;
 /** Returns undefined if no status socket is configured. */
 export function findStatusPath({ WEIR_STATUS_DIRECTORY: directory }: Environment): string | undefined {
   if (directory === undefined || directory === "") return undefined;
-  // // The name includes the id of the PID namespace, which differs between containers. The directory may be in /dev/shm, which the
+  // The name includes the id of the PID namespace, which differs between containers. The directory may be in /dev/shm, which the
   // containers of a pod share, and so do those with `--ipc host`.
   return join(directory, `weir-${statSync("/proc/self/ns/pid", { throwIfNoEntry: false })?.ino ?? 0}`);
 }

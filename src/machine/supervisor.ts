@@ -147,10 +147,10 @@ export class Supervisor {
   }
 
   private note({ exitCode, signal, lastWords }: BrokerEnd): void {
-    // // The error that stops the supervisor was already printed, so the messages of other brokers with the same error are dropped.
+    // The error that stops the supervisor was already printed, so the messages of other brokers with the same error are dropped.
     if (this.exitCode !== 0) return;
     if (lastWords !== "") this.parts.writeError(lastWords);
-    // // An exit by SIGTERM is no failure, because a process that has only just started has no handler for it yet.
+    // An exit by SIGTERM is no failure, because a process that has only just started has no handler for it yet.
     if (this.stopping.signal.aborted && exitCode !== 0 && signal !== "SIGTERM") this.exitCode = 1;
   }
 }

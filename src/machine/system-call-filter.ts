@@ -82,7 +82,7 @@ export function buildSystemCallFilter(architecture: Architecture, processId: num
     ...body,
   ];
   const program: Instruction[] = [
-    // // Reject calls of another architecture first, because the 32-bit calls of the same kernel have other numbers.
+    // Reject calls of another architecture first, because the 32-bit calls of the same kernel have other numbers.
     load(AT_ARCHITECTURE),
     [JUMP_IF_EQUAL, 1, 0, AUDIT_ARCHITECTURES[architecture]],
     answer(FAIL_EPERM),

@@ -304,11 +304,11 @@ export class Merging {
       if (isWanted(stream)) {
         const { image } = metadata;
         const { maxSpanMs, maxBytes } = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
-        // // Keep the deleted batches above the partition's checkpoint, because they hold producer state that is stored nowhere else.
+        // Keep the deleted batches above the partition's checkpoint, because they hold producer state that is stored nowhere else.
         const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
         streams.push({ stream, maxSpanMs, maxBytes, keepFrom, border: metadata.getCompactedEnd(stream) });
       }
-      // // Yield at the end of the loop body, not at its start. Otherwise this broker could lose a listed partition before it is checked.
+      // Yield at the end of the loop body, not at its start. Otherwise this broker could lose a listed partition before it is checked.
       if (slices.isOver) await slices.next();
     }
     return streams;

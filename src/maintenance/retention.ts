@@ -106,7 +106,7 @@ export function findRetainedStart(
     const isSurplus = retentionBytes >= 0 && sizeBytes - range.sizeBytes >= retentionBytes;
     if ((!hasExpired && !isSurplus) || range.endOffset > limit) break;
     sizeBytes -= range.sizeBytes;
-    // // An offset gap (empty batches left by a lost WAL or a restore) has no age, and is deleted with the records after it. Until then,
+    // An offset gap (empty batches left by a lost WAL or a restore) has no age, and is deleted with the records after it. Until then,
     // consumers whose position lies in it are not reset.
     if (!isGapRange(range)) start = range.endOffset;
   }
@@ -189,7 +189,7 @@ export class Retention {
     const slices = new TimeSlices(clock, "retention");
     for (const { topicId } of metadata.image.topics()) {
       if (slices.isOver) await slices.next();
-      // // Read the topic again after the pause, and plan it without another pause, so that one set of settings applies.
+      // Read the topic again after the pause, and plan it without another pause, so that one set of settings applies.
       const topic = metadata.image.getTopicById(topicId);
       if (topic === undefined) continue;
       const first = starts.length;

@@ -186,7 +186,7 @@ async function takeOver(step: TakeOverStep): Promise<number> {
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
-      // // The failed broker must be fenced in the metadata log first. If it is still running and finds its replica in a bucket closed to
+      // The failed broker must be fenced in the metadata log first. If it is still running and finds its replica in a bucket closed to
       // writes, it exits without checking the metadata log.
       assert((attempts.ownEpoch ?? -1) > expectedEpoch, "a side is sealed before its owner is fenced", walId);
       const announcing = plan.unlocked && announceTakeover({ world, image: cluster.image }, plan.unlocked).catch(world.onBug);

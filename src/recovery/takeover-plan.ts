@@ -102,7 +102,7 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   // The failover request (`claim`) names the replica from which the failed broker's WAL will be read. The controller rejects the request if
   // that broker has meanwhile begun to write to another replica.
   const claim = { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker };
-  // // If a remote replica is read, the claim must name it. Only then does the controller check that it is still the WAL's current replica.
+  // If a remote replica is read, the claim must name it. Only then does the controller check that it is still the WAL's current replica.
   assert(
     claim.source.kind === "side" || sources.every((each) => each.claim.kind !== "side"),
     "a takeover reads a side that it does not claim",
@@ -136,7 +136,7 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
 
 /** If another process is already failing over this broker, waits for as long as that process makes progress. */
 async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
-  // // There is no need to wait for an earlier recovery of the failed broker's WAL if no running broker ordered it and this process has
+  // There is no need to wait for an earlier recovery of the failed broker's WAL if no running broker ordered it and this process has
   // locked the WAL device. Such a recovery was run by the failed broker itself, after a restart on that device. Its process must have
   // ended, because it would otherwise still hold the lock.
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;

@@ -78,7 +78,7 @@ export class RegistryPermissions {
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
     const name = this.names.toResourceName(subject);
-    // // Look for an ACL that explicitly allows the action. With authorizer.log.only, a check without logging always says yes, and the
+    // Look for an ACL that explicitly allows the action. With authorizer.log.only, a check without logging always says yes, and the
     // missing ACL would not be logged.
     const isStated = (operation: Operation): boolean =>
       this.#authorizer.findStated(caller, operation, AclResource.TOPIC, name) === "allowed";

@@ -48,7 +48,7 @@ export class Registry implements RegistryPort {
   constructor(options: RegistryOptions) {
     const { peers, metrics } = options;
     this.#options = options;
-    // // Handle forwarded requests even with schema.registry.enable=false, because this broker may lead `_schemas`, and must then serve the
+    // Handle forwarded requests even with schema.registry.enable=false, because this broker may lead `_schemas`, and must then serve the
     // others.
     peers.handle(REGISTRY_CALL, (_from, call) => this.#load().forwarding.serve(call));
     const help = "Schema registry requests that this broker has handled, by the class of their HTTP status.";

@@ -124,7 +124,7 @@ export class TenantSubjects {
     const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
     const exists = (subject: string): boolean =>
       state.getVersions(subject).length > 0 || (state.getSetting("CONFIG", subject) ?? state.getSetting("MODE", subject)) !== undefined;
-    // // Both stored names may exist. A tenant's user lists subjects by their short names, and other callers by their stored names. Each
+    // Both stored names may exist. A tenant's user lists subjects by their short names, and other callers by their stored names. Each
     // must get the subject that its own list has shown.
     if (this.member === undefined) return exists(adopted) || getMode(state, adopted) === "IMPORT" ? adopted : inContext;
     return exists(inContext) || !exists(adopted) ? inContext : adopted;

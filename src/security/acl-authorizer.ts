@@ -133,7 +133,7 @@ export class AclAuthorizer implements Authorizer {
     if (known !== undefined) return known;
     const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
-    // // Quiet checks are not cached, because a listing makes one for every name and would evict the decisions of producers and consumers.
+    // Quiet checks are not cached, because a listing makes one for every name and would evict the decisions of producers and consumers.
     // Users with groups are the exception.
     if (!isQuiet || named !== undefined) this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;

@@ -66,7 +66,7 @@ export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readF
     return texts.join("\n");
   }
   const { keys, trusted } = openStore(content, password, "ssl.truststore.password");
-  // // Of a private key's chain only the key's own certificate is trusted, and not the authorities that signed it.
+  // Of a private key's chain only the key's own certificate is trusted, and not the authorities that signed it.
   const anchors = [...trusted, ...keys.flatMap((entry) => entry.certificates.slice(0, 1))];
   if (anchors.length === 0) throw badCertificate(`${content.name} holds no certificate`, "add the authority with keytool -importcert");
   return joinCertificates(parseCertificates(anchors, content.name));

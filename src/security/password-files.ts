@@ -56,7 +56,7 @@ export class PasswordFiles {
       await warnIfOtherPassword({ ...first, password }, this.#parts);
       if (seen !== undefined) return true;
     }
-    // // The hash of the file's password is stored last, so that the password change is repeated after a crash.
+    // The hash of the file's password is stored last, so that the password change is repeated after a crash.
     return (await credentials.setOfFile(await make(mechanism), deadlineMs)) === "done";
   }
 }

@@ -34,7 +34,7 @@ function makeRule(pattern: string, replacement: string, letterCase: string, whol
   const compiled = compilePattern(pattern);
   if (compiled.kind === "invalid-pattern") throw badRule(whole, `its pattern is wrong: ${compiled.reason}`);
   const groups = compiled.groupCount;
-  // // As in Kafka, a reference to a capture group that the pattern lacks is literal text. With fewer than twelve capture groups, `$12` is
+  // As in Kafka, a reference to a capture group that the pattern lacks is literal text. With fewer than twelve capture groups, `$12` is
   // the first one followed by a 2.
   const escaped = replacement.replace(/\$(\d+)/g, (reference: string, group: string) => {
     let number = Number(group);

@@ -78,7 +78,7 @@ export class Quotas {
     this.tenants = new TenantQuotas(options);
     this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#windowS = Math.max(1, config.getNumber("quota.window.num") - 1) * this.#sampleS;
-    // // As in Kafka, the burst of the controller mutation quota covers all windows. The other quotas leave out the current one.
+    // As in Kafka, the burst of the controller mutation quota covers all windows. The other quotas leave out the current one.
     this.#mutationWindowS = config.getNumber("controller.quota.window.num") * config.getNumber("controller.quota.window.size.seconds");
     this.#throttled = mapKinds((kind) => new ThrottleMetrics(metrics, kind));
   }
@@ -183,7 +183,7 @@ export class Quotas {
     if (use === undefined || client.relayed !== undefined) return 0;
     const { limiter, counts } = use;
     counts[quota].amount += amount;
-    // // Produce bytes are not counted here, because the rate limiter counted them at admission. Request time is capped, so that one slow
+    // Produce bytes are not counted here, because the rate limiter counted them at admission. Request time is capped, so that one slow
     // request, or a pause of the broker during it, blocks a tenant for at most one quota window.
     if (quota === "fetch") limiter.count(quota, amount);
     else if (quota === "request") limiter.count(quota, Math.min(amount, (limiter.getRate(quota) ?? 0) * this.#sampleS));

@@ -33,7 +33,7 @@ export const ROLES = {
     permissions: new Map([TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER].map((type) => [type, [ALL]])),
     needs: [],
   },
-  // // The operator role has READ on topics, because Kafka requires it to reset offsets. It lacks ALTER on the cluster, which would let it
+  // The operator role has READ on topics, because Kafka requires it to reset offsets. It lacks ALTER on the cluster, which would let it
   // create ACLs.
   operator: {
     summary: "create, change and delete topics and groups, reset offsets; no users, no ACLs, no writing of records",
@@ -156,7 +156,7 @@ function explainUser(held: readonly Acl[]): readonly HeldRoles[] {
   const ofPatterns = [...Map.groupBy(held, keyOfPattern).values()];
   const isTelling = ([acl]: readonly Acl[]): boolean => acl?.resourceType === TOPIC || acl?.resourceType === GROUP;
   const telling = ofPatterns.filter(isTelling).map((each) => explain(each, ROLE_NAMES));
-  // // On resource types other than topics and groups, several roles have the same operations. There only the roles that the user's topic
+  // On resource types other than topics and groups, several roles have the same operations. There only the roles that the user's topic
   // and group ACLs show are considered.
   const names = ROLE_NAMES.filter((name) => telling.some(({ roles }) => roles.includes(name)));
   return [...telling, ...ofPatterns.filter((each) => !isTelling(each)).map((each) => explain(each, names))];

@@ -60,7 +60,7 @@ export class TokenExpiry {
 
   async #removeExpired(): Promise<void> {
     const { tokens, clock, logger, deadlineMs } = this.#options;
-    // // A token is removed only when it has certainly expired. Within the clock's uncertainty it is rejected here, but other brokers may
+    // A token is removed only when it has certainly expired. Within the clock's uncertainty it is rejected here, but other brokers may
     // have a better clock.
     const nowMs = clock.earliestWallMs();
     const expired = [...tokens.list()].filter(([, token]) => token.expiresMs < nowMs).map(([tokenId]) => tokenId);

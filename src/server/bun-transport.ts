@@ -234,7 +234,7 @@ class BunListener implements TransportListener {
     return Bun.listen<SocketState | undefined>({
       ...place,
       data: undefined,
-      // // Without this option the runtime would close each connection as soon as its client has, and `CloseLimiter` could not spread the
+      // Without this option the runtime would close each connection as soon as its client has, and `CloseLimiter` could not spread the
       // closes.
       allowHalfOpen: true,
       ...(this.#tls === undefined ? {} : { tls: toServerOptions(this.#tls) }),
@@ -305,7 +305,7 @@ class BunListener implements TransportListener {
       state.handshake.timer.cancel();
       const { connection } = state.handshake;
       state.handshake = undefined;
-      // // Disables the socket's timeout, which the runtime would otherwise report after two idle minutes.
+      // Disables the socket's timeout, which the runtime would otherwise report after two idle minutes.
       socket.timeout(0);
       connection.secured(certificate === undefined ? undefined : distinguishedName(certificate));
       state.events.secured?.();

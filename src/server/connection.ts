@@ -165,7 +165,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
               this.loggedIn(principal);
               shared.admit?.(this);
             },
-            // // If the tenant has too many connections, Weir's CLI gets an authentication error with that cause. Other clients are only
+            // If the tenant has too many connections, Weir's CLI gets an authentication error with that cause. Other clients are only
             // disconnected, because they would give up after a failed authentication.
             findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
             setGroups: (groups) => (this.groups = groups),
@@ -200,7 +200,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Begins to serve requests, because the broker is ready. */
   startServing(): void {
-    // // Resolves the principal's tenant again, because the client may have sent its certificate before the broker knew the tenants.
+    // Resolves the principal's tenant again, because the client may have sent its certificate before the broker knew the tenants.
     this.setPrincipal(this.principal);
     this.servedSinceMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_STARTING, false);
@@ -457,10 +457,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private mayTakeMore(): boolean {
-    // // After SaslHandshake version 0 the client sends raw SASL tokens. Only the result of one token shows whether the next frame is
+    // After SaslHandshake version 0 the client sends raw SASL tokens. Only the result of one token shows whether the next frame is
     // another token or a request.
     if (this.login?.takesBareTokens === true && this.queue.length > 0) return false;
-    // // While a Produce waits to be admitted, further requests would only hold memory that other clients need.
+    // While a Produce waits to be admitted, further requests would only hold memory that other clients need.
     if (this.queue.isHeldUp) return false;
     return this.queue.length < this.shared.limits.maxPendingRequests && this.output.privateBytes < OUTPUT_HIGH_WATER_BYTES;
   }

@@ -108,7 +108,7 @@ export class LoginFailures {
     const recent = this.#recent.get(host);
     if (recent === undefined) return;
     recent.successes++;
-    // // Most clients of this address authenticate successfully, so the stricter limits that follow a ban are lifted.
+    // Most clients of this address authenticate successfully, so the stricter limits that follow a ban are lifted.
     if (recent.successes - recent.count >= SUSPECT_ATTEMPTS) recent.bannedUntilMs = Number.NEGATIVE_INFINITY;
   }
 

@@ -78,7 +78,7 @@ export class OutputQueue {
    * response.
    */
   flush(iterationBytes: number): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
-    // // The limit has a margin for the response's headers, so that a response with `iterationBytes` of records fits into one call.
+    // The limit has a margin for the response's headers, so that a response with `iterationBytes` of records fits into one call.
     const maxBytes = iterationBytes + DIRECT_WRITE_BYTES;
     let writtenBytes = 0;
     while (this.#loading === undefined) {

@@ -59,7 +59,7 @@ export class Throttle {
     if (this.isWaiting) return false;
     const limiter = this.#hasTurn ? undefined : this.#shared.tenants?.findLimiter(user);
     this.#hasTurn = false;
-    // // The API key has two bytes, and the first is 0 for every supported API. If the second has not arrived, the request counts as
+    // The API key has two bytes, and the first is 0 for every supported API. If the second has not arrived, the request counts as
     // Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);
     if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn)) return true;

@@ -50,7 +50,7 @@ const CERTIFICATE_FAILURES: Readonly<Record<string, HandshakeFailure>> = {
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
-  // // The issuer has the name of a trusted certificate authority but another key, as the successor of that authority would.
+  // The issuer has the name of a trusted certificate authority but another key, as the successor of that authority would.
   CERT_SIGNATURE_FAILURE: UNTRUSTED,
   CERT_HAS_EXPIRED: { reason: "the client's certificate has expired", fault: "expired-certificate" },
   CERT_NOT_YET_VALID: { reason: "the client's certificate is not valid yet" },

@@ -146,7 +146,7 @@ export class RelayRoutes {
     const basis = JSON.stringify(brokers);
     if (basis !== this.#mapBasis) this.#replaceMap(mapRelays(brokers));
     this.#mapBasis = basis;
-    // // A suspected zone proxy counts as a change of route. Other brokers may consider it down and redirect its clients before this one
+    // A suspected zone proxy counts as a change of route. Other brokers may consider it down and redirect its clients before this one
     // does.
     for (const [owner, relays] of this.#map) {
       if (relays.values().some((relay) => image.getSuspicion(relay) !== undefined)) this.#noteNow(this.#routeChangedMs, owner);

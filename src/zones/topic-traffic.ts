@@ -163,7 +163,7 @@ export class TopicTraffic {
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request);
     counts.shareFetched ??= newPaths();
-    // // A zone proxy gets the records of share groups directly from the leader, and not through the object store, so they still cross
+    // A zone proxy gets the records of share groups directly from the leader, and not through the object store, so they still cross
     // zones.
     counts.shareFetched[path === "relayed" ? "crossed" : path] += bytes;
   }

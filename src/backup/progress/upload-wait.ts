@@ -80,7 +80,7 @@ export class UploadWait {
       readMs = clock.monotonicMs();
       await cluster.log.readToEnd();
     }
-    // // A partition may also lack records if its topic was deleted meanwhile, or if its new uploads could not be tracked to its end.
+    // A partition may also lack records if its topic was deleted meanwhile, or if its new uploads could not be tracked to its end.
     const isCutOff = (stream: StreamId): boolean =>
       later.getEnd(stream) !== cluster.log.image.getPartitionState(stream.topicId, stream.partition)?.committedEndOffset;
     return [...open, ...partitions.filter(isCutOff), ...this.#listCreated()];
@@ -129,7 +129,7 @@ export class UploadWait {
 
   #isUploaded({ topicId, partition, nodeId, walId }: OwnedPartition): boolean {
     const { image } = this.#options.cluster.log;
-    // // A partition gets another leader only after all its records have been uploaded.
+    // A partition gets another leader only after all its records have been uploaded.
     if (this.#provenWalIds.has(walId) || image.getPartitionState(topicId, partition)?.ownerWalId !== walId) return true;
     const broker = image.getBroker(nodeId);
     return broker?.walId === walId && isEmptyWalNoted(image, broker);

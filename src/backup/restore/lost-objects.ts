@@ -108,7 +108,7 @@ function listLostRanges({ draft, lostKeys }: Repair): readonly (readonly LostRan
  */
 async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Repair): Promise<readonly FilledRange[]> {
   const { draft, store, world, lostKeys } = repair;
-  // // The keys include a hash of the lost objects' keys. So a repeated restore that finds different objects lost does not overwrite the
+  // The keys include a hash of the lost objects' keys. So a repeated restore that finds different objects lost does not overwrite the
   // objects written here.
   const nonce = Bun.hash
     .xxHash64([...lostKeys].sort().join())
@@ -123,7 +123,7 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
       open.set(`${each.topicId} ${each.partition}`, { ...each, fillers: [] });
       for (let baseOffset = first; baseOffset < endOffset; baseOffset += MAX_EMPTY_OFFSETS) {
         const offsets = Math.min(MAX_EMPTY_OFFSETS, endOffset - baseOffset);
-        // // The true leader epoch is lost, so 0 is used. An epoch below that of the previous batch does not count as the start of a new
+        // The true leader epoch is lost, so 0 is used. An epoch below that of the previous batch does not count as the start of a new
         // epoch.
         const bytes = makeEmptyBatch({ baseOffset, offsets, leaderEpoch: 0 }, world.crc32c);
         await builder.add(each, 0, { bytes, baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs });

@@ -94,7 +94,7 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   await refuseLateClaim(target);
   const store = new ScopedStore(target, claim.clusterId);
 
-  // // Check the size of every object. An earlier forced restore may have written a page (an index object) without all the objects that it
+  // Check the size of every object. An earlier forced restore may have written a page (an index object) without all the objects that it
   // lists.
   const copying = { from: backup.store, to: store, acceptsFaults: isForced, trusts: "sizes" } as const;
   const { faults, faultCount } = await new ObjectCopier(copying, world).copy(image);
@@ -171,7 +171,7 @@ async function commitGaps(
 ): Promise<void> {
   const nonce = Buffer.from(claim.clusterId, "base64url").toString("hex", 0, 8);
   const builder = new SegmentBuilder({ store, crc32c, writer: "restore", nonce });
-  // // Sort the topics, so that a repeated restore writes the same bytes. An `ImageDraft` has no fixed order.
+  // Sort the topics, so that a repeated restore writes the same bytes. An `ImageDraft` has no fixed order.
   for (const { topicId, partitions } of [...draft.topics()].sort((left, right) => (left.topicId < right.topicId ? -1 : 1))) {
     for (const [partition, { leaderEpoch, committedEndOffset }] of partitions.entries()) {
       const endOffset = committedEndOffset + countSkippedOffsets(image, topicId, partition);

@@ -39,7 +39,7 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
   const planned: PlannedPartition[] = [];
   for (const [partition, { logStartOffset, committedEndOffset, checkpoint }] of source.topic.partitions.entries()) {
     source.world.onProgress(() => `listing the objects of partition ${partition}`);
-    // // Include the batches from the checkpoint on, because the state of transactions may depend on batches below the log start offset.
+    // Include the batches from the checkpoint on, because the state of transactions may depend on batches below the log start offset.
     // For a fork, include all batches, because its checkpoint may be truncated below its stored end.
     const ranges = await listRanges(
       source,
@@ -147,7 +147,7 @@ async function tryCopy(
     world.onProgress(() => `${renderBytes(Math.min(doneBytes, totalBytes))} of ${renderBytes(totalBytes)} restored`);
   }
 
-  // // Also send each partition's end offset without any batch, because log compaction may have removed its last batches.
+  // Also send each partition's end offset without any batch, because log compaction may have removed its last batches.
   const rests = partitions.map(({ partition, endOffset }) => ({
     partition,
     fromOffset: Math.min(ends[partition]!, endOffset),

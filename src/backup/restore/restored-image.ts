@@ -45,11 +45,11 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   SCHEMA_REGISTRY: false,
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
-  // // Keep these two. Without them, the cleanup of orphaned objects would delete the objects that are listed only in pages (index
+  // Keep these two. Without them, the cleanup of orphaned objects would delete the objects that are listed only in pages (index
   // objects).
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,
-  // // Keep the entries of cluster links. The restore deletes the links itself, which leaves only what their failover still needs.
+  // Keep the entries of cluster links. The restore deletes the links itself, which leaves only what their failover still needs.
   LINK: false,
   LINKED_TOPIC: false,
   LINKED_GROUP: false,

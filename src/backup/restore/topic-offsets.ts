@@ -44,7 +44,7 @@ export async function readGroupOffsets(
     for (const { partition, batches } of blocks)
       for (const bytes of batches) replayBatches(bytes, groupLog.partitions[partition]!.logStartOffset, unpack, visitors[partition]!);
   }
-  // // An offset with another topic id belongs to a deleted topic of the same name.
+  // An offset with another topic id belongs to a deleted topic of the same name.
   return [...offsets.values()].filter(
     ({ group, topicId }) => [topic.topicId, ZERO_UUID].includes(topicId) && (groups?.includes(group) ?? true),
   );
@@ -66,7 +66,7 @@ export function makeOffsetVisitor(topicName: string, offsets: Offsets): RecordVi
     onMarker: (producerId, isCommit) => applyMarker(state, producerId, isCommit),
     onGroup() {},
     onOther() {},
-    // // Skip unreadable records, as the group coordinator does.
+    // Skip unreadable records, as the group coordinator does.
     onUnreadable() {},
   };
 }

@@ -68,7 +68,7 @@ export class TopicSchemas {
 
   noteBatch(bytes: Uint8Array): void {
     if (isControl(bytes)) return;
-    // // Ignore a batch that cannot be decoded, which a cluster link may have copied. It is restored as it is.
+    // Ignore a batch that cannot be decoded, which a cluster link may have copied. It is restored as it is.
     const options = { fromOffset: 0, decompress: this.#unpack, replay: this.#noteRecord.bind(this), setAside: () => {} };
     replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);
   }
@@ -85,7 +85,7 @@ export class TopicSchemas {
         const version = this.#choose(id, own);
         return version === undefined ? [] : [{ version, count }];
       });
-      // // Ids of other subjects count only if most records have a known id, because other bytes can look like one. For example, the 64-bit
+      // Ids of other subjects count only if most records have a known id, because other bytes can look like one. For example, the 64-bit
       // key 16,777,216 begins like id 1.
       const isUsual = 2 * named.reduce((sum, { count }) => sum + count, 0) > all;
       const versions = new Set(named.map(({ version }) => version).filter(({ subject }) => isUsual || subject === own));

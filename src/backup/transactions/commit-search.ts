@@ -93,7 +93,7 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   await scanAdded(true);
   if (tracker.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
   const removed = new RemovedMarkers({ cluster, image, tracker, sinceMs, scanNewest: scanNewest.bind(undefined, scanner, sinceMs) }, world);
-  // // Tells whether a commit marker can still arrive for a partition. It cannot if the partition was deleted or created meanwhile, or if
+  // Tells whether a commit marker can still arrive for a partition. It cannot if the partition was deleted or created meanwhile, or if
   // its new uploads could not be tracked to its end.
   const isFollowed = ({ topic, partition }: TopicPartition): boolean => {
     const topicId = image.getTopic(topic)?.topicId;
@@ -130,7 +130,7 @@ async function listRecent(image: ClusterImage, sinceMs: number, { cluster, point
       });
     }
   }
-  // // Also limit the search by the time at which each object was stored. Producers choose the timestamps of their records, and with
+  // Also limit the search by the time at which each object was stored. Producers choose the timestamps of their records, and with
   // timestamps in the future a whole topic would be read.
   let oldestNumber = Number.POSITIVE_INFINITY;
   for (const [{ key, number }] of groupByObject(others).toReversed()) {
@@ -203,7 +203,7 @@ function makeNewestFinder(image: ClusterImage, { log }: AuditedCluster): (place:
   const find = ({ topic: name, partition }: TopicPartition): number | undefined => {
     const topic = image.getTopic(name);
     const state = topic && image.getPartitionState(topic.topicId, partition);
-    // // The point's metadata lacks the partition. If it was deleted, no marker is expected. If it was created since, a marker is expected
+    // The point's metadata lacks the partition. If it was deleted, no marker is expected. If it was created since, a marker is expected
     // although the point cannot have it.
     if (topic === undefined || state === undefined) return partition < (log.image.getTopic(name)?.partitionCount ?? 0) ? 0 : undefined;
     if (!hasOwnTransactions(image, topic)) return undefined;

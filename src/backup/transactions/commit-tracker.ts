@@ -107,7 +107,7 @@ export class CommitTracker {
       return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
     };
     const expected = [...partitions.values()].filter(isExpected);
-    // // Keep the longest list of partitions. A rewrite of the coordinator's log repeats this record without the partitions that have their
+    // Keep the longest list of partitions. A rewrite of the coordinator's log repeats this record without the partitions that have their
     // marker by then.
     if (expected.length > (producer.commits.get(timeMs)?.length ?? 0)) producer.commits.set(timeMs, expected);
   }
@@ -174,7 +174,7 @@ export class CommitTracker {
   #listDoubts(producer: Producer): Doubt[] {
     const { limitMs, loggedMs, commits, markers, lastMarkersMs } = producer;
     const doubts: Doubt[] = markers.size === 0 ? [] : listUnknown(producer, this.#options.getUploadedMs()).map((timeMs) => ({ timeMs }));
-    // // A producer's markers are written in order. So a later marker in a partition proves that the earlier ones were uploaded, even if
+    // A producer's markers are written in order. So a later marker in a partition proves that the earlier ones were uploaded, even if
     // they can no longer be found, as after a rewrite of `__consumer_offsets`.
     const isInPoint = (timeMs: number): boolean => timeMs <= limitMs && commits.has(timeMs);
     const lastMs = new Map(Array.from(markers, ([key, offsets]) => [key, offsets.keys().filter(isInPoint).reduce(max, -1)]));
@@ -183,7 +183,7 @@ export class CommitTracker {
     for (const [timeMs, places] of commits) {
       if (timeMs <= limitMs) for (const place of places) if (findProvenMs(place) < timeMs) doubts.push({ timeMs, place });
     }
-    // // The coordinator has not uploaded its record of the producer's last commit, so that transaction's partitions are unknown.
+    // The coordinator has not uploaded its record of the producer's last commit, so that transaction's partitions are unknown.
     if (loggedMs < limitMs) doubts.push({ timeMs: limitMs });
     return doubts;
   }

@@ -54,7 +54,7 @@ export class LaterRanges {
     for (let end = this.getEnd(stream); end < state.committedEndOffset; end = this.getEnd(stream)) {
       const found = state.ranges.find(end);
       const range = found?.baseOffset === end ? found : this.#findDeleted(image, stream, state, found);
-      // // Stop collecting a partition's ranges if its new records were merged or compacted, or if a lost WAL has left a gap.
+      // Stop collecting a partition's ranges if its new records were merged or compacted, or if a lost WAL has left a gap.
       if (end < (state.compactedEndOffset ?? 0)) return;
       if (range === undefined || range.endOffset - end >= MAX_EMPTY_OFFSETS || !isUpload(range.object.key)) return;
       this.ranges.push({ topicId, topic, partition, range, sinceMs: Number.NEGATIVE_INFINITY });

@@ -48,7 +48,7 @@ const PARALLEL_READS = 16;
  */
 export function listNewestObjects(image: ClusterImage): readonly SegmentObject[] {
   const objects = Array.from(image.objects(), ({ object }) => object);
-  // // Pages (index objects) are recognized by their key, because the metadata lists a page as an ordinary object once its entries have
+  // Pages (index objects) are recognized by their key, because the metadata lists a page as an ordinary object once its entries have
   // moved back into the metadata.
   return objects.filter(({ number, key }) => !isPageKey(key) && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
 }
@@ -79,7 +79,7 @@ export class RemovedMarkers {
     });
     await forEachAtOnce(places, PARALLEL_READS, (place) => this.#readCheckpoint(place));
 
-    // // Search the objects for the markers that are still missing. A partition's checkpoint proves nothing for a producer that has an open
+    // Search the objects for the markers that are still missing. A partition's checkpoint proves nothing for a producer that has an open
     // transaction in it.
     const listOpen = (): readonly Place[] => {
       const recent = tracker.listLacking(sinceMs);
@@ -114,12 +114,12 @@ export class RemovedMarkers {
     const { crc32c } = this.#world;
     const { topicState, state, partition } = place;
     const object = state.checkpoint?.object;
-    // // Ignore a checkpoint that a forked topic shares with its source, because it may have markers that the fork lacks.
+    // Ignore a checkpoint that a forked topic shares with its source, because it may have markers that the fork lacks.
     if (object === undefined || findSourceId(topicState, object) !== undefined) return;
     const index = await readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes);
     const stored = index?.findStream({ topicId: topicState.topicId, partition })?.checkpoint;
     const bytes = stored && (await cluster.store.get(object.key, { start: stored.position, end: stored.position + stored.sizeBytes }));
-    // // A missing or damaged checkpoint proves nothing, so the transaction is then reported as partial.
+    // A missing or damaged checkpoint proves nothing, so the transaction is then reported as partial.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
     for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
@@ -133,7 +133,7 @@ export class RemovedMarkers {
       if (object.page === undefined || maxTimestampMs < sinceMs) continue;
       const members = (await cluster.readPage(object)) ?? [];
       const recent = members.filter((member) => member.object.number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
-      // // Stop at the first page without a recently added object. Otherwise record timestamps in the future would cause all pages to be
+      // Stop at the first page without a recently added object. Otherwise record timestamps in the future would cause all pages to be
       // read.
       if (recent.length === 0) break;
       found.push(...recent.map((member) => member.object).filter(({ page }) => page === undefined), ...(await this.#listPaged(recent)));

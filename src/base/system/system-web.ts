@@ -6,7 +6,7 @@ import { FETCH_POOLS } from "./fetch-pools.ts";
 
 export const askWeb: AskWeb = async ({ url, form, headers = {}, ca }) => {
   const answer = await fetch(url, {
-    // // Redirects are not followed, because one could lead from https to http.
+    // Redirects are not followed, because one could lead from https to http.
     redirect: "manual",
     signal: AbortSignal.timeout(WEB_TIMEOUT_MS),
     headers: { Accept: "application/json", ...headers },

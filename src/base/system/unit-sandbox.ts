@@ -23,7 +23,7 @@ export function explainSandbox(errno: string | undefined, path: string, unit = f
   // Wrong permissions are the usual cause of EACCES, unless the unit is known to be ours.
   if (unit === undefined || (errno === "EACCES" && unit === OTHER_UNIT)) return undefined;
   const edit = `with \`systemctl edit ${unit}\``;
-  // // The path is escaped for a unit file, where systemd splits lists at spaces and expands "%" specifiers.
+  // The path is escaped for a unit file, where systemd splits lists at spaces and expands "%" specifiers.
   const word = (/[\s"'\\]/.test(path) ? JSON.stringify(path) : path).replaceAll("%", "%%");
   if (path.startsWith("/dev/")) {
     if (errno === "EPERM")

@@ -20,7 +20,7 @@ export function findNameDoubt(name: string): NameDoubt | undefined {
   const own = name.replace(/^User:/, "");
   if (own !== own.trim())
     return { kind: "space", text: `${own === own.trimEnd() ? "begins" : "ends"} with a space, which is part of the name` };
-  // // A name with "=" is exempt, because a certificate's subject such as "CN=a,O=b" has commas and is one name.
+  // A name with "=" is exempt, because a certificate's subject such as "CN=a,O=b" has commas and is one name.
   if (/[,;]/.test(name) && !name.includes("=")) return { kind: "list", text: "is taken as one name, not as a list" };
   return undefined;
 }

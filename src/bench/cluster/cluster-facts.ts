@@ -153,7 +153,7 @@ export class ClusterWatch {
   }
 
   async #readAll(): Promise<void> {
-    // // The request is retried once, because the first attempt can use the connection to a broker that has just failed.
+    // The request is retried once, because the first attempt can use the connection to a broker that has just failed.
     const nodeIds = await this.#readMetadata()
       .catch((error: unknown) => (keepTrouble(error).retryable ? this.#readMetadata() : Promise.reject(error)))
       .catch(keepTrouble);
@@ -194,7 +194,7 @@ export class ClusterWatch {
     const answer = isOffered ? await askBroker(connection, call, question, "the cluster cannot be described") : undefined;
     if (answer !== undefined) this.#about = { ...this.#about, server: "weir" };
     else if (this.#about.server === "weir") throw NOT_REPORTED;
-    // // Every release of Weir answers the call that lists its brokers, so a server that does not is not Weir.
+    // Every release of Weir answers the call that lists its brokers, so a server that does not is not Weir.
     else throw (call as unknown) === BROKERS_CALL ? NOT_WEIR : NOT_REPORTED;
     return answer;
   }
@@ -227,7 +227,7 @@ export class ClusterWatch {
   async #readCosts(nodeIds: readonly number[]): Promise<void> {
     const { clock } = this.#client.options;
     const askedMs = clock.monotonicMs();
-    // // Costs are read only after the warm-up. The factor 0.9 allows for a timer that fires a little early.
+    // Costs are read only after the warm-up. The factor 0.9 allows for a timer that fires a little early.
     if (askedMs - this.#loadStartMs < 0.9 * WARM_UP_MS) return;
     this.#meter ??= new CostMeter(askedMs);
     const meter = this.#meter;

@@ -36,7 +36,7 @@ export class GroupCommits {
     return this.#client.call((client) =>
       commitOffsets(client, group, list(), `group ${group} was not committed`).catch((error: unknown) => {
         const { code, message } = keepTrouble(error);
-        // // The error is retried, because a group coordinator of Apache Kafka can learn of a new topic later than its leaders do.
+        // The error is retried, because a group coordinator of Apache Kafka can learn of a new topic later than its leaders do.
         throw code === "unknown-topic-or-partition" ? new Trouble({ code, message, retryable: true }) : error;
       }),
     );

@@ -112,7 +112,7 @@ export class Leaders {
         continue;
       if (known!.push({ nodeId, epoch, sinceMs }) > REMEMBERED_CHANGES) known!.shift();
     }
-    // // Forgets the addresses of node ids that are gone, because brokers without a fixed node id come back under a new one.
+    // Forgets the addresses of node ids that are gone, because brokers without a fixed node id come back under a new one.
     const used = new Set([...brokers.map(({ nodeId }) => nodeId), ...this.#leaders.map((known) => known.at(-1)!.nodeId)]);
     for (const nodeId of this.#places.keys()) if (!used.has(nodeId)) this.#places.delete(nodeId);
   }

@@ -116,7 +116,7 @@ export class Life {
 
   #judgeDrain(isClean: boolean): LifeEnd {
     if (this.#isStopping) return { kind: "stopped", isClean };
-    // // If the metadata log does not record the stop, the process must exit. Other brokers on its machine do not fail over a process that
+    // If the metadata log does not record the stop, the process must exit. Other brokers on its machine do not fail over a process that
     // is alive.
     return isClean && this.broker.isStopRecorded ? { kind: "left" } : { kind: "stopped", isClean: false };
   }

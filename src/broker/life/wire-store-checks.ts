@@ -58,7 +58,7 @@ export function wireStoreChecks(
     },
     getProgress: () => owned.wal.headLsn + log.image.slot,
     countVersioned: () => Number(store.isVersioned) + sides.countVersioned(),
-    // // In a cluster of several brokers even an idle broker checks the store, because other brokers may start or take over at any time.
+    // In a cluster of several brokers even an idle broker checks the store, because other brokers may start or take over at any time.
     checksWhenIdle: isShared,
     onDistrust(trouble) {
       store.distrust = trouble;

@@ -26,7 +26,7 @@ async function findAddress(routes: Routes, serverUrl: string | undefined): Promi
     const address = await routes.tryFindSource(proxy ?? url.hostname);
     const route = proxy === undefined ? `route to ${url.hostname}` : `route to the proxy ${proxy}`;
     if (address !== undefined && !isLoopbackHost(address)) return { address, reason: route };
-    // // The object store itself is on this machine. If only a proxy is, the main network interface is used below, as that proxy would.
+    // The object store itself is on this machine. If only a proxy is, the main network interface is used below, as that proxy would.
     if (address !== undefined && proxy === undefined) return { address: undefined, reason: `the ${route} is on loopback` };
   }
   const address = routes.tryFindMainAddress();

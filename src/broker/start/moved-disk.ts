@@ -53,7 +53,7 @@ async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
     );
   }
   if (!first.continues) throw walBehind(device, header, committed);
-  // // Opening a WAL raises its epoch on the disk first, and then in the metadata log. So a lower epoch on the disk means an old copy.
+  // Opening a WAL raises its epoch on the disk first, and then in the metadata log. So a lower epoch on the disk means an old copy.
   if (header.walEpoch < known.walEpoch) {
     throw mistake(
       "wal-behind",

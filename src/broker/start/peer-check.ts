@@ -104,7 +104,7 @@ export async function respondsAt(
   };
   const resolving = { clock: asker.clock, transport: { connect } };
   const states = await Promise.all(peer.listeners.map((listener) => ask(peer, toPlace(listener), resolving, withinMs)));
-  // // A listener that requires a client certificate rejects the request without identifying itself, so that counts as a response.
+  // A listener that requires a client certificate rejects the request without identifying itself, so that counts as a response.
   return states.every((state) => state === "same-node" || state === "tls-rejected");
 }
 

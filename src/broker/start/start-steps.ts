@@ -73,7 +73,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   const isInMemory = isMemoryMode(config);
   const options: OpenClusterOptions = {
     ...(isInMemory && { garbageGraceMs: MEMORY_GARBAGE_GRACE_MS }),
-    // // `world` is spread in because the simulator's may also set options of the metadata log, such as `snapshotEverySlots`.
+    // `world` is spread in because the simulator's may also set options of the metadata log, such as `snapshotEverySlots`.
     ...world,
     store,
     found,
@@ -89,7 +89,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   };
   const cluster = await openClusterMetadata(options).catch((error: unknown) => {
     const trouble = keepTrouble(error);
-    // // A missing cluster in a directory may only mean that its file system is not mounted yet, so a restart may succeed.
+    // A missing cluster in a directory may only mean that its file system is not mounted yet, so a restart may succeed.
     throw trouble.code === "cluster-missing" && config.objectStore.keptIn === "directory" ? mayBeLate(trouble) : trouble;
   });
   refuseOtherNode(cluster.nodeId, config, header);

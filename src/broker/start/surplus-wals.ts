@@ -45,7 +45,7 @@ export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, re
     found.map((wal) =>
       retire(step, wal, retry).catch((error: unknown) => {
         const { code, message } = keepTrouble(error);
-        // // A locked WAL is not reported, because it is in use by a broker that was started separately.
+        // A locked WAL is not reported, because it is in use by a broker that was started separately.
         if (code !== "wal-device-busy") reportNeeded(step, wal.place, message);
         return false;
       }),
@@ -116,14 +116,14 @@ async function readUnusedHeaders(
     return header !== undefined && !(header instanceof Trouble);
   };
   for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe()); ) index++;
-  // // Also reads the locations that the machine's former brokers registered. A device may have been removed from the configuration, and a
+  // Also reads the locations that the machine's former brokers registered. A device may have been removed from the configuration, and a
   // file may be missing in the middle of the series.
   const registered = neighbours
     .map(({ nodeId, walId }) => ({ place: image.getMember(nodeId)?.walPlace ?? "", walId }))
     .filter(({ place }) => place.startsWith("block:") || place.replace(/-\d+$/, "") === ownPlace);
   const isUnread = (place: string): boolean => !headers.has(place) && !used.includes(place);
   for (const place of [...spare, ...registered.map(({ place }) => place)]) if (isUnread(place)) await tryRead(place);
-  // // An unreadable WAL is an error only if it has no remote replica, from which it could be recovered.
+  // An unreadable WAL is an error only if it has no remote replica, from which it could be recovered.
   for (const { place, walId } of registered)
     if (isUnread(place) && image.getRemoteWal(walId) === undefined)
       headers.set(place, failed("it is missing, or its WAL header is damaged"));
@@ -156,7 +156,7 @@ async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }:
     if (exitCode !== 0) throw failed(stall.signal.aborted ? "its upload made no progress" : `its upload ended with exit code ${exitCode}`);
     await retry.run("reading the metadata log", () => cluster.log.readToEnd());
   }
-  // // If the broker's registration no longer names this WAL, it may have been abandoned without an upload, so the message must not promise
+  // If the broker's registration no longer names this WAL, it may have been abandoned without an upload, so the message must not promise
   // one.
   const state = broker?.walId === walId ? "its records are in the object store" : "the cluster no longer uses its WAL";
   logger.info("wal.surplus", `no broker is started for ${place}; ${state}, so it may be deleted`, { walId, nodeId });

@@ -105,7 +105,7 @@ export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock
     await lock.release();
     const evacuated = await evacuateFormerWal(step, retry);
     const header = await readOrFormatHeader(step.config, step.world, await lock.take());
-    // // The metadata log is read again, because another process may have begun a WAL while the device was unlocked. In older metadata,
+    // The metadata log is read again, because another process may have begun a WAL while the device was unlocked. In older metadata,
     // that WAL would look like a removed one.
     const cluster = await retry.run("reading the metadata log", () => evacuated.reopenAs(evacuated.nodeId));
     step = { ...step, cluster, header };
@@ -150,7 +150,7 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
     const { previous, image } = cluster;
     if (exitCode === 0 || previous === undefined) continue;
     if (exitCode === WAL_IN_USE_EXIT_CODE && !isOnDevice && isRunning(previous)) throw alive(nodeId);
-    // // The previous WAL is on another device and has no replica, so the start goes on. Its partitions stay offline until it is attached.
+    // The previous WAL is on another device and has no replica, so the start goes on. Its partitions stay offline until it is attached.
     if (!isOnDevice && image.getRemoteWal(previous.walId) === undefined) break;
     await world.clock.sleep(longestPauseMs(BACKOFF, failures));
   }
@@ -163,7 +163,7 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
   const { image } = cluster;
   if (config.walRemote === undefined && !hasRemoteSide(header)) return header;
   if (isUnknownWal(image, header) || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
-  // // The new header keeps the old owner. A blank device gets its node id only after the registration, because another broker may take the
+  // The new header keeps the old owner. A blank device gets its node id only after the registration, because another broker may take the
   // chosen id first.
   const { claimedBy } = header;
   const regionBlocks = (await keepsRegions(step, device)) ? header.regionBlocks : chooseRegionBlocks(config, device);

@@ -93,7 +93,7 @@ export class RunningTables {
     const isOutside = binding !== undefined && binding.catalog !== builtIn.identity;
     const isOwn = (name: string): boolean => {
       const pointer = TABLE_POINTERS.get(image, name);
-      // // If a table's catalog entry (pointer) cannot be read, the table counts as this topic's if the topic's binding has its name.
+      // If a table's catalog entry (pointer) cannot be read, the table counts as this topic's if the topic's binding has its name.
       return pointer === undefined ? name === binding?.name : pointer.topicId === topicId;
     };
     const names = isOutside ? [] : TABLE_POINTERS.resources(image).filter(isOwn).toArray();

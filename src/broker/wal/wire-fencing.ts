@@ -56,7 +56,7 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
   const listOthers = () => metadata.image.brokers().filter((broker) => broker.nodeId !== config.nodeId && isRunning(broker));
   const reachesPeer = (): boolean => listOthers().some(({ nodeId }) => isAnswering(peers.getState(nodeId)));
   lease?.onLost(() => {
-    // // A broker that has lost its lease and reaches no peer closes its client connections, because their requests would wait until they
+    // A broker that has lost its lease and reaches no peer closes its client connections, because their requests would wait until they
     // time out. If only the bucket is down they stay open: the requests may still succeed, and a producer without idempotence would write
     // them twice.
     if (listOthers().length > 0 && !reachesPeer()) server.closeConnections("cut-off");
@@ -84,7 +84,7 @@ function confirmSides(sides: RemoteSides, metadata: BrokerMetadata, clock: Clock
   };
   const timer = clock.schedule(ASK_LOG_AFTER_MS, () => void askLog());
   const fallBack = async (error: unknown): Promise<void> => {
-    // // For a replica in the cluster's bucket, the failed check has already asked the metadata log, so it is not asked again.
+    // For a replica in the cluster's bucket, the failed check has already asked the metadata log, so it is not asked again.
     const isOfLog = trySideStore(sides.listed.side.listing.place) === CLUSTER_STORE;
     if (error instanceof Trouble && !isOfLog && !sides.isClosed) await withDeadline(clock, CONFIRM_WITHIN_MS, askLog());
     reject(error);

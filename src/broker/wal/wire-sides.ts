@@ -63,7 +63,7 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
     metadata.image
       .brokers()
       .some((other) => other.nodeId !== config.nodeId && isRunning(other) && !isAnswering(peers.getState(other.nodeId)));
-  // // A failover is suspected only if a peer is silent too. An overdue read of the metadata log alone means a slow bucket, and brokers
+  // A failover is suspected only if a peer is silent too. An overdue read of the metadata log alone means a slow bucket, and brokers
   // that still hear from this one wait longer than its lease lasts before they fail it over.
   const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && missesPeer();
   const makeSide = (listing: SideListing): WalSide => {

@@ -20,7 +20,7 @@ export function wireVolume({ config, world, metadata, peers, hangs, owned: { wal
         const state = peers.getState(nodeId);
         return (isAnswering(state) ? state?.volume : undefined) ?? [];
       }),
-    // // The probe's error is ignored here, because a failing device makes the WAL fail at its next write.
+    // The probe's error is ignored here, because a failing device makes the WAL fail at its next write.
     probe: () => void (wal.state.kind === "failed" || wal.rewriteHeader().catch(() => {})),
   });
   peers.getVolumePulse = () => watch.pulse;

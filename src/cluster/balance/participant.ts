@@ -38,7 +38,7 @@ export class Participant {
     this.#received = metrics.counter("weir_balance_partitions_total", "Partitions that were to move to this broker because it had joined.");
     brokers.handle(GIVE, (from, batches) => this.#giveAll(from, batches));
     brokers.handle(SHARE, async (_from, { asked }) => this.#noteShare(asked));
-    // // If an operator moves partitions away from a new broker, the balancer must stop moving partitions to it for being new.
+    // If an operator moves partitions away from a new broker, the balancer must stop moving partitions to it for being new.
     moves.onRequested(() => {
       this.#share = "taken";
     });
@@ -46,7 +46,7 @@ export class Participant {
 
   describe(): Pick<LoadReport, "isBalanced" | "share" | "isMoving"> {
     const { metadata, moves, nodeId } = this.#options;
-    // // A faulty broker reports that balancing is off, because a planner of an earlier release does not know the cordons for faults.
+    // A faulty broker reports that balancing is off, because a planner of an earlier release does not know the cordons for faults.
     const isBalanced = this.#options.isBalanced && !isFaulty(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch });
     return { isBalanced, share: this.#share, isMoving: moves.isBusy };
   }

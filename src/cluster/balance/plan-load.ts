@@ -78,7 +78,7 @@ export function planLoad(inputs: LoadPlanInputs): LoadPlan {
   const involved = new Set(whole.batches.flatMap(({ fromNodeId, toNodeId }) => [fromNodeId, toNodeId]));
   const inZones = [...new Set([...inputs.holdings.listHomeZones(), ...inputs.spread.zones])].flatMap((zone) => {
     const usages = inputs.usages.filter((usage) => usage.zone === zone);
-    // // Skip a zone with brokers that already give or receive partitions in this round. Their reported load is out of date.
+    // Skip a zone with brokers that already give or receive partitions in this round. Their reported load is out of date.
     if (usages.length < 2 || usages.some(({ nodeId }) => involved.has(nodeId))) return [];
     return planAmong({ ...inputs, usages, mean: findMean(usages) }).batches;
   });
@@ -224,7 +224,7 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   const chosen: Candidate[] = [];
   const chosenCounts = new Map<string, number>();
   const { zone } = giver.usage;
-  // // Tells whether the source's zone needs this partition, so that its topic stays in every zone. A source above `FULL_USE` may still
+  // Tells whether the source's zone needs this partition, so that its topic stays in every zone. A source above `FULL_USE` may still
   // move it to another zone, unless the partition is idle, which would not relieve the source.
   const isNeeded = ({ topicId, short }: Candidate, giverUse: number, chosenCount: number): boolean =>
     zone !== taker.usage.zone && spread.countSpare(topicId, zone) <= chosenCount && (giverUse <= FULL_USE || short < 2 * IDLE_WORK);
@@ -240,7 +240,7 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   }
   const leastWork = LEAST_SHARE * giver.work.short;
   if (chosen.length === room || to.work.short - taker.work.short >= leastWork) return chosen;
-  // // Every partition with a significant load would take one of the brokers past its target utilization. The smallest of them still
+  // Every partition with a significant load would take one of the brokers past its target utilization. The smallest of them still
   // reduces the difference between the two.
   const large = ordered.filter(
     (candidate) => candidate.short >= leastWork && fits(candidate, giver, taker) && !isNeeded(candidate, useOf(giver), 0),

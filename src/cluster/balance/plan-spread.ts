@@ -55,7 +55,7 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
   const canGive = ({ nodeId, zone }: Usage): boolean =>
     holdings.listMovable(nodeId, false).some(({ topicId }) => lacking.has(topicId) && spread.isAboveQuota(topicId, zone));
   const waiting = usages.toSorted((left, right) => useOf(left) - useOf(right));
-  // // Start with the brokers of the highest utilization. If none of their partitions can move, try the next brokers.
+  // Start with the brokers of the highest utilization. If none of their partitions can move, try the next brokers.
   while (waiting.length > 0) {
     const givers: Usage[] = [];
     while (waiting.length > 0 && givers.length < countGivers(usages)) givers.push(...[waiting.pop()!].filter(canGive));

@@ -144,7 +144,7 @@ export class Planner {
       const message = `the ${times === undefined ? "volume" : "WAL"} of broker ${nodeId} is slow; it receives no partitions, and its capacity counts half`;
       logger.warn("balance.slow-broker", message, { peer: nodeId, ...times });
     } catch (error) {
-      // // A failure to write the cordon is ignored, because the next poll of the brokers' load finds the slow broker again.
+      // A failure to write the cordon is ignored, because the next poll of the brokers' load finds the slow broker again.
       if (!(error instanceof Trouble)) throw error;
     }
   }

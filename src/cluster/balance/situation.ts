@@ -145,7 +145,7 @@ export class Situation {
       ? await planSpread({ usages: this.usages, mean, holdings, spread, gaps: this.listGaps(), zones, askWork })
       : [];
     if (fillings.length > 0) return { batches: fillings, obstacles: [] };
-    // // A new broker may already have its share of the partitions, if it started with the others or has received some in a failover.
+    // A new broker may already have its share of the partitions, if it started with the others or has received some in a failover.
     const usages = this.usages.map((usage): Usage => {
       const hasShare = usage.share === "wanted" && !this.lacksPartitions(usage.nodeId, false);
       return hasShare ? { ...usage, share: "taken" } : usage;

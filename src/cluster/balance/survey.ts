@@ -69,7 +69,7 @@ export class Survey {
       if (kept?.brokerEpoch !== brokerEpoch || image.getSuspicion(nodeId) !== undefined) return [];
       const marks = listMarks(image, broker);
       const capacity = kept.report.capacity / (marks.includes("slow") ? 2 : 1);
-      // // A broker that is cordoned as `unwritable` has a fault of its own, which says nothing about the object store. Its failing uploads
+      // A broker that is cordoned as `unwritable` has a fault of its own, which says nothing about the object store. Its failing uploads
       // must not stop the moves between the other brokers.
       const excused = marks.includes("unwritable") ? { isUploadFailing: false, waitsForRoom: false, isMoving: false } : {};
       return [{ ...kept.report, ...excused, nodeId, zone: rack, marks, capacity }];
@@ -80,12 +80,12 @@ export class Survey {
     const { metadata, clock } = this.#options;
     const { image } = metadata;
     const surveyed = this.list();
-    // // The stats are incomplete if a broker with partitions has not reported. A broker that is suspected to have failed is an exception,
+    // The stats are incomplete if a broker with partitions has not reported. A broker that is suspected to have failed is an exception,
     // because its load goes to the others or waits for it.
     const isMissing = ({ nodeId, walId }: BrokerState): boolean =>
       image.hasPartitionsOf(walId) && image.getSuspicion(nodeId) === undefined && !surveyed.some((each) => each.nodeId === nodeId);
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);
-    // // For autoscaling, a measured capacity applies to all brokers only if at least half have measured one. Otherwise one broker with a
+    // For autoscaling, a measured capacity applies to all brokers only if at least half have measured one. Otherwise one broker with a
     // bad network could multiply the number of brokers wanted.
     const isShared = 2 * surveyed.filter(({ measuredShare }) => measuredShare !== undefined).length >= surveyed.length;
     const counted = isShared ? surveyed : this.#listReported();
@@ -104,7 +104,7 @@ export class Survey {
  * counts as 30 % of an average broker.
  */
 function toScaled({ work, divisibleWork, relayedWork = 0, overhead = 0, marks, ...rest }: Surveyed, meanCapacity: number): ScaledBroker {
-  // // The overhead is capped at the broker's unused capacity. If the broker is saturated, its lowered capacity already reflects the
+  // The overhead is capped at the broker's unused capacity. If the broker is saturated, its lowered capacity already reflects the
   // overhead.
   const room = Math.max(0, 1 - (work.short + relayedWork) / rest.capacity);
   const added = relayedWork + Math.min(room, overhead) * meanCapacity;

@@ -126,7 +126,7 @@ export class Reachability {
     meter.onTold((arrived, listeners) => this.#await(arrived, listeners));
     meter.onSampled(() => this.#noteSample());
     ownership.onChange(({ gained }) => {
-      // // A partition with leader epoch 0 was just created and has not moved, so it has no clients that wait for a former leader.
+      // A partition with leader epoch 0 was just created and has not moved, so it has no clients that wait for a former leader.
       if (gained.some((id) => metadata.image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0))
         this.#compareFromMs = Math.max(this.#compareFromMs, clock.monotonicMs() + AFTER_ARRIVAL_MS);
     });
@@ -192,7 +192,7 @@ export class Reachability {
       awaited.samples += Number(!isHindered());
       const { listeners, arrivedMs, partitions } = awaited;
       awaited.listeners = listeners.filter((name) => !this.#isReached([name], arrivedMs));
-      // // Activity on a partition counts as proof too, because clients that come through a relay (a zone proxy) use no listener of this
+      // Activity on a partition counts as proof too, because clients that come through a relay (a zone proxy) use no listener of this
       // broker.
       if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
       this.#count("proven");
@@ -206,7 +206,7 @@ export class Reachability {
     const overdue = this.#awaited.find(({ samples, pause }) => samples >= Math.max(WAIT.leastSamples, WAIT.pauses * (pause + 1)));
     if (overdue?.wasReached !== true) return overdue;
     const hasLoadEnded = await areOthersIdle(this.#options);
-    // // The partitions' clients may have connected while the other brokers were being asked.
+    // The partitions' clients may have connected while the other brokers were being asked.
     if (!this.#awaited.includes(overdue)) return undefined;
     if (!hasLoadEnded) return overdue;
     this.#awaited = this.#awaited.filter((other) => other !== overdue);
@@ -257,7 +257,7 @@ export class Reachability {
     if (clock.monotonicMs() >= returned.watchedUntilMs) return;
     const resumed = await findResumed(this.#options, returned.partitions);
     if (resumed.length === 0 || this.#isReached(returned.listeners)) return;
-    // // Move the coordinators' partitions away too, because consumer groups may be waiting for a coordinator here. Unlike producers,
+    // Move the coordinators' partitions away too, because consumer groups may be waiting for a coordinator here. Unlike producers,
     // consumers give no proof that they have waited.
     if (!this.#isReached([]))
       await shedding.shed(

@@ -94,7 +94,7 @@ export class StoreChecks {
     const { metadata, peers, nodeId: ownId } = this.#options;
     const { image } = metadata;
     const others = listServing<BrokerState>(image).filter(({ nodeId }) => nodeId !== ownId && isAnswering(peers.getState(nodeId)));
-    // // Ask a broker on the same machine late. It has the same credentials and routes, so it probably fails too.
+    // Ask a broker on the same machine late. It has the same credentials and routes, so it probably fails too.
     const rankAmongOthers = (broker: BrokerState): number =>
       isFaulty(image, broker) ? 4 : shareMachine(image, ownId, broker.nodeId) ? 3 : 2;
     const rankOf = (broker: BrokerState): number =>

@@ -170,7 +170,7 @@ export class StoreFault {
       if (this.ableId === undefined) this.#alone = undefined;
       return;
     }
-    // // Start the proof again if a different broker has succeeded this time. The best of several brokers would succeed by chance more
+    // Start the proof again if a different broker has succeeded this time. The best of several brokers would succeed by chance more
     // often than a single one.
     if (this.#alone?.isProven === false && this.#alone.ableId !== ableId) this.#alone = undefined;
     this.#alone ??= { sinceMs: clock.monotonicMs(), ableId, successes: 0, isProven: false, ableMs: 0, hasMissed: false };
@@ -194,7 +194,7 @@ export class StoreFault {
     const { checks, makeCheck, aloneMs, successes, clock } = this.#options;
     const forMs = clock.monotonicMs() - alone.sinceMs;
     const missing = Math.max(0, successes - alone.successes - 1);
-    // // Probes that hang make each step long. So once `aloneMs` has passed, the other broker runs all its remaining probes in one step.
+    // Probes that hang make each step long. So once `aloneMs` has passed, the other broker runs all its remaining probes in one step.
     const count = forMs >= aloneMs && this.#keepsFailing ? missing : Math.min(missing, PROBES_PER_STEP - 1);
     const [isAble] = await Promise.all([checks.isAble(alone.ableId, makeCheck(), count), this.#probeAgain()]);
     if (!isAble) {
@@ -209,7 +209,7 @@ export class StoreFault {
   async #proveDespiteFailures(alone: Alone): Promise<void> {
     const { checks, makeCheck } = this.#options;
     const isAble = await checks.isAble(alone.ableId, makeCheck(), WITH_FAILURES.successes, WITH_FAILURES.failures);
-    // // Probe here once more, because an outage for all brokers may have ended while the other broker was probing.
+    // Probe here once more, because an outage for all brokers may have ended while the other broker was probing.
     if (isAble) await this.#probe();
     alone.isProven = isAble && this.#hasFailed(LASTING_FAILURES);
   }

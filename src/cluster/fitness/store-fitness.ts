@@ -145,7 +145,7 @@ export class StoreFitness {
   /** Starts the periodic checks. Call it when the broker begins to serve. */
   start(): void {
     const { metadata } = this.#options;
-    // // Probe writes at once, before partitions move here. A broker that cannot upload cannot hand partitions back, so the first upload
+    // Probe writes at once, before partitions move here. A broker that cannot upload cannot hand partitions back, so the first upload
     // would reveal the fault too late.
     if (listServing(metadata.image).length > 1) this.#writes.probeSoon();
     const run = (fault: StoreFault, step: () => Promise<void>): void =>
@@ -224,7 +224,7 @@ export class StoreFitness {
     const isRecoveringBroker = [...metadata.image.remoteWals()].some(
       (each) => isInUse(each) && each.attempt?.recoveringBroker?.nodeId === nodeId,
     );
-    // // This broker has been recovering a failed broker's WAL since the previous step. That is slow, so probe the bucket, to which the
+    // This broker has been recovering a failed broker's WAL since the previous step. That is slow, so probe the bucket, to which the
     // recovering process has the same access.
     if (isRecoveringBroker && this.#wasRecoveringBroker) this.#writes.probeSoon();
     this.#wasRecoveringBroker = isRecoveringBroker;

@@ -52,7 +52,7 @@ export class StoreProbe {
    * have succeeded.
    */
   async write(side: string | undefined, bytes: number, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
-    // // The key changes with each probe, because some object stores accept only one write a second for each key.
+    // The key changes with each probe, because some object stores accept only one write a second for each key.
     const number = this.#options.nodeId + this.#writeCount++;
     const create = (work: Work, place: string | undefined, key: string, length: number) =>
       this.#try(work, place, length, withinMs, (store, options) => createAndDelete(store, key, length, options));
@@ -80,7 +80,7 @@ export class StoreProbe {
     const progress = bandwidth.watch("metadata", limitSize(bytes));
     const timeout = new CallTimeout(clock, withinMs, undefined, () => noAnswer(withinMs), progress);
     try {
-      // // A probe is not retried. Retries would favour an idle broker, because a busy one has used up its retry budget.
+      // A probe is not retried. Retries would favour an idle broker, because a busy one has used up its retry budget.
       await call(await getFolder(place), { signal: timeout.signal, priority: "metadata", progress, isSingleAttempt: true });
       return undefined;
     } catch (error) {

@@ -70,7 +70,7 @@ export class StoreWork {
     const nowMs = this.#clock.monotonicMs();
     const { open, succeededMs } = this.#outcomes[work];
     const failure = this.#findFailure(work, nowMs);
-    // // A retry that is slow but still sending bytes is not a stall. On a slow network it takes as long as the attempt that broke.
+    // A retry that is slow but still sending bytes is not a stall. On a slow network it takes as long as the attempt that broke.
     const isRetrying = failure?.trouble.retryable === true && open.values().some(({ progress }) => isSendingSlowly(progress));
     if (failure !== undefined && !isRetrying) return { ...failure, forMs: nowMs - failure.sinceMs };
     // A request that is still queued is not stalled, and must not hide one that is.

@@ -45,7 +45,7 @@ export class ClusterLoad {
 
   note(stats: ClusterStats): void {
     const atMs = this.#options.clock.monotonicMs();
-    // // Ignore empty stats. They come from a broker that has just become the planner, and has not polled the brokers' load yet.
+    // Ignore empty stats. They come from a broker that has just become the planner, and has not polled the brokers' load yet.
     if (stats.loads.length > 0) this.#heard = { stats, atMs };
     for (const { nodeId, work, capacity } of stats.loads) this.#loads.set(nodeId, { work, capacity, atMs });
     for (const [nodeId, load] of this.#loads) if (this.#ageOf(load) > PLACEMENT_MS) this.#loads.delete(nodeId);

@@ -35,7 +35,7 @@ export class HealthWatch {
     const { wal, volume, getSideKind } = options;
     this.#options = options;
     this.#saturation = new Saturation({ ...options, leastCapacity: 10 * IDLE_WORK });
-    // // A WAL write also waits for the broker that stores the replica, whose problems are not this broker's. So with such a replica, only
+    // A WAL write also waits for the broker that stores the replica, whose problems are not this broker's. So with such a replica, only
     // the latency of the local device is recorded.
     wal.onCommitTime((tookMs) => {
       if (getSideKind() !== "peer") this.#commitTimes.note(tookMs);
@@ -53,7 +53,7 @@ export class HealthWatch {
     const sideKind = getSideKind() ?? "alone";
     return {
       ...this.#describeCapacity(),
-      // // The kind is not called "peer", so that this broker is not compared with earlier releases. They report "peer", and their
+      // The kind is not called "peer", so that this broker is not compared with earlier releases. They report "peer", and their
       // latencies include the wait for the replica.
       walKind: `${walKind} ${sideKind === "peer" ? "device" : sideKind}`,
       ...(volume?.isSlow === true ? { isVolumeSlow: true } : {}),
@@ -75,7 +75,7 @@ export class HealthWatch {
     this.#hasBeenFull = false;
     this.#saturation.sample(work, { waitsForRoom: this.#waitsForRoom, isStoreFailing: isUploadFailing() || isStoreTroubled() });
     const commitP99Ms = this.#commitTimes.endPeriod();
-    // // The WAL latency is not reported while the network is congested. Such a broker is not slower than the others, but has more to do.
+    // The WAL latency is not reported while the network is congested. Such a broker is not slower than the others, but has more to do.
     this.#commitP99Ms = this.#saturation.isWarm && !bandwidth.isCongested ? commitP99Ms : undefined;
   }
 

@@ -80,7 +80,7 @@ export class LoadReporter {
     const { work, relayedWork = 0 } = yield* meter.sumTotals(watch.health.capacity);
     this.#work = work.short;
     this.#relayedWork = relayedWork;
-    // // Relayed load counts towards the measured capacity. A saturated broker would otherwise seem able to carry only the load of its own
+    // Relayed load counts towards the measured capacity. A saturated broker would otherwise seem able to carry only the load of its own
     // partitions.
     watch.sample(work.short + relayedWork);
   }

@@ -52,7 +52,7 @@ export class OwnMarks {
 
   #follow(): void {
     const { metadata, logger, onCleared } = this.#options;
-    // // Ignore the cordons once this broker's registration has been replaced. A failover removes them, which must not count as their end.
+    // Ignore the cordons once this broker's registration has been replaced. A failover removes them, which must not count as their end.
     if (metadata.image.getBroker(this.#options.nodeId)?.brokerEpoch !== metadata.brokerEpoch) return;
     const before = this.#marks;
     this.#marks = listMarks(metadata.image, getOwnRegistration(this.#options));

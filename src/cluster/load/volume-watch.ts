@@ -112,7 +112,7 @@ export class VolumeWatch {
   sample(): void {
     const { listOthers, probe, processor, clock } = this.#options;
     const now = { atMs: clock.monotonicMs(), busyMs: processor.readBusyMs() };
-    // // A sample does not count as slow if the event loop was busy, because a busy loop sees the end of a write late.
+    // A sample does not count as slow if the event loop was busy, because a busy loop sees the end of a write late.
     const isBusy = wasLoopBusy(this.#last, now);
     this.#last = now;
     const [writeMs, delayMs] = [this.#times.endPeriod(), this.#delays.endPeriod()];
@@ -121,7 +121,7 @@ export class VolumeWatch {
       .map((other) => other.writeMs)
       .sort((left, right) => left - right);
     if (this.isSlow || Math.max(this.#writeMs ?? 0, othersMs.at(-1) ?? 0) >= SLOW_WRITE.leastMs) probe();
-    // // With an even number of other brokers, take the lower median. So if two of three volumes are slow, both are compared with the good
+    // With an even number of other brokers, take the lower median. So if two of three volumes are slow, both are compared with the good
     // one.
     const usualMs = othersMs[(othersMs.length - 1) >> 1];
     const isSlow = !isBusy && usualMs !== undefined && (delayMs ?? 0) >= Math.max(SLOW_WRITE.leastMs, SLOW_WRITE.timesOthers * usualMs);

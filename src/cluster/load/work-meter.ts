@@ -101,7 +101,7 @@ export class WorkMeter {
     ownership.onChange((change) => this.#follow(change));
     peers.handle(AVERAGES, async (_from, { slot, partitions, listeners = [] }) => {
       await metadata.reach(slot);
-      // // Skip partitions that already have full averages. The request arrives twice if its response was lost.
+      // Skip partitions that already have full averages. The request arrives twice if its response was lost.
       const own = partitions.filter(
         (told) => ownership.leaderEpochOf(told.topicId, told.partition) !== undefined && (this.#find(told)?.knownMs ?? 0) < LONG_MS,
       );
@@ -241,7 +241,7 @@ export class WorkMeter {
       if (ownerId >= 0) this.#tell(ownerId, image.slot, partitions, TELL.attempts);
     }
     for (const id of lost) this.#remove(id);
-    // // Guess the load of partitions that have moved here, because after a failover no broker sends their averages. A partition with
+    // Guess the load of partitions that have moved here, because after a failover no broker sends their averages. A partition with
     // leader epoch 0 was just created, and has no load yet.
     const arrived = gained.filter((id) => image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0);
     for (const [topicId, ids] of Map.groupBy(arrived, (id) => id.topicId)) {

@@ -130,7 +130,7 @@ export class Arrival {
     peers.handle(DIAL, async (from, { slot, names }) => {
       await metadata.reach(slot);
       const used = listReached(clock.monotonicMs() - USED_WITHIN_MS);
-      // // If no client has used any listener here, try all of the sender's listeners. This broker may have received its partitions a
+      // If no client has used any listener here, try all of the sender's listeners. This broker may have received its partitions a
       // moment ago, so that their clients have not come yet.
       return this.#listFailing(from, names ?? (used.length > 0 ? used : undefined));
     });
@@ -162,7 +162,7 @@ export class Arrival {
     try {
       await this.#mark(wait);
     } finally {
-      // // A write that has timed out may still set the cordon, so the wait begins in any case. The end of this wait also removes a cordon
+      // A write that has timed out may still set the cordon, so the wait begins in any case. The end of this wait also removes a cordon
       // `unproven`.
       this.#wait = wait;
       this.#steps?.wake();
@@ -223,7 +223,7 @@ export class Arrival {
     const { metadata, listReached, isAddressTaken, clock, logger } = this.#options;
     const [wait, own] = [this.#wait, getOwnRegistration(this.#options)];
     if (wait === undefined) return;
-    // // The cordon has expired, or an operator has removed it.
+    // The cordon has expired, or an operator has removed it.
     if (wait.isMarked && !hasMark(metadata.image, own, wait.mark)) return this.#end(wait);
     const isEarly = clock.monotonicMs() < wait.notBeforeMs;
     if (!isEarly || wait.isMarked) wait.failing = (await this.#tryAddress(wait))?.filter((name) => !listReached().includes(name));
@@ -272,10 +272,10 @@ export class Arrival {
       return failed.filter((name) => !closed.includes(name));
     };
     const answering = owners.filter(({ nodeId }) => isAnswering(peers.getState(nodeId)));
-    // // Prefer brokers on other machines, because a connection from this machine passes no firewall.
+    // Prefer brokers on other machines, because a connection from this machine passes no firewall.
     const remote = answering.filter(({ nodeId }) => !shareMachine(metadata.image, ownId, nodeId));
     const asked = (remote.length > 0 ? remote : answering).slice(0, ASKED_BROKERS);
-    // // A broker of an earlier release does not know this request. In the first check, that counts as finding no failing listener.
+    // A broker of an earlier release does not know this request. In the first check, that counts as finding no failing listener.
     const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
     const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));
     if (responses.some((failed) => failed !== undefined)) return [...new Set(responses.flatMap((failed) => failed ?? []))];

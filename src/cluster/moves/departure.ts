@@ -70,7 +70,7 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
     const waitedMs = await awaitReachedReceiver(options);
     for (let round = 0; round < MAX_ROUNDS && listAnswering(options).length > 0; round++) {
       if (!isEmpty(options) && !hasReceivers(options)) break;
-      // // The hand-over may pause partitions for all the remaining time, because the broker stops in any case. If one slow PUT aborted the
+      // The hand-over may pause partitions for all the remaining time, because the broker stops in any case. If one slow PUT aborted the
       // hand-over, clients would wait for a failover instead.
       await handOverAll(options, () => true, options.linger.untilMs - options.clock.monotonicMs());
       await linger(options, waitedMs);

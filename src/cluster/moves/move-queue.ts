@@ -284,7 +284,7 @@ export class MoveQueue {
   async #move(batch: readonly QueuedMove[]): Promise<readonly StreamId[]> {
     const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;
-    // // The target must be set, because the controller would otherwise choose one.
+    // The target must be set, because the controller would otherwise choose one.
     assert(
       toNodeId !== undefined && (toNodeId !== nodeId || isPlanned(batch[0])),
       `broker ${nodeId} moves partitions to broker ${toNodeId}`,

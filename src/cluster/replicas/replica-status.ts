@@ -28,7 +28,7 @@ export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: Re
   if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
   if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
   if (remoteWal.side.number > side.number) return obsolete(`the metadata log lists WAL replica ${remoteWal.side.number}`);
-  // // A WAL with a remote replica is served by only one registration of its broker. So once that registration has ended, the WAL gets no
+  // A WAL with a remote replica is served by only one registration of its broker. So once that registration has ended, the WAL gets no
   // more writes.
   const owner = image.getBroker(claimedBy.nodeId);
   const isOwnerFenced = owner?.walId !== walId || !isRunning(owner);

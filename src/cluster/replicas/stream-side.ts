@@ -240,7 +240,7 @@ export class StreamSide implements WalSide {
         );
       }
       this.#scheduleTick();
-      // // An idle replica is checked at each tick. The rejection is ignored here, because the `onFailed` listeners receive the failure.
+      // An idle replica is checked at each tick. The rejection is ignored here, because the `onFailed` listeners receive the failure.
       if (!isWaiting) this.confirm().catch(() => {});
     });
   }

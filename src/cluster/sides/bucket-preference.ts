@@ -119,7 +119,7 @@ export class BucketPreference implements SidePreference {
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
     const { clock, probe, findObstacle, isProvisional } = this.#options;
     if (candidate.failures.isPaused(clock.monotonicMs())) return;
-    // // Call `isProvisional` both before and after `findObstacle`, because the guess that `findObstacle` uses may be replaced in between.
+    // Call `isProvisional` both before and after `findObstacle`, because the guess that `findObstacle` uses may be replaced in between.
     const wasProvisional = isProvisional?.();
     candidate.ban = findObstacle && (await findObstacle(candidate.store));
     candidate.isProvisional = wasProvisional || isProvisional?.();

@@ -113,11 +113,11 @@ export class PeerPreference implements SidePreference {
     const holderId = holderOf(place);
     const holder = this.#options.metadata.image.getBroker(holderId);
     if (holder === undefined || !isServing(holder)) return "the broker that stores the WAL replica has stopped";
-    // // Only the broker that stores the replica could run this broker's failover, and it would need to write to the object store.
+    // Only the broker that stores the replica could run this broker's failover, and it would need to write to the object store.
     if (hasMark(this.#options.metadata.image, holder, "unwritable"))
       return "the broker that stores the WAL replica cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
-    // // A late ping proves nothing on a saturated network, or while the other broker acknowledges writes. A replica that transfers no
+    // A late ping proves nothing on a saturated network, or while the other broker acknowledges writes. A replica that transfers no
     // bytes is detected by its stalled writes instead.
     if (isAnswering(state)) return undefined;
     const isExcused = state?.isConnected === true && (sinceAnswerMs < SILENCE_MS || this.#mayBeCongested(holderId));
@@ -192,7 +192,7 @@ export class PeerPreference implements SidePreference {
           machineReplicaMean: machine.reduce((sum, each) => sum + countReplicas(each), 0) / machine.length,
         }));
     });
-    // // Brokers that choose at the same moment must not all pick the same candidate. So equal candidates are ordered by node id, starting
+    // Brokers that choose at the same moment must not all pick the same candidate. So equal candidates are ordered by node id, starting
     // after this machine's lowest. This machine's first broker takes the first, its second broker the second, and so on.
     const ownIds = [nodeId, ...listNeighbours(image, nodeId).map((other) => other.nodeId)].sort((left, right) => left - right);
     const isBefore = ({ broker }: Candidate): number => Number(broker.nodeId < ownIds[0]!);
@@ -236,7 +236,7 @@ export class PeerPreference implements SidePreference {
   #isAvailable({ nodeId, brokerEpoch, walId }: BrokerState, isUrgent: boolean): boolean {
     const { metadata, peers } = this.#options;
     if (this.#isAvoided({ nodeId, brokerEpoch }, isUrgent)) return false;
-    // // A broker whose own WAL has no remote replica has no room on its device for the replicas of others.
+    // A broker whose own WAL has no remote replica has no room on its device for the replicas of others.
     if (!isInUse(metadata.image.getRemoteWal(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
     if (hasMark(metadata.image, { nodeId, brokerEpoch }, "unwritable")) return false;
     const state = peers.getState(nodeId);

@@ -146,7 +146,7 @@ export class ReplicaChoice {
     const isSurge = (isFarCheaper && isRested) || wouldOverload;
     if (this.isSurging && !isSurge) this.#surgeEndMs = nowMs;
     this.#surgePeriods = isSurge ? this.#surgePeriods + 1 : 0;
-    // // A surge normally discards the measured slices. They are kept if they already favour a zone bucket, because they then show enough
+    // A surge normally discards the measured slices. They are kept if they already favour a zone bucket, because they then show enough
     // load without this surge.
     if (!this.isSurging || (isFarCheaper && this.#cheaper === "express" && this.#slices.length >= LEAST_SLICES)) return;
     this.#hasOverloadedHolder = wouldOverload;
@@ -161,7 +161,7 @@ export class ReplicaChoice {
     const [open, { puts, bytes }] = [this.#open, this.#count];
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
     this.#open = { sinceMs: nowMs, puts, bytes, checks: 0, fullChecks: 0 };
-    // // Skip a slice without samples, during which the replica had fallen back to the cluster's bucket. That bucket's low request rate
+    // Skip a slice without samples, during which the replica had fallen back to the cluster's bucket. That bucket's low request rate
     // would hide most of the PUTs.
     if (open.checks === 0) return;
     if (open.fullChecks > 0.8 * open.checks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;

@@ -185,11 +185,11 @@ export class SideManager {
       this.#changeIfBetter();
       return;
     }
-    // // Choosing urgently skips places that have just failed, in favour of the cluster's bucket. If that bucket itself has the fault,
+    // Choosing urgently skips places that have just failed, in favour of the cluster's bucket. If that bucket itself has the fault,
     // there is no fallback, so those places may be tried again.
     const choice = this.#choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
-    // // A new replica in the cluster's bucket would stall as the current one does.
+    // A new replica in the cluster's bucket would stall as the current one does.
     if (isFallback(place) && isFallback(side.listing.place) && failure === undefined) return;
     if (isFallback(place) && clock.monotonicMs() < this.#nextFallbackMs) return;
     const reason = this.#fault ?? (isAskedToMove ? "its holder drains" : "the configured place for the WAL replica is available");
@@ -227,7 +227,7 @@ export class SideManager {
     const drawback = this.#findDrawback(place);
     const refuge = drawback && mayMove && !this.#failedEscapes.isPaused(clock.monotonicMs()) ? this.#findEscape(drawback) : undefined;
     if (drawback !== undefined && refuge !== undefined) {
-      // // The move may pause producers for one slow write longer, because they already wait that long for the slow broker.
+      // The move may pause producers for one slow write longer, because they already wait that long for the slow broker.
       const longestPauseMs = OPTIONAL_CHANGE.longestPauseMs + (drawback.slowWriteMs ?? 0);
       this.#change(refuge, drawback.reason, longestPauseMs, this.#failedEscapes).catch(onBug);
       return;
@@ -294,7 +294,7 @@ export class SideManager {
       trouble = await sides.changeTo(side, () => setSide(side.listing), longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      // // This broker's registration has ended. That fails the WAL, unless the WAL was retired at the end of a drain.
+      // This broker's registration has ended. That fails the WAL, unless the WAL was retired at the end of a drain.
       if (!isRetired()) sides.fail(error);
       return;
     }

@@ -202,7 +202,7 @@ export class Suspicions {
       Math.max(waitMs, isLong ? LONG_WAIT_MS : 0, report.isBusy ? BUSY_WAIT_MS : 0) -
         (observer.nowMs - (isHeard(report) ? watched.wellMs : watched.heardMs)),
       LONG_WAIT_MS - observer.sinceOutageMs,
-      // // If the bucket rejects most reads of all brokers, one broker may have bad luck for 15 s. So a broker that reports being cut off
+      // If the bucket rejects most reads of all brokers, one broker may have bad luck for 15 s. So a broker that reports being cut off
       // gets more time if this broker's own polls of the metadata log have recently failed too.
       report.contact === "cut-off" ? LONG_WAIT_MS - observer.sinceGapMs : Number.NEGATIVE_INFINITY,
     );

@@ -48,12 +48,12 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
  * TLS 1.2.
  */
 export function chooseClientSuites(text: string): CipherChoice {
-  // // OpenSSL's @SECLEVEL=0 and @SECLEVEL=1 are removed. The runtime's TLS library has no security levels, and makes the checks of those
+  // OpenSSL's @SECLEVEL=0 and @SECLEVEL=1 are removed. The runtime's TLS library has no security levels, and makes the checks of those
   // two anyway.
   const names = splitList(text.replace(/:?@SECLEVEL=[01]/, ""));
   if (!names.some((name) => /^(TLS|SSL)_/.test(name))) return { ciphers: names.join(":") || undefined, versions: ["TLSv1.2", "TLSv1.3"] };
   const hasAllOf13 = TLS_13.every((name) => names.includes(name));
   const usable = names.filter((name) => TLS_12.has(name) || (hasAllOf13 && TLS_13.includes(name)));
-  // // If no suite is usable, the original list is parsed, so that the error says which lists are possible.
+  // If no suite is usable, the original list is parsed, so that the error says which lists are possible.
   return parseCipherSuites(usable.length === 0 ? text : usable.join(","), "client settings");
 }

@@ -128,7 +128,7 @@ export class ImageVariables {
       mechanisms.some((each) => each.startsWith("scram") || (each === "plain" && !this.#isAnySet([jaasKeyOf(name, each)])));
     if (!listeners.some(lacksUsers)) return [];
     const clients = this.#takeUsers("KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS");
-    // // The image's inter-broker account is created too. Weir's brokers do not need it, but administrators log in with it.
+    // The image's inter-broker account is created too. Weir's brokers do not need it, but administrators log in with it.
     const brokerListener = (this.#given.get(BROKER_LOGIN.listener)?.value ?? "INTERNAL").trim().toLowerCase();
     const password = listeners.some(({ name }) => name === brokerListener) ? this.#take("KAFKA_INTER_BROKER_PASSWORD") : undefined;
     const broker = password === undefined ? [] : [[this.#take("KAFKA_INTER_BROKER_USER")?.value ?? "user", password.value] as const];

@@ -90,7 +90,7 @@ export class ListenerPlan {
       .sort((a, b) => b.length - a.length);
     if (name === undefined) return key;
     const own = rest.slice(name.length + 1).replace(/^scram[._]sha[._](\d+)\./, "scram-sha-$1.");
-    // // The key is kept if it is already a valid setting of a listener. With listeners named SASL and SASL_SSL,
+    // The key is kept if it is already a valid setting of a listener. With listeners named SASL and SASL_SSL,
     // `listener.name.sasl.ssl.client.auth` belongs to SASL.
     const present = this.findOwner(key);
     return present !== undefined && SETTINGS.has(rest.slice(present.name.length + 1)) ? key : `${PREFIX}${name}.${own}`;

@@ -32,7 +32,7 @@ export function readSasl(settings: SettingReader): SaslConfig {
   }
   const kerberosJaas = findJaas(settings, "GSSAPI").trim();
   if (mechanisms.includes("GSSAPI") && kerberosJaas === "") {
-    // // The error lists all mechanisms, because GSSAPI is Kafka's default, and the operator may only have forgotten
+    // The error lists all mechanisms, because GSSAPI is Kafka's default, and the operator may only have forgotten
     // `sasl.enabled.mechanisms`.
     const entry = `listener.name.${settings.listener.toLowerCase()}.gssapi.sasl.jaas.config or in the section KafkaServer of a JAAS file`;
     const expected = `set for a listener with SASL, to a list of ${SASL_MECHANISMS.join(", ")}. GSSAPI needs a Krb5LoginModule in ${entry}`;

@@ -58,7 +58,7 @@ export function showTopicValue(name: string, value: string): string {
 
 /** Hides the secrets in an address, a store or a WAL. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */
 export function showPlace(text: string): string {
-  // // A text with "@" is hidden entirely. It may have a password, which can hold any character, so its start and end cannot be found.
+  // A text with "@" is hidden entirely. It may have a password, which can hold any character, so its start and end cannot be found.
   if (/@|%40/.test(text)) return HIDDEN;
   const places = text.split(/,(?=[\w.-]+=[a-z0-9]+:\/\/)/).map((place) => {
     const [path = "", ...query] = place.split("?");

@@ -106,7 +106,7 @@ export class ConfigProviders {
       if (!(error instanceof Trouble) || error.code === "config-provider-failed") throw error;
       const secrets = [...this.#resolved].flatMap(([key, values]) => (isAbout(error, key) ? values : []));
       if (secrets.length === 0) throw error;
-      // // In the message, the single elements of a secret list are hidden too, because it can name one. In the remedy they are not,
+      // In the message, the single elements of a secret list are hidden too, because it can name one. In the remedy they are not,
       // because it lists the valid elements.
       const message = hide(error.message, [...secrets, ...secrets.flatMap((secret) => secret.split(/[,;]/))]);
       const remedy = error.remedy === undefined ? {} : { remedy: hide(error.remedy, secrets) };
@@ -151,7 +151,7 @@ export class ConfigProviders {
   #readVariable(name: string, allowed: Limit, fail: Fail): string {
     let pattern: RegExp;
     try {
-      // // A leading (?i) is Java's syntax for ignoring case, and becomes the flag "i".
+      // A leading (?i) is Java's syntax for ignoring case, and becomes the flag "i".
       const [, ignoreCase, text = ""] = /^(\(\?i\))?(.*)$/s.exec(allowed.value ?? ".*") ?? [];
       pattern = new RegExp(`^(?:${text})$`, ignoreCase === undefined ? "" : "i");
     } catch {

@@ -106,7 +106,7 @@ export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], tra
     const bytes = found as Uint8Array;
     const index = borrowed.findIndex(({ buffer }) => buffer === bytes.buffer);
     if (index >= 0) return { $lent: undefined, index, start: bytes.byteOffset, end: bytes.byteOffset + bytes.length };
-    // // An array is transferred without a copy only if it fills its whole buffer and is not empty. An empty array may be a shared
+    // An array is transferred without a copy only if it fills its whole buffer and is not empty. An empty array may be a shared
     // constant, and a partial view would transfer its whole buffer.
     const own = bytes.length > 0 && bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
     transfers.push(own.buffer as ArrayBuffer);

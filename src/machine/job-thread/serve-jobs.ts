@@ -34,7 +34,7 @@ export function serveJobs(prepare: (settings: unknown) => BeginJob): void {
       const result = await jobs.get(job)!.step(name, resolveArrays(input, borrowed), aborts.get(step)?.signal);
       report = { type: "done", step, result: giveArrays(result, borrowed, transfers) };
     } catch (error) {
-      // // A failed assertion is also reported as a bug, because an object store client would otherwise mistake it for a failed request.
+      // A failed assertion is also reported as a bug, because an object store client would otherwise mistake it for a failed request.
       if (error instanceof AssertionFailure) reportBug(error);
       report = { type: "failed", step, error: sendError(error) };
     }

@@ -110,7 +110,7 @@ export class CompactionJob extends RewriteJob {
     // A full map may contain keys from above its end offset. That does no harm, because those keys have newer records, which are kept.
     const hasKeysBehind = this.#fullAt !== undefined;
     const endOffset = this.#fullAt ?? Math.max(plan.endOffset, plan.compactedEnd);
-    // // `forkLimit` is the lowest offset at which the topic can be forked (cloned) after this run. A fork that ends within a transaction
+    // `forkLimit` is the lowest offset at which the topic can be forked (cloned) after this run. A fork that ends within a transaction
     // aborts it, and would need the older records that the transaction has superseded.
     const forkLimit = this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;
     const onHorizon = (horizonMs: number): void => {
@@ -182,7 +182,7 @@ function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionO
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
     if (bytes !== undefined) return { bytes, maxTimestampMs: toEntryTime(getInt64Number(bytes, MAX_TIMESTAMP_AT)) };
-    // // An emptied batch stays if a new leader needs its header, or if it is the last one of this run. A fork of the topic may end there,
+    // An emptied batch stays if a new leader needs its header, or if it is the last one of this run. A fork of the topic may end there,
     // and a stored offset range must not end with missing offsets.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };

@@ -362,7 +362,7 @@ export class Compaction {
     const compactedEnd = metadata.getCompactedEnd(stream);
     const dirty = findDirty(compactable, compactedEnd);
     const isOld = findAge(dirty, nowMs, notes.dirtySinceMs) > Math.min(compaction.maxLagMs, compaction.segmentMs);
-    // // Compact without waiting for merging only if `segment.bytes` is small. Kafka Streams sets 50 MiB for all its topics, which must not
+    // Compact without waiting for merging only if `segment.bytes` is small. Kafka Streams sets 50 MiB for all its topics, which must not
     // count as that.
     const isSegmentFull = compaction.segmentBytes < WORTHWHILE_BYTES && sizeOf(dirty) >= compaction.segmentBytes;
     return isOld || isSegmentFull ? compactable : leaveToMerging(compactable, compactedEnd, isMergedSoon);
@@ -437,7 +437,7 @@ export class Compaction {
     const limit = log.uploadedStableOffset;
     const compactedEnd = metadata.getCompactedEnd(stream);
     const allowed = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, Math.min(limit, heldFrom), rules, nowMs);
-    // // If an Iceberg table limits how far the log may be compacted, wait until the allowed part is worth a run. Each run rewrites the
+    // If an Iceberg table limits how far the log may be compacted, wait until the allowed part is worth a run. Each run rewrites the
     // whole compacted part, so it must not follow the table in small steps.
     const isTooLittle = isHeld && getDirtyRatio(allowed, compactedEnd, rules.compaction, nowMs, candidate.notes.dirtySinceMs) === undefined;
     const selected = isTooLittle ? [] : allowed;
@@ -473,10 +473,10 @@ export class Compaction {
       limits: findRangeLimits(rules),
       keepsUnchanged: hasPages,
       uncover: (baseOffset, endOffset) => opener.uncover(stream, baseOffset, endOffset),
-      // // Stop serving these offsets from memory or the WAL before their objects are replaced. A consumer that has read an old record must
+      // Stop serving these offsets from memory or the WAL before their objects are replaced. A consumer that has read an old record must
       // also get the later tombstone, wherever the rest is read from, even if this run fails halfway.
       onReplacing: (endOffset) => noteCompacted(stream, endOffset),
-      // // Tells whether the run may continue. The metadata log checks only the topic's own `cleanup.policy`, but the default for all
+      // Tells whether the run may continue. The metadata log checks only the topic's own `cleanup.policy`, but the default for all
       // topics may change as well.
       isWanted: () => {
         const now = metadata.image.getTopicById(topicId);

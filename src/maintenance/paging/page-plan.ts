@@ -76,12 +76,12 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
     if (verdict === "waits" || verdict === "stays") continue;
     const depth = depthOf(ranges[from]!.object);
     while (verdicts[to] === verdict && depthOf(ranges[to]!.object) === depth) to += 1;
-    // // A partition's first and newest range never move to a page, so there is a range before and after this sequence.
+    // A partition's first and newest range never move to a page, so there is a range before and after this sequence.
     const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
     const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
     if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
-    // // A short sequence between two ranges that cannot join it gets a page too. If it consists of pages, it must fill half a page. Such
+    // A short sequence between two ranges that cannot join it gets a page too. If it consists of pages, it must fill half a page. Such
     // borders come and go, and pages that list only two pages would make the tree deep.
     else if (isBorder(from - 1) && isBorder(to)) shortest = depth === 0 ? 2 : Math.max(2, rules.width / 2);
     for (const run of divide(ranges.slice(from, to), rules.width, shortest)) runs.push(run);
@@ -135,12 +135,12 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
     const { object, baseOffset, endOffset } = range;
     if (isYieldedKey(object.key) && holdsYielded === true && ++yieldedCount <= (YIELDED_PAGES + 1) * width) return "waits";
     if (isNeeded(own, partition, range)) return "waits";
-    // // A range that spans the end of the compacted part stays out of pages, because log compaction measures the bytes on each side of
+    // A range that spans the end of the compacted part stays out of pages, because log compaction measures the bytes on each side of
     // that offset.
     if (endOffset >= compactedEndOffset && (baseOffset < compactedEndOffset || holdsDirty === true)) return "waits";
     if (object.page === undefined) {
       if (isUnfit?.(range) === true) return "stays";
-      // // Wait until merging is done with the range. That does not apply to a hidden topic that retains deleted records, which is never
+      // Wait until merging is done with the range. That does not apply to a hidden topic that retains deleted records, which is never
       // merged.
       if (topic.hidden === undefined && isFinal?.(range) === false) return "waits";
     }
@@ -244,7 +244,7 @@ export function findYieldedPages(image: ClusterImage, { topicId, partition }: St
     else if (isYieldedKey(range.object.key)) yieldedCount += 1;
   });
   if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
-  // // If forked topics share a page, only the one that also writes it loads it. Otherwise that topic's leader, which may lack CPU, would
+  // If forked topics share a page, only the one that also writes it loads it. Otherwise that topic's leader, which may lack CPU, would
   // move the ranges out again.
   const family = listFamily(image, topic, partition);
   return pages.filter((page) => family.find((each) => hasRange(each, partition, page)) === topic);

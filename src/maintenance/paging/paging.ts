@@ -228,7 +228,7 @@ export class Paging {
     };
     if (topic.hidden !== undefined) return rules;
     const { isCompacted, compaction } = topicRules.get(topic);
-    // // CPU counts as spare if it was within the last two merge intervals, because it comes and goes faster than merging checks for it.
+    // CPU counts as spare if it was within the last two merge intervals, because it comes and goes faster than merging checks for it.
     const wasSpare = clock.monotonicMs() - this.#lastSpareMs <= 2 * Math.max(config.getNumber("merge.interval.ms"), MAX_PAUSE_MS);
     const holdsDirty = isCompacted && compaction.maxLagMs < Number.MAX_SAFE_INTEGER;
     return { ...rules, holdsYielded: this.#isCompressed(topic) && (wasSpare || merger.hasSpareProcessors()), holdsDirty };

@@ -180,7 +180,7 @@ export class ObjectSurvey {
   async #tally(image: ClusterImage): Promise<ReadonlyMap<SegmentObject, Tally>> {
     const { ownership, topicRules, merger } = this.#options;
     const tallies = new Map<SegmentObject, Tally>();
-    // // First find the objects that this broker's partitions use, and track only those. Tracking every object of a large cluster would
+    // First find the objects that this broker's partitions use, and track only those. Tracking every object of a large cluster would
     // take as much memory as its metadata.
     const ownObjects = new Set<SegmentObject>();
     await this.#forEachPartition(image, (topic, partition) => {
@@ -266,7 +266,7 @@ function measureUses(
 ): Omit<Measured, "signature"> {
   if (index === undefined) return { liveBytes: sizeBytes, copyBytes: sizeBytes, hasCutBlock: false, unused: [] };
   const needed = uses.map((use) => ({ ...use, fromOffset: use.neededFrom }));
-  // // Forked topics that share a part of the object each get their own copy of it in a rewrite. So the first topic's parts are counted in
+  // Forked topics that share a part of the object each get their own copy of it in a rewrite. So the first topic's parts are counted in
   // `copies[0]`, the second topic's in `copies[1]`, and so on.
   const copies: ObjectUse[][] = [];
   for (const ofStream of Map.groupBy(needed, ({ storedAs }) => streamKey(storedAs)).values()) {

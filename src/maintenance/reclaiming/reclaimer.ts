@@ -139,7 +139,7 @@ export class Reclaimer {
       const keepFrom = starts.get(streamKey(each.stream));
       if (keepFrom !== undefined) return [{ ...each, keepFrom }];
       if (!replaying.has(each)) return [each];
-      // // The partition needs deleted batches for its producer state, and got no new checkpoint. If it has no checkpoint at all, they are
+      // The partition needs deleted batches for its producer state, and got no new checkpoint. If it has no checkpoint at all, they are
       // dropped, which loses only their sequence numbers. Otherwise it is skipped until its next checkpoint.
       return ranges.getCheckpoint(each.stream) === undefined ? [{ ...each, keepFrom: this.#getLogStart(each.stream) }] : [];
     });

@@ -58,7 +58,7 @@ export async function restateCheckpoints(
 }
 
 async function takeState(stream: StreamId, { partitions, ranges }: RestatingOptions): Promise<Restated | undefined> {
-  // // Skip a partition that cannot be opened, so that it does not stop the others. Its clients are told the cause.
+  // Skip a partition that cannot be opened, so that it does not stop the others. Its clients are told the cause.
   const log = await partitions.open(stream.topicId, stream.partition).catch(ignoreTrouble);
   if (!(log instanceof PartitionLog) || !log.isServing) return undefined;
   log.requireCheckpoint();

@@ -98,7 +98,7 @@ export class Forwarding {
     const known = found !== undefined && permissions.may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
-    // // Reserve room for a response larger than the request, because the response to a registration repeats its schema.
+    // Reserve room for a response larger than the request, because the response to a registration repeats its schema.
     let roomBytes = Math.max(FIRST_ROOM_BYTES, Math.ceil(1.25 * body.length));
     let queue: Queue = method === "GET" ? "GET" : "other";
     const tenant = method !== "GET" || PARSING_READ.test(target) ? names.member : undefined;
@@ -170,7 +170,7 @@ export class Forwarding {
       this.#await(peers.request(owner, REGISTRY_CALL, call, Math.max(1, call.withinMs)), call.withinMs, isReplaced),
     );
     if (reply.lasting?.purges === getRegistryNote(metadata.image, "purges")) {
-      // // Copy the body for the cache, because it may be a view of a larger buffer.
+      // Copy the body for the cache, because it may be a view of a larger buffer.
       const answer = { status: reply.status, body: reply.body.slice() };
       const [key, { subject }] = [this.#toKey(call), reply.lasting];
       const sizeBytes = ENTRY_BYTES + key.length + subject.length + answer.body.length;
@@ -203,7 +203,7 @@ export class Forwarding {
   }
 
   async #askWithoutTopic(call: RegistryCall): Promise<RegistryReply> {
-    // // Read the metadata log first, because another broker may have created `_schemas` a moment ago.
+    // Read the metadata log first, because another broker may have created `_schemas` a moment ago.
     if ((await this.#options.metadata.readOn()) === false) throw notNow("the metadata log cannot be read");
     if (this.#getOwner() !== undefined) throw notNow(`${SCHEMAS_TOPIC} has just been created`);
     return this.#owner.answerWithoutTopic(call);
@@ -240,7 +240,7 @@ function asksForNextVersion(target: string, body: Uint8Array): boolean {
 }
 
 function answerFailure(method: string, failures: readonly Trouble[]): RegistryAnswer {
-  // // Report the last error that is not a timeout. The last attempt often just times out, while an earlier one shows the cause.
+  // Report the last error that is not a timeout. The last attempt often just times out, while an earlier one shows the cause.
   const error = failures.findLast(({ code }) => !code.endsWith("-timeout")) ?? (failures[0] as Trouble);
   if (error.code === "peer-unsupported") {
     return answerError(

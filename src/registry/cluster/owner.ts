@@ -66,7 +66,7 @@ export class Owner {
       if (typeof shard === "string") throw notNow(`${SCHEMAS_TOPIC} is not open on broker ${this.#options.config.nodeId}`);
       return { purges: shard.purges, ...(await this.#route(call, () => shard.open(deadlineMs))) };
     };
-    // // Before responding, confirm that this broker has not been failed over. A look-up by id, whose response has a `subject`, skips that,
+    // Before responding, confirm that this broker has not been failed over. A look-up by id, whose response has a `subject`, skips that,
     // because its result is true even at a replaced leader.
     const routed = confirmations === undefined ? route() : answerConfirmed(confirmations, route, ({ subject }) => subject !== undefined);
     const { subject, purges, ...answer } = await routed;
@@ -95,7 +95,7 @@ export class Owner {
   async #route(call: RegistryCall, openStore: () => Promise<RegistryStore>): ReturnType<typeof answerRequest> {
     const { clock, getDecoder } = this.#options;
     const deadlineMs = clock.monotonicMs() + call.withinMs;
-    // // Stop parsing schemas once the request's deadline has passed. Otherwise a compatibility check against many slow versions would hold
+    // Stop parsing schemas once the request's deadline has passed. Otherwise a compatibility check against many slow versions would hold
     // up all other changes, long after its own request has failed.
     const getDecoderInTime = (): SchemaDecoder => {
       if (clock.monotonicMs() > deadlineMs) throw notNow("the checks of the schema have taken too long");

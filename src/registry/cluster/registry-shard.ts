@@ -124,7 +124,7 @@ export class RegistryShard implements LogShard {
   async #read(): Promise<void> {
     const { clock, logger, metadata } = this.#options;
     const { log } = this.#log;
-    // // Reload from the start if log compaction may have removed a tombstone that was not replayed here yet.
+    // Reload from the start if log compaction may have removed a tombstone that was not replayed here yet.
     const completeFrom = metadata.image.getPartition(log.topicId, 0)?.compaction?.completeFromOffset ?? 0;
     const isLoad = this.#offset === 0 || this.#offset < Math.max(completeFrom, log.logStartOffset);
     const registry = isLoad && this.#offset > 0 ? new RegistryState() : this.#registry;
@@ -139,7 +139,7 @@ export class RegistryShard implements LogShard {
       onProblem: ({ message, offset }) =>
         logger.warn("registry.load-waits", `the schema registry cannot read its topic yet: ${message}`, { offset }),
       isClosed: () => {
-        // // If the partition stops serving during the read, close this registry for good. After a failed hand-over the partition serves
+        // If the partition stops serving during the read, close this registry for good. After a failed hand-over the partition serves
         // again, and the state would lack records.
         if (!this.isServing) this.close();
         return this.state === "closed";
@@ -185,7 +185,7 @@ export class RegistryShard implements LogShard {
       throw new RegistryError("TOO_MANY_REQUESTS", `${MAX_WAITING_CHANGES} changes of the registry are waiting. Try again.`);
     }
     const run = async (): Promise<Result> => {
-      // // Read the metadata log first, because `weir schema adopt` may have given the topic to Weir's registry a moment ago, through
+      // Read the metadata log first, because `weir schema adopt` may have given the topic to Weir's registry a moment ago, through
       // another broker.
       if (!this.#isOwn) await this.#options.metadata.readOn();
       if (!this.isServing) throw notNow(GONE);

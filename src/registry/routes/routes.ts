@@ -21,7 +21,7 @@ const ROOT_ROUTES: Routes = {
     id: "",
   }),
   "GET /v1/metadata/version": ({ release }) => release,
-  // // A command that imports schemas from another registry asks for the tenants, so that it leaves their subjects and settings alone.
+  // A command that imports schemas from another registry asks for the tenants, so that it leaves their subjects and settings alone.
   "GET /v1/metadata/tenants": ({ permissions, names }) => {
     permissions.demandCluster("import schemas");
     return names.listTenants();
@@ -65,7 +65,7 @@ function findRoute(method: string, path: string, home: string) {
   if (route === undefined && fitting.length > 0) {
     throw new RegistryError("METHOD_NOT_ALLOWED", `HTTP 405 Method Not Allowed. Use ${fitting.map((each) => each.method).join(" or ")}.`);
   }
-  // // An unknown path gets 404. Serializers ask for /associations, which Weir does not have, and continue after this response.
+  // An unknown path gets 404. Serializers ask for /associations, which Weir does not have, and continue after this response.
   if (route === undefined) {
     const remedy = all[0] === "registry" ? ". The registry's URL has one /registry too many. Its own listener serves it at the root." : "";
     throw new RegistryError("NO_SUCH_ROUTE", `HTTP 404 Not Found${remedy}`);

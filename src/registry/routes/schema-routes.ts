@@ -42,7 +42,7 @@ function findById(request: RouteRequest): Found {
   const inContext = (context: string): readonly Version[] => all.filter(({ subject }) => getContext(subject) === context);
   const versions = inContext(getContext(qualify(named, request.context)));
   const hasName = ({ subject }: Version): boolean => named === "" || splitSubject(subject).name === splitSubject(named).name;
-  // // Search the other contexts only if this one lacks the subject. Imported contexts may each use this id for a different schema.
+  // Search the other contexts only if this one lacks the subject. Imported contexts may each use this id for a different schema.
   const maySearch = !versions.some(hasName) && !namesContext;
   const other = maySearch ? all.find((each) => hasName(each) && (named === "" || !names.isInTenantContext(each.subject))) : undefined;
   if (other === undefined) return expectReadable(request, versions, hasName);
@@ -57,7 +57,7 @@ function findForTenant(request: RouteRequest, all: readonly Version[], tenant: s
   const { names } = request;
   const own = all.filter((each) => names.findTenantOfVersion(each) === tenant);
   const usable = own.length > 0 || names.member !== undefined ? own : all.filter((each) => names.findTenantOfVersion(each) === undefined);
-  // // Respond with 403 and not 404, because after "not found" clients ask again without the subject.
+  // Respond with 403 and not 404, because after "not found" clients ask again without the subject.
   if (usable.length === 0 && all.length > 0 && names.member === undefined) {
     throw new RegistryError("FORBIDDEN", `Schema ${request.parameter} belongs to another tenant than subject ${quote(meant)}.`);
   }
@@ -135,7 +135,7 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
   const name = /^[\w-]{1,40}$/.test(request.parameter) ? request.parameter : quote(request.parameter);
   const [first] = all;
   if (first === undefined) throw new RegistryError("SCHEMA_NOT_FOUND", `Schema ${name} not found`);
-  // // Keep only the versions with the same schema as the first, because another registry may have given one id to different schemas.
+  // Keep only the versions with the same schema as the first, because another registry may have given one id to different schemas.
   const versions = all.filter(({ digest, content }) => digest === first.digest || Bun.deepEquals(content, first.content));
   const rank = (version: Version): number => 2 * Number(isPreferred(version)) + Number(isLive(version));
   for (const version of versions.sort((left, right) => rank(right) - rank(left))) {
@@ -223,7 +223,7 @@ export const SCHEMA_ROUTES: Routes = {
   "GET /contexts": listContexts,
   "DELETE /contexts/:context": (request) => {
     const context = toContext(request.parameter);
-    // // Only a broker that deletes a tenant sends `recursive`, to delete the settings of the tenant's subjects too. A leader of an earlier
+    // Only a broker that deletes a tenant sends `recursive`, to delete the settings of the tenant's subjects too. A leader of an earlier
     // release deletes only the settings of the context.
     const isOfTenant = request.permissions.isBroker && getFlag(request, "recursive");
     return isOfTenant ? deleteTenantSettings(request, context.slice(1)) : deleteContext(request, context);

@@ -98,7 +98,7 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
   const changes: Record<string, unknown> = {};
   for (const [name, value] of Object.entries({ compatibilityLevel: level, ...rest })) {
     if (value === undefined) continue;
-    // // An unsupported setting is accepted if its value is unchanged. A script may send back a GET response, which has the settings that
+    // An unsupported setting is accepted if its value is unchanged. A script may send back a GET response, which has the settings that
     // Weir took over from another registry.
     if (Object.hasOwn(UNSUPPORTED, name) && value !== null && !Bun.deepEquals(value, inForce[name])) {
       throw new RegistryError("INVALID_COMPATIBILITY_LEVEL", `Weir does not support the setting ${name}. Leave it out.`);
@@ -119,7 +119,7 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
     expectWritable(state, subject);
     const value = { ...state.getSetting("CONFIG", subject), ...changes };
     for (const name of Object.keys(changes)) if (changes[name] === null) delete value[name];
-    // // A tenant's size limit does not apply to the settings of a context. They are only one record, and must stay changeable.
+    // A tenant's size limit does not apply to the settings of a context. They are only one record, and must stay changeable.
     const isGrowing = JSON.stringify(value).length > JSON.stringify(state.getSetting("CONFIG", subject) ?? {}).length;
     if (isGrowing && !isContext(subject)) expectTenantNotFull(request, subject);
     await write([{ kind: "CONFIG", subject, value: Object.keys(showSetting(value)).length === 0 ? null : value }]);
@@ -132,7 +132,7 @@ function putMode(request: RouteRequest): Promise<JsonObject> {
   const { state, subject } = request;
   demandChange(request);
   const { mode } = parseBody(request, ModeBody, "INVALID_MODE");
-  // // The mode IMPORT needs a cluster permission, because an import chooses schema ids, which all subjects share.
+  // The mode IMPORT needs a cluster permission, because an import chooses schema ids, which all subjects share.
   if (mode === "IMPORT") request.permissions.demandCluster("set the mode IMPORT");
   const isForced = getFlag(request, "force");
   return request.change(async ({ write }) => {

@@ -91,7 +91,7 @@ async function lookUp(request: RouteRequest): Promise<unknown> {
       const found = await findVersion(request, await readCandidate(request, subject), versions, "look-up");
       if (found !== undefined) return await show(request, found);
     } catch (error) {
-      // // Try the subject of the next context, because the schema's references may exist only there.
+      // Try the subject of the next context, because the schema's references may exist only there.
       if (!(error instanceof RegistryError)) throw error;
       refusal ??= error;
     }
@@ -106,7 +106,7 @@ function findByMetadata(request: RouteRequest): Promise<unknown> {
   const versions = expectVersions(request.state, subject, getFlag(request, "deleted"));
   const find = (read: (text: string) => string): Version | undefined =>
     versions.findLast(({ content }) => keys.every((key, index) => getProperty(content, read(key)) === read(values[index] ?? "")));
-  // // Try again with the query decoded once more, because Python's client encodes keys and values twice.
+  // Try again with the query decoded once more, because Python's client encodes keys and values twice.
   const found = find(String) ?? find(unescapeQuery);
   if (found === undefined) throw new RegistryError("SCHEMA_NOT_FOUND", "Schema not found");
   return show(request, found);
@@ -132,7 +132,7 @@ async function testCompatibility(request: RouteRequest): Promise<unknown> {
   const subject = getSubject(request);
   permissions.demand("read", subject);
   const live = state.getVersions(subject).filter(isLive);
-  // // "latest" of a subject without versions is no error, because CI pipelines test a schema before its first registration too.
+  // "latest" of a subject without versions is no error, because CI pipelines test a schema before its first registration too.
   const isOfAll = parameter === "" || (getVersionName(request) === "latest" && live.length === 0);
   const only = isOfAll ? undefined : expectVersion(state, subject, getVersionName(request), false);
   const candidate = await readCandidate(request, subject);

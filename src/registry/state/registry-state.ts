@@ -301,7 +301,7 @@ export class RegistryState {
     this.#byId[change](version.id, version);
     this.#byGuid[change](version.digest, version);
     if (version.guid !== version.digest) this.#byGuid[change](version.guid, version);
-    // // Also index a deleted version by the GUID that Confluent's registry computes. When an earlier release soft-deleted a version of
+    // Also index a deleted version by the GUID that Confluent's registry computes. When an earlier release soft-deleted a version of
     // another registry, it stored Weir's own hash in place of that GUID.
     else if (version.isDeleted) this.#byGuid[change](computeContentGuid(version.content), version);
     for (const reference of version.content.references) {

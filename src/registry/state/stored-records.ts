@@ -133,7 +133,7 @@ function parseObject(text: string, what: string): JsonObject {
 /** Returns whether the value is nested more than `levels` deep. `JSON.parse` accepts any depth, but `JSON.stringify` does not. */
 export function isTooDeep(value: unknown, levels = MAX_DEPTH): boolean {
   if (typeof value !== "object" || value === null) return false;
-  // // Arrays are not passed to Object.values, which takes a second for a million items.
+  // Arrays are not passed to Object.values, which takes a second for a million items.
   return levels === 0 || (Array.isArray(value) ? value : Object.values(value)).some((inner) => isTooDeep(inner, levels - 1));
 }
 

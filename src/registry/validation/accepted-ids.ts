@@ -28,7 +28,7 @@ export class AcceptedIds {
       this.#scopes.delete(scope);
     }
     const ids = this.#scopes.get(demand.scope) ?? new Map<SchemaId, number>();
-    // // Move the group to the end of the map. The groups of deleted topics thus stay in front, and are evicted first.
+    // Move the group to the end of the map. The groups of deleted topics thus stay in front, and are evicted first.
     this.#scopes.delete(demand.scope);
     this.#scopes.set(demand.scope, ids.set(id, confirmedMs));
     this.#size += 1;

@@ -114,7 +114,7 @@ export class BatchCheck {
       if (verdict.kind === "accepted") continue;
       if (verdict.kind === "refused") return refuseRecords(openRecords(batch, decompress), demand, id, () => verdict.message);
       if (!wasAccepted()) return { kind: "unavailable", message: `Schema id ${id} cannot be checked now. ${verdict.message}` };
-      // // The registry is unavailable, so keep accepting an id that it has confirmed before. Later batches then do not wait, and repeat
+      // The registry is unavailable, so keep accepting an id that it has confirmed before. Later batches then do not wait, and repeat
       // the look-up in the background.
       this.#accepted.set(demand, id, clock.monotonicMs() - REFRESH_MS);
     }
@@ -135,7 +135,7 @@ export class BatchCheck {
 
   async #ask(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const { registry, clock, lookUps } = this.#options;
-    // // Take the cache before the look-up. If a schema is permanently deleted meanwhile, the outdated response then goes into a cache that
+    // Take the cache before the look-up. If a schema is permanently deleted meanwhile, the outdated response then goes into a cache that
     // is no longer used.
     const accepted = this.#getAccepted();
     const askedMs = clock.monotonicMs();

@@ -45,7 +45,7 @@ export class CheckRunner {
     const { task, schemas, records } = decodeRequest(request);
     const { scope, ids } = task as CheckTask;
     try {
-      // // Keep the schemas that came with this request in a map of their own, because the cache may be too small for all schemas of one
+      // Keep the schemas that came with this request in a map of their own, because the cache may be too small for all schemas of one
       // batch.
       const sent = new Map<SchemaId, ValueCheck>();
       for (const [index, id] of ids.entries()) {
@@ -55,7 +55,7 @@ export class CheckRunner {
       const result = this.#check(records[0]!, (id) => sent.get(id) ?? this.#checks.get(this.#digests.get(`${scope} ${id}`) ?? ""));
       this.#write(encodeAnswer("value", JSON.stringify({ ...result, usedMs: this.#clock.monotonicMs() - startMs } satisfies BatchResult)));
     } catch (error) {
-      // // The broker has already decompressed this batch once. So a decoding error here can only mean that this process is out of memory.
+      // The broker has already decompressed this batch once. So a decoding error here can only mean that this process is out of memory.
       this.#write(error instanceof DecodeError ? encodeAnswer("exhausted") : encodeFailure(error));
     }
   }
@@ -99,7 +99,7 @@ export class CheckRunner {
         if (!isInHeader) check!(bytes, restAt, valueEnd);
         else if (restAt === at + length) check!(bytes, valueAt, valueEnd);
         else {
-          // // For Protobuf, the header has the message indexes after the schema id. They belong in front of the value.
+          // For Protobuf, the header has the message indexes after the schema id. They belong in front of the value.
           const payload = Buffer.concat([bytes.subarray(restAt, at + length), bytes.subarray(valueAt, valueEnd)]);
           check!(payload, 0, payload.length);
         }

@@ -1,5 +1,5 @@
 /** The sandboxed child process that validates produced values. It keeps the broker's priority, because producers wait for it. */
-// // The native addon is loaded during setup, because no code can be loaded once the process is sandboxed.
+// The native addon is loaded during setup, because no code can be loaded once the process is sandboxed.
 import "node:zlib";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { loadAddon } from "../../native/load-addon.ts";

@@ -64,7 +64,7 @@ async function listNames({ state, getDecoder }: RouteRequest, { subject, content
 
 /** Finds the version whose subject is one of the prefixes, followed by the name of its record. */
 async function findByName(request: RouteRequest, versions: readonly Version[], prefixes: readonly string[]): Promise<Version | undefined> {
-  // // Check each distinct schema separately, because one id may stand for a different schema in each context.
+  // Check each distinct schema separately, because one id may stand for a different schema in each context.
   for (const same of Map.groupBy(versions, ({ digest }) => digest).values()) {
     const subjects = (await listNames(request, same[0]!)).flatMap((name) => prefixes.map((prefix) => prefix + name));
     const found = findUnder(request, same, subjects);

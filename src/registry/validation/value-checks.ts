@@ -164,7 +164,7 @@ export class ValueChecks {
 
   async #read(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const { registry, clock, lookUps } = this.#options;
-    // // Build the cache key before the request. If a schema is permanently deleted meanwhile, the outdated response is then cached under a
+    // Build the cache key before the request. If a schema is permanently deleted meanwhile, the outdated response is then cached under a
     // key that is no longer used.
     const key = `${this.#getScope(demand)} ${id}`;
     const readMs = clock.monotonicMs();

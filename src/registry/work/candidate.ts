@@ -45,7 +45,7 @@ export class Candidate {
   static async open(asked: Asked, subject: string, sent: SchemaContent, normalize: boolean): Promise<Candidate> {
     checkSize(sent.text);
     const given = { ...sent, references: sent.references.map((reference) => resolve(asked, subject, reference)) };
-    // // Java's serializer writes Protobuf maps as nested messages. If it asks for normalization, it expects those to vanish, and leaves
+    // Java's serializer writes Protobuf maps as nested messages. If it asks for normalization, it expects those to vanish, and leaves
     // them out when it numbers the nested messages.
     const skipsMapEntries = normalize && given.type === "PROTOBUF" && given.text.includes("map_entry");
     const text = skipsMapEntries ? await printSchema(asked, subject, given, "maps-last") : given.text;
@@ -112,7 +112,7 @@ function resolve(asked: Asked, subject: string, reference: Reference): Reference
     asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   }
   if (target === undefined) throw missingReference(reference);
-  // // A tenant's schema may not refer to one that another tenant shares with it. The reference would outlast the sharing, and would keep
+  // A tenant's schema may not refer to one that another tenant shares with it. The reference would outlast the sharing, and would keep
   // that tenant from deleting its schema.
   if (asked.names.isOfOwner(target.subject) && !asked.names.isOutside(subject)) asked.permissions.demandInside(target.subject);
   return { name: reference.name, subject: reference.subject, version: target.version };

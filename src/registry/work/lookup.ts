@@ -40,7 +40,7 @@ export async function findVersion(
   const printed = await candidate.print();
   const stored = alike.find(({ content }) => content.text === printed);
   if (stored !== undefined) return stored;
-  // // A schema without references may also match a stored one that has some. Avro's generated classes have their references inlined, and
+  // A schema without references may also match a stored one that has some. Avro's generated classes have their references inlined, and
   // some Protobuf clients register built-in files as references.
   const comparable = named === "" ? [...new Set([...alike, ...fitting])] : alike;
   const search = async (among: readonly Version[], form: Form): Promise<Version | undefined> => {
@@ -69,11 +69,11 @@ function filterByContract(candidate: Candidate, versions: readonly Version[], pu
     if (given[part] === undefined) continue;
     const wanted = [describe(given[part]), describe(merged[part])];
     const fits = ({ content }: Version): boolean => wanted.includes(describe(content[part]));
-    // // Registering empty metadata or rules removes those of the latest version. That needs a new version, even if an older one had none.
+    // Registering empty metadata or rules removes those of the latest version. That needs a new version, even if an older one had none.
     if (purpose === "registration" && wanted[0] === "" && latest !== undefined && !fits(latest)) return [];
     fitting = fitting.filter(fits);
   }
-  // // Prefer an exact match, because an earlier release stored separate versions for metadata or rules that differ only in spelling.
+  // Prefer an exact match, because an earlier release stored separate versions for metadata or rules that differ only in spelling.
   const rank = ({ content }: Version): number =>
     Number(getProperty(content, VERSION_PROPERTY) === getProperty(given, VERSION_PROPERTY)) +
     Number(Bun.deepEquals(content.metadata, merged.metadata)) +
@@ -96,16 +96,16 @@ async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly 
     if (text.counted === sent.counted && text.uncounted === sent.uncounted) return twin;
     if (asked.wantsShortMaps && !twin.isForeign && text.counted === sent.uncounted && text.uncounted === sent.counted) return twin;
     const countsAlike = text.counted === sent.counted;
-    // // Also accept a version if the client counts map entries as nested messages, although the stored text does not show them. Earlier
+    // Also accept a version if the client counts map entries as nested messages, although the stored text does not show them. Earlier
     // releases accepted that, and so do other registries with normalization.
     const isAccepted = stored.isEarlier
       ? sent.counted === stored.counted
       : candidate.isNormalized && text.counted === "" && text.uncounted !== "";
     if (!countsAlike && !isAccepted) continue;
-    // // A new version would gain nothing if the messages are numbered alike, and only uncounted maps stand elsewhere. Go's serializer
+    // A new version would gain nothing if the messages are numbered alike, and only uncounted maps stand elsewhere. Go's serializer
     // prints maps first, wherever they are declared.
     const gainsNothing = countsAlike && (sent.uncounted !== "" || candidate.skipsMapEntries);
-    // // Add a new version only in place of the latest one, and only if the subject is writable. Otherwise use the near match, because a
+    // Add a new version only in place of the latest one, and only if the subject is writable. Otherwise use the near match, because a
     // producer must still start, and must not make an old schema the latest one.
     const mayAdd = purpose === "registration" && twin === candidate.latest && getMode(asked.state, candidate.subject) === "READWRITE";
     if (gainsNothing || !mayAdd) nearest ??= twin;
@@ -128,7 +128,7 @@ async function hashStored(asked: Asked, { subject, content }: Version, form: For
     hash = hashText(await printSchema(asked, subject, content, form));
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error;
-    // // Do not cache the failure if the schema has references, because an imported schema's reference may still arrive.
+    // Do not cache the failure if the schema has references, because an imported schema's reference may still arrive.
     if (content.references.length > 0) return hash;
   }
   hashes.set(content, hash);

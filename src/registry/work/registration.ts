@@ -38,7 +38,7 @@ export async function register(asked: Asked, registration: Registration): Promis
   const candidate = await Candidate.open(asked, subject, content, normalize);
   const isMeant = (each: Version): boolean => isLive(each) && (version ?? each.version) === each.version && (id || each.id) === each.id;
   const findKnown = () => findVersion(asked, candidate, asked.state.getVersions(subject).filter(isMeant), "registration");
-  // // Look for an existing version first, because every producer registers its schema when it starts. That look-up waits for no other
+  // Look for an existing version first, because every producer registers its schema when it starts. That look-up waits for no other
   // change, and works in every mode.
   const known = await findKnown();
   if (known !== undefined) return known;
@@ -95,7 +95,7 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
   const { subject, guid: given } = registration;
   const content = { ...registration.content, ...mergeContract({}, registration.content, undefined) };
   const wanted = registration.version === "next" ? undefined : registration.version;
-  // // All subjects share the schema ids, so a tenant's user must not choose one.
+  // All subjects share the schema ids, so a tenant's user must not choose one.
   if (asked.names.member !== undefined) asked.permissions.demandCluster("import a schema");
   checkSize(content.text);
   for (const reference of content.references) asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
@@ -107,7 +107,7 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
     if (twins.length > 0 && !twins.some((each) => each.digest === digest)) {
       throw notPermitted(`Overwrite new schema with id ${id} is not permitted. That id belongs to another schema.`);
     }
-    // // If no GUID is stored, the version still counts as coming from another registry, and gets the GUID that Confluent's registry
+    // If no GUID is stored, the version still counts as coming from another registry, and gets the GUID that Confluent's registry
     // computes.
     const guid = twins.length === 0 || given === digest ? given : twins.find((each) => each.hasStoredGuid && each.guid !== digest)?.guid;
     if (twins.length === 0 && given !== undefined && state.findByGuid(given).some(({ content: { text } }) => text !== content.text)) {

@@ -40,7 +40,7 @@ export interface KerberosService {
  */
 export async function openKerberosService(gssapi: Gssapi, listener: string, config: KerberosConfig): Promise<KerberosService> {
   const { principal, keytab, nameRules } = config;
-  // // Without krb5.conf the realm of the broker's principal is used. A broker needs nothing else from that file, because it never contacts
+  // Without krb5.conf the realm of the broker's principal is used. A broker needs nothing else from that file, because it never contacts
   // the KDC.
   const realm = (await gssapi.findDefaultRealm()) || (principal.split("@")[1] ?? "");
   const toName = parseKerberosRules(nameRules, realm);

@@ -13,7 +13,7 @@ interface Span {
 
 /** A copy of the token whose ticket names version 0. Returns undefined if the token names no version. */
 export function tryClearKeyVersion(token: Uint8Array): Uint8Array | undefined {
-  // // A GSSAPI token has the two bytes 01 00 before the Kerberos request. They are not DER, but parse as an empty element and are skipped.
+  // A GSSAPI token has the two bytes 01 00 before the Kerberos request. They are not DER, but parse as an empty element and are skipped.
   let span: Span | undefined = { start: 0, end: token.length };
   for (const tag of PATH) span &&= findElement(token, span, tag);
   return span && Uint8Array.from(token).fill(0, span.start, span.end);

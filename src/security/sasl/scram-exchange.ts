@@ -94,7 +94,7 @@ export class ScramExchange implements SaslExchange {
     const { store, makeNonce = () => randomText(store.random) } = this.#options;
     const account = /,tokenauth=true(?:,|$)/i.test(extensions) ? this.#findToken(name) : (this.#findUser(name) ?? this.#findToken(name));
     const stored = typeof account?.credential === "object" ? account.credential : undefined;
-    // // Delegation tokens get the same fake salt as unknown users, so the challenge does not reveal whether a token exists.
+    // Delegation tokens get the same fake salt as unknown users, so the challenge does not reveal whether a token exists.
     const { salt, iterations } = stored ?? store.makeDecoy(name, this.mechanism);
     const nonce = clientNonce + makeNonce();
     const answer = `r=${nonce},s=${Buffer.from(salt).toString("base64")},i=${iterations}`;

@@ -65,7 +65,7 @@ export class TokenChecker {
       if (user === undefined) return { kind: "refused", reason: "the token does not name a user (sasl.oauthbearer.sub.claim.name)" };
       const groups = admitGroups(`User:${user}`, readGroups([payload], groupClaims), logger);
       const expiresAtMs = (payload.exp ?? 0) * 1000;
-      // // If the token has expired, and is accepted only within the clock skew tolerance, the session lasts until that tolerance ends.
+      // If the token has expired, and is accepted only within the clock skew tolerance, the session lasts until that tolerance ends.
       // Otherwise the client would at once re-authenticate with the same token.
       return {
         kind: "valid",

@@ -74,7 +74,7 @@ function toEntries(bags: readonly Bag[]): KeyStore {
   const certificates = bags.filter(({ type }) => type === CERTIFICATE_BAG);
   const keys = bags.filter(({ type }) => type === KEY_BAG || type === ENCRYPTED_KEY_BAG).map((key) => toKeyEntry(key, certificates));
   const marked = certificates.filter(({ attributes }) => attributes.has(TRUSTED_KEY_USAGE));
-  // // If a file has no keys and marks no certificate as trusted, all its certificates are trusted. `openssl pkcs12 -export -nokeys` writes
+  // If a file has no keys and marks no certificate as trusted, all its certificates are trusted. `openssl pkcs12 -export -nokeys` writes
   // such files as trust stores, although Java finds no entry in them.
   return { keys, trusted: (keys.length === 0 && marked.length === 0 ? certificates : marked).map(toCertificate) };
 }

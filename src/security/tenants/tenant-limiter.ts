@@ -80,7 +80,7 @@ export class TenantLimiter {
     const rate = this.getRate(quota);
     if (rate === undefined) return;
     const nowMs = this.#clock.monotonicMs();
-    // // `getRoom` sets the meter's rate. A change of rate resets the meter, so it must come before the amount is counted.
+    // `getRoom` sets the meter's rate. A change of rate resets the meter, so it must come before the amount is counted.
     this.#meters[quota].getRoom(nowMs, rate, BURST_S);
     this.#meters[quota].count(nowMs, amount);
   }
@@ -131,7 +131,7 @@ export class TenantLimiter {
       this.remove(next.begin);
       if (next.quota === "produce") this.count("produce", next.bytes);
       next.begin();
-      // // After a fetch, the next request waits for the next event-loop iteration, because only then are the fetch's bytes counted.
+      // After a fetch, the next request waits for the next event-loop iteration, because only then are the fetch's bytes counted.
       if (next.quota === "fetch" || this.#clock.monotonicMs() >= endMs) {
         this.#clock.defer(this.#release);
         return;

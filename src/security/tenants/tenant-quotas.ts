@@ -64,7 +64,7 @@ export class TenantQuotas {
 
   #makeUse(name: string): TenantUse {
     const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
-    // // The limits default to none, because a request may still be waiting when its tenant is deleted.
+    // The limits default to none, because a request may still be waiting when its tenant is deleted.
     const limiter = new TenantLimiter(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
     return { limits: {}, limiter, counts: { produce: none(), fetch: none(), request: none() } };
   }

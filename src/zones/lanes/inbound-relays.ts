@@ -16,7 +16,7 @@ export class InboundRelays {
   }
 
   accept(relay: number, connection: TransportConnection): ConnectionEvents {
-    // // A zone proxy that connects again has abandoned its previous connection, and has already failed the requests that were on it.
+    // A zone proxy that connects again has abandoned its previous connection, and has already failed the requests that were on it.
     this.#streams.get(relay)?.close("the relay has opened another connection");
     const lanes = new Map<number, OwnerLane>();
     const stream: LaneStream = new LaneStream("owner", this.#options.clock, {

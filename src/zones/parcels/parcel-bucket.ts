@@ -78,7 +78,7 @@ export class ParcelBucket {
   }
 
   #noteSlow(): void {
-    // // A slow PUT does not count while this broker's network is saturated, because another bucket would be just as slow.
+    // A slow PUT does not count while this broker's network is saturated, because another bucket would be just as slow.
     if (this.#options.bandwidth.isFull) return;
     const nowMs = this.#options.clock.monotonicMs();
     this.#slow ??= { count: 0, sinceMs: nowMs };

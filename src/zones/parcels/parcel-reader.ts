@@ -96,7 +96,7 @@ export class ParcelReader {
       return bucket.get(key, range, { ...call, ...(isSecond ? {} : { into }) });
     };
     const { answer, settled } = await this.#calls[isInZoneBucket ? "zone" : "cluster"].call(sectionBytes, get);
-    // // The first GET may still write to `into` after the second has won, so wait until both have ended.
+    // The first GET may still write to `into` after the second has won, so wait until both have ended.
     await settled;
     if (answer instanceof Trouble) return this.#fail(key, answer.message);
     if (answer === undefined) return this.#fail(key, "it does not exist");
