@@ -23,8 +23,8 @@
  *
  * Neighbours: `bottleneck.ts` counts the waits, and `cluster/load/health-watch.ts` reports the result to the balancer and autoscalers.
  */
-import { longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
+import { HoldDown } from "../base/hold-down.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { Admission } from "./admission.ts";
 import { RESOURCES, type Resource } from "./bottleneck.ts";
@@ -116,7 +116,7 @@ export class Saturation {
   #limit: Limit | undefined;
   #beganMs = 0;
   #overloadedMs = 0;
-  #relapseCount = 0;
+  readonly #holdDown = new HoldDown({ firstHoldMs: FIRST_HOLD_MS, relapse: RELAPSE });
   #ended = { atMs: Number.NEGATIVE_INFINITY, isDisproved: false, wasHiccup: false };
 
   constructor(options: SaturationOptions) {
@@ -198,8 +198,8 @@ export class Saturation {
   #lower(limit: Limit, nowMs: number): void {
     const { statedCapacity, logger } = this.#options;
     if (this.#limit === undefined) {
-      const isRelapse = nowMs - this.#ended.atMs < (this.#ended.isDisproved ? DISPROOF.relapseMs : RELAPSE.withinMs);
-      this.#relapseCount = isRelapse ? this.#relapseCount + 1 : 0;
+      this.#holdDown.expire(nowMs, this.#ended.isDisproved ? DISPROOF.relapseMs : RELAPSE.withinMs);
+      this.#holdDown.begin();
       this.#beganMs = nowMs;
     }
     const { cause, work, capacity } = limit;
@@ -220,17 +220,18 @@ export class Saturation {
     const limit = this.#limit;
     if (limit === undefined) return;
     const calmMs = nowMs - this.#overloadedMs;
-    const holdMs = this.#relapseCount === 0 ? FIRST_HOLD_MS : longestPauseMs(RELAPSE, this.#relapseCount);
+    const { holdMs, isRelapse } = this.#holdDown;
     // If an early lifting of the capacity limit was followed by a new saturation, only time ends the limit now. A load that hovers at a
     // real limit would lift it again and again.
-    const wasWronglyDisproved = this.#relapseCount > 0 && this.#ended.isDisproved;
+    const wasWronglyDisproved = isRelapse && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {
       this.#limit = { ...limit, capacity: Math.min(statedCapacity ?? 0, Math.max(limit.capacity, Math.round(work))) };
       return;
     }
     this.#limit = undefined;
-    const wasBrief = this.#relapseCount === 0 && this.#overloadedMs - this.#beganMs <= BRIEF_MS;
+    this.#holdDown.end(nowMs);
+    const wasBrief = !isRelapse && this.#overloadedMs - this.#beganMs <= BRIEF_MS;
     this.#ended = { atMs: nowMs, isDisproved, wasHiccup: isDisproved || wasBrief };
     const fields = { cause: limit.cause, saturatedMs: Math.round(nowMs - this.#beganMs), capacity: statedCapacity };
     logger.info("broker.unsaturated", "this broker keeps up again, and its whole capacity counts", fields);

@@ -12,8 +12,8 @@
  * A bucket that rejects a share of all requests must not pass step 2 by chance. For example, at 50 % a broker makes 24 requests without a
  * failure once in 17 million attempts. At a higher share that is rarer still. At a lower share, 12 failures in a row are rare instead.
  */
-import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
+import { HoldDown } from "../../base/hold-down.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark } from "../../metadata/balance/marks.ts";
 import type { Check, StoreChecks, StoreMark } from "./store-checks.ts";
@@ -65,9 +65,7 @@ const WITH_FAILURES = { successes: 24, failures: 12 };
 /** The number of probes in one step. A proof is spread over several steps, so that one good or bad second does not decide. */
 const PROBES_PER_STEP = 4;
 const PROBE_WHILE_MARKED_MS = 5_000;
-const FIRST_HOLD_MS = 5_000;
-const RELAPSE_HOLD = { firstPauseMs: 60_000, maxPauseMs: 1_800_000 };
-const RELAPSE_WITHIN_MS = 600_000;
+const HOLD = { firstHoldMs: 5_000, relapse: { withinMs: 600_000, firstPauseMs: 60_000, maxPauseMs: 1_800_000 } };
 const UNMARK_WITHIN_MS = 5_000;
 
 /** The state while another broker's probes of the object store succeed, and this broker's requests fail. */
@@ -90,14 +88,12 @@ export class StoreFault {
   #alone: Alone | undefined;
   /** The time since which a cordoned broker's requests have succeeded. */
   #soundSinceMs: number | undefined;
-  #count: number;
-  #markedMs: number;
+  readonly #holdDown: HoldDown;
   #wasMarked: boolean;
 
   constructor(options: StoreFaultOptions) {
     this.#options = options;
-    this.#count = options.count;
-    this.#markedMs = options.clock.monotonicMs();
+    this.#holdDown = new HoldDown(HOLD, options.count, options.clock.monotonicMs());
     this.#wasMarked = this.isMarked;
   }
 
@@ -123,7 +119,7 @@ export class StoreFault {
 
   /** The time until the cordon can end, or undefined while requests do not succeed yet. */
   get holdLeftMs(): number | undefined {
-    const holdMs = this.#count <= 1 ? FIRST_HOLD_MS : longestPauseMs(RELAPSE_HOLD, this.#count - 1);
+    const { holdMs } = this.#holdDown;
     return this.#soundSinceMs === undefined ? undefined : Math.max(0, this.#soundSinceMs + holdMs - this.#options.clock.monotonicMs());
   }
 
@@ -145,11 +141,11 @@ export class StoreFault {
 
   #followMark(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.isMarked && !this.#wasMarked) this.#count++;
+    if (this.isMarked && !this.#wasMarked) this.#holdDown.begin();
     this.#wasMarked = this.isMarked;
-    if (this.isMarked) this.#markedMs = nowMs;
+    if (this.isMarked) this.#holdDown.end(nowMs);
     else this.#soundSinceMs = undefined;
-    if (nowMs - this.#markedMs >= RELAPSE_WITHIN_MS) this.#count = 0;
+    this.#holdDown.expire(nowMs);
   }
 
   async #probe(): Promise<void> {
@@ -182,7 +178,7 @@ export class StoreFault {
     }
     if (!alone.isProven || (this.isMarked && !needsSlot())) return;
     this.#followMark();
-    const verdict = { brokerEpoch: metadata.brokerEpoch, count: this.#count + Number(!this.isMarked) };
+    const verdict = { brokerEpoch: metadata.brokerEpoch, count: this.#holdDown.count + Number(!this.isMarked) };
     await checks.orderMark(ableId, { ...makeCheck(), verdict });
   }
 

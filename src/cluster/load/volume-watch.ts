@@ -10,8 +10,8 @@
  *
  * While any volume looks slow, every broker probes its own. So an idle volume is neither taken for a good one, nor missing as a reference.
  */
-import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
+import { HoldDown } from "../../base/hold-down.ts";
 import { type LoopTime, RELAPSE, wasLoopBusy } from "../../flow/saturation.ts";
 import type { Processor } from "../../machine/processor.ts";
 import type { VolumePulse } from "../../peer/peer-call.ts";
@@ -63,8 +63,7 @@ export class VolumeWatch {
   #quickCount = 0;
   /** Set while the volume counts as slow. The figures are those of the last slow sample. */
   #verdict: { readonly writeMs: number; readonly othersMs: number; readonly sinceMs: number } | undefined;
-  #relapseCount = 0;
-  #recoveredMs = Number.NEGATIVE_INFINITY;
+  readonly #holdDown = new HoldDown({ firstHoldMs: 0, relapse: RELAPSE });
 
   constructor(options: VolumeWatchOptions) {
     const { device, bytesPerSecond, processor, clock, metrics } = options;
@@ -154,7 +153,8 @@ export class VolumeWatch {
       return;
     }
     if (this.#samples.filter(Boolean).length < SAMPLES.slow) return;
-    this.#relapseCount = nowMs - this.#recoveredMs < RELAPSE.withinMs ? this.#relapseCount + 1 : 0;
+    this.#holdDown.expire(nowMs);
+    this.#holdDown.begin();
     this.#verdict = { ...figures, sinceMs: nowMs };
     this.#options.logger.warn("wal.volume-slow", this.warning!, figures);
   }
@@ -165,12 +165,12 @@ export class VolumeWatch {
     const slowMs = Math.round(nowMs - this.#verdict.sinceMs);
     this.#verdict = undefined;
     this.#samples = [];
-    this.#recoveredMs = nowMs;
+    this.#holdDown.end(nowMs);
     this.#options.logger.info("wal.volume-quick", "the volume of this broker's WAL is as quick as the others again", { slowMs });
   }
 
   /** Returns for how much longer the volume counts as slow even if it is quick again. That time grows each time it becomes slow again. */
   #getHoldMs(sinceMs: number): number {
-    return this.#relapseCount === 0 ? 0 : sinceMs + longestPauseMs(RELAPSE, this.#relapseCount) - this.#options.clock.monotonicMs();
+    return sinceMs + this.#holdDown.holdMs - this.#options.clock.monotonicMs();
   }
 }

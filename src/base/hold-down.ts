@@ -1,0 +1,53 @@
+/**
+ * A hold-down timer, as routers have for a flapping link. It says how long a penalty must last, such as a cordon. A penalty that begins
+ * soon after the last one has ended is a relapse. Each relapse lengthens the hold, so that a fault which only shows under load does not get
+ * its load back every minute. For example, four penalties in a row may be held for 5, 60, 120 and 240 s.
+ */
+import { type Backoff, longestPauseMs } from "./backoff.ts";
+
+export interface HoldDownRule {
+  /** The hold of a penalty that is no relapse. */
+  readonly firstHoldMs: number;
+  /** The holds of relapses. A relapse is a penalty that begins less than `withinMs` after the end of the last one. */
+  readonly relapse: Backoff & { readonly withinMs: number };
+}
+
+export class HoldDown {
+  readonly #rule: HoldDownRule;
+  #count: number;
+  #endedMs: number;
+
+  /** A process can continue the count of an earlier one, whose last penalty has ended at `endedMs`. */
+  constructor(rule: HoldDownRule, count = 0, endedMs = Number.NEGATIVE_INFINITY) {
+    this.#rule = rule;
+    this.#count = count;
+    this.#endedMs = endedMs;
+  }
+
+  /** The number of penalties in a row. */
+  get count(): number {
+    return this.#count;
+  }
+
+  get isRelapse(): boolean {
+    return this.#count > 1;
+  }
+
+  get holdMs(): number {
+    return this.isRelapse ? longestPauseMs(this.#rule.relapse, this.#count - 1) : this.#rule.firstHoldMs;
+  }
+
+  /** Forgets the earlier penalties if the last one ended at least `withinMs` ago. Call it before `begin`, or periodically. */
+  expire(nowMs: number, withinMs = this.#rule.relapse.withinMs): void {
+    if (nowMs - this.#endedMs >= withinMs) this.#count = 0;
+  }
+
+  begin(): void {
+    this.#count++;
+  }
+
+  /** Records that the penalty has lasted until `nowMs`. */
+  end(nowMs: number): void {
+    this.#endedMs = nowMs;
+  }
+}
