@@ -25,10 +25,7 @@ const isPage = (path: string): boolean => /^src\/console\/pages\/(?!kit\/(?:pref
 
 /** Finds the title in `test("…"`, `describe.each(…)("…"` and wrappers such as `helmTest("…"`, also if it is on the next line. */
 const testTitle = /(?:(?<![.\w])(?:test|describe|run|check)\w*(?:\.\w+)?|\wTest|\))\(\s*(["'`])((?:\\.|(?!\1).)*)\1,/g;
-/**
- * Labels that mean nothing without a list: "way 11", "issue #7", or a title that begins with "row 3:", "4:" or "M13:".
- * An id that the repository explains may end a title, as "(case M13)" does for test/sim/cases.md.
- */
+/** Labels that mean nothing without a list: "way 11", "issue #7", or a title that begins with "row 3:", "4:" or "M13:". */
 const listNumber =
   /\b(?:ways?|issues?|findings?) #?\d|\((?:cases?|rows?|items?) \d|^(?:(?:cases?|rows?|items?) \d+|(?!S3)[A-Z]?\d{1,2})(?:(?:,| and| to)? [A-Z]?\d+)*:(?: |$)/;
 

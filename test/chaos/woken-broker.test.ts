@@ -1,5 +1,5 @@
 /**
- * Case U7: a broker that is stopped (SIGSTOP) and wakes. A client has kept its connection, and has sent one request of each kind while the broker slept and others
+ * A broker that is stopped (SIGSTOP) and wakes. A client has kept its connection, and has sent one request of each kind while the broker slept and others
  * changed the cluster. Each answer must be an error, or true after those changes.
  */
 import { describe, expect } from "bun:test";
@@ -104,7 +104,7 @@ function askAll(connection: KafkaConnection, group: string) {
   };
 }
 
-describe("a broker that was stopped answers nothing that is not true any more (case U7)", () => {
+describe("a broker that was stopped answers nothing that is not true any more", () => {
   testIf(hasWeir, weirMissing)(
     "others have taken its partitions",
     async () => {

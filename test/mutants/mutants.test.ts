@@ -6,6 +6,7 @@ import { WITHOUT_FLUSH } from "../chaos/power-cuts/without-flush.ts";
 import { ALL_SCENARIOS } from "../sim/find-scenario.ts";
 import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
 import { editsOf, withoutAssertions } from "./mutant.ts";
+import { readNoticed } from "./noticed.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
@@ -32,4 +33,10 @@ test("names are unique, scenarios exist, and what hides has an entry in which it
 test("the tests that must notice a planted bug exist", () => {
   const paths = new Set(UNIT_MUTANTS.flatMap(({ tests = [] }) => tests));
   expect([...paths].filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+});
+
+test("each planted bug of the simulator has a recorded seed that noticed it, unless a second check hides it", () => {
+  const noticed = readNoticed();
+  const missed = SIM_MUTANTS.filter(({ name, hiddenBy }) => hiddenBy === undefined && noticed[name] === undefined);
+  expect(missed.map(({ name }) => name)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** noticed.json: the seed with which the simulator's clients noticed each bug when it was last found. test/sim/cases.md shows these seeds. */
+/** noticed.json: the seed with which the simulator's clients noticed each bug when it was last found. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -8,8 +8,6 @@ export interface Noticed {
   readonly seed: number;
   readonly scenario: string;
   readonly anomaly: string;
-  /** The last run has tried so many seeds in vain. The other fields are those of an earlier run. */
-  readonly missedSeeds?: number;
 }
 
 const NOTICED_FILE = join(import.meta.dir, "noticed.json");

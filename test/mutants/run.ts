@@ -11,7 +11,7 @@
  *   --budget SECONDS   begins nothing after this time (default 3600)
  *   --state FILE       the seeds that have run, from which a later run continues (default build/sim/mutants.jsonl)
  *   --report           runs nothing, and prints what the state file says
- *   --record           writes the seeds to noticed.json. Run scripts/generate-cases.ts afterwards
+ *   --record           writes the seeds to noticed.json
  *
  * Exit code 1: a bug has survived. Exit code 2: the budget ended first.
  */
@@ -102,7 +102,7 @@ function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Resul
   return { name, verdict: tried >= lastSeed ? "SURVIVED" : "not yet", detail: `${tried} seeds${note}: ${harm}` };
 }
 
-/** A bug that was not found keeps its earlier seed, with a note of how many seeds have missed it. */
+/** A bug that was not tried keeps its earlier seed. One that was tried in vain loses it, so `mutants.test.ts` fails. */
 function record(search: SeedSearch): void {
   const noticed: Record<string, Noticed> = {};
   for (const mutant of SIM_MUTANTS) {
@@ -110,7 +110,7 @@ function record(search: SeedSearch): void {
     const known = noticedBefore[mutant.name];
     const edit = fingerprintOf(mutant);
     if (found !== undefined) noticed[mutant.name] = { edit, seed: found.seed, scenario: found.scenario, anomaly: found.anomaly };
-    else if (known !== undefined) noticed[mutant.name] = tried === 0 ? known : { ...known, missedSeeds: tried };
+    else if (known !== undefined && tried === 0) noticed[mutant.name] = known;
   }
   writeNoticed(noticed);
 }

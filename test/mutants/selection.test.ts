@@ -35,15 +35,8 @@ test("a commit always has the same bugs, and the next commit has others", () => 
 });
 
 test("commits reach each quick bug, and never one that takes many seeds or has no seed", () => {
-  const bugs = [
-    bug("unit", { tests: ["a.test.ts"] }),
-    bug("quick"),
-    bug("slow"),
-    bug("new"),
-    bug("missed"),
-    bug("hidden", { hiddenBy: "quick" }),
-  ];
-  const seeds = { quick: shownBy(3), slow: shownBy(97), hidden: shownBy(1), missed: { ...shownBy(1), missedSeeds: 8 } };
+  const bugs = [bug("unit", { tests: ["a.test.ts"] }), bug("quick"), bug("slow"), bug("new"), bug("hidden", { hiddenBy: "quick" })];
+  const seeds = { quick: shownBy(3), slow: shownBy(97), hidden: shownBy(1) };
   const chosen = Array.from({ length: 50 }, (_, commit) => listForCommit(bugs, seeds, `${commit}`, 1)).flat();
   expect(namesOf([...new Set(chosen)])).toEqual(["quick", "unit"]);
 });

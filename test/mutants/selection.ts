@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.ts";
 import type { Noticed } from "./noticed.ts";
 
 export const DAYS_OF_WEEK = 7;
-/** A bug that has needed more seeds than this, or that its last run has missed, can take many minutes. Only nightly runs plant it. */
+/** A bug that has needed more seeds than this can take many minutes. Only nightly runs plant it. */
 const QUICK_SEEDS = 10;
 
 const hashOf = (text: string): number => Bun.hash.murmur32v3(text);
@@ -25,7 +25,7 @@ export function listForCommit(
 ): Mutant[] {
   const isQuick = ({ name, tests }: Mutant): boolean => {
     const last = noticed[name];
-    return tests !== undefined || (last !== undefined && last.seed <= QUICK_SEEDS && last.missedSeeds === undefined);
+    return tests !== undefined || (last !== undefined && last.seed <= QUICK_SEEDS);
   };
   const rankOf = ({ name }: Mutant): number => hashOf(`${commit} ${name}`);
   return listDue(mutants)

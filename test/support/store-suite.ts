@@ -129,7 +129,7 @@ export function describeStore(getStore: () => ObjectStore, timeoutMs = 30_000): 
     await expect(store.listFolder(`${folder}/a`)).rejects.toThrow("not a folder");
   });
 
-  check("lists and deletes more than 1,000 keys (M21)", async (store, folder) => {
+  check("lists and deletes more than 1,000 keys", async (store, folder) => {
     const keys = Array.from({ length: 1_150 }, (_, index) => `${folder}/k${index.toString().padStart(5, "0")}`);
     for (let start = 0; start < keys.length; start += 50) {
       await Promise.all(keys.slice(start, start + 50).map((key) => store.put(key, bytesOf("x"))));

@@ -83,7 +83,7 @@ async function killOne(stage: Stage, victim: ClusterBroker, round: number): Prom
   };
 }
 
-/** U7 and R3: what the broker does when it wakes, with the requests that waited in its sockets, must not contradict what others did meanwhile. */
+/** What the broker does when it wakes, with the requests that waited in its sockets, must not contradict what others did meanwhile. */
 async function stopOne(stage: Stage): Promise<RoundFigures> {
   if (stage.isAlone) throw new Error("nobody takes over from a broker that is alone");
   const victim = await stage.pickLeader();
@@ -232,12 +232,12 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     about: "kill -9 of the controller",
     round: async (stage, round) => killOne(stage, stage.getBroker((await stage.clients.describe()).controller), round),
   },
-  sigstop: { about: "SIGSTOP of one broker (R3, U7)", round: stopOne },
+  sigstop: { about: "SIGSTOP of one broker", round: stopOne },
   takeovers: { about: "one broker killed or frozen in turn, and taken over", round: loseOne },
   sigterm: { about: "SIGTERM of one broker", round: drainOne },
-  rolling: { about: "rolling restart of all brokers (R9)", round: rollAll },
+  rolling: { about: "rolling restart of all brokers", round: rollAll },
   "all-killed": { about: "all brokers killed at once", round: killAll },
-  move: { about: "every partition moved to the next broker (M4, M20)", round: moveAll },
-  "paused-move": { about: "brokers paused while every partition moves (R3)", round: pauseMoving },
-  suspicion: { about: "connections reset, one broker busy (M15)", round: suspect },
+  move: { about: "every partition moved to the next broker", round: moveAll },
+  "paused-move": { about: "brokers paused while every partition moves", round: pauseMoving },
+  suspicion: { about: "connections reset, one broker busy", round: suspect },
 };

@@ -50,7 +50,7 @@ describe("compression by version", () => {
   });
 
   for (const compressionType of ["producer", "zstd"]) {
-    check(`every version of Fetch gets zstd records with compression.type=${compressionType} (case U2)`, async () => {
+    check(`every version of Fetch gets zstd records with compression.type=${compressionType}`, async () => {
       using made = await withTopic({ "compression.type": compressionType });
       const { connection, topic } = made;
       for (const batch of [zstdBatch(), encodeBatch({ values: ["plain"] }), zstdBatch()]) {

@@ -59,7 +59,7 @@ testIf(hasWeir, weirMissing)("every exposed metric is documented with its type a
   }
 });
 
-testIf(hasWeir, weirMissing)("lag is what can still be read: deleted records do not count (case U4)", async () => {
+testIf(hasWeir, weirMissing)("lag is what can still be read: deleted records do not count", async () => {
   using folder = new TemporaryFolder("lag");
   await using weir = await WeirProcess.start({ folder: folder.path });
   using connection = await KafkaConnection.open(weir.kafkaPort);

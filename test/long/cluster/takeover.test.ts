@@ -1,5 +1,5 @@
 /**
- * Cases M9, M19: a dead broker's partitions are taken over from its own WAL and from no other, and afterwards no metric speaks of that broker.
+ * A dead broker's partitions are taken over from its own WAL and from no other, and afterwards no metric speaks of that broker.
  */
 import { expect } from "bun:test";
 import { copyFileSync, readFileSync, renameSync } from "node:fs";

@@ -140,7 +140,7 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     expect(ended.stdout).toContain("broker.stopped");
   }, 1_200_000);
 
-  test("variables of other programs and a file from Kafka 3 start a broker, with one line for each (case U1)", async () => {
+  test("variables of other programs and a file from Kafka 3 start a broker, with one line for each", async () => {
     writeFileSync(
       join(folder, "kafka3.properties"),
       "\ufeffbroker.id=7\r\nzookeeper.connect=localhost:2181\r\nconfluent.support.metrics.enable=true\r\n",

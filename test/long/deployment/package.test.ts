@@ -187,7 +187,7 @@ describe("the systemd unit", () => {
     expect(Number(setting("TimeoutStopSec")) * 1_000).toBeGreaterThan(config.getNumber("drain.timeout.ms"));
     expect(setting("RestartForceExitStatus")).toBe("70");
     expect(setting("RestartPreventExitStatus")).toBe("2");
-    // Case U6: no number of failed starts keeps a broker down for good.
+    // No number of failed starts keeps a broker down for good.
     expect([setting("Restart"), setting("RestartSec"), setting("StartLimitIntervalSec")]).toEqual(["on-failure", "5", "0"]);
     // Several brokers are drained and started again by their own supervisor.
     expect([setting("KillMode"), setting("OOMPolicy")]).toEqual(["mixed", "continue"]);

@@ -1,5 +1,5 @@
 /**
- * Case M10: an object store that is away when a broker starts is no mistake. The broker waits, says so, and comes up when the store does, also
+ * An object store that is away when a broker starts is no mistake. The broker waits, says so, and comes up when the store does, also
  * when it has a tail in its WAL to recover; a signal ends the wait cleanly.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
@@ -169,7 +169,7 @@ for (const kind of S3_SERVERS) {
         expect(await weir.stop()).toBe(0);
       }, 300_000);
 
-      test("an instance's role that is attached long after the boot: a broker with a claimed WAL waits, one with a new WAL does not (case U6)", async () => {
+      test("an instance's role that is attached long after the boot: a broker with a claimed WAL waits, one with a new WAL does not", async () => {
         using folder = new TemporaryFolder("role");
         const where = options(folder.path, "role");
         {

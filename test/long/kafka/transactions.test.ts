@@ -1,6 +1,6 @@
 /**
  * Transactions on the executable: other people's transactional producers, Kafka's own tools for them, both generations by raw requests, and the two clocks
- * of the coordinator; case R8 with a broker that is killed. What consumers are given is read by raw requests with read_committed.
+ * of the coordinator, and a lost EndTxn response with a broker that is killed. What consumers are given is read by raw requests with read_committed.
  */
 import { describe, expect } from "bun:test";
 import { newOffsetFetchRequest, newOffsetFetchRequestTopic, offsetFetchApi } from "../../../src/protocol/messages/offset-fetch.ts";
@@ -63,7 +63,7 @@ describe("transactional producers", () => {
 
   for (const generation of [1, 2] as const) {
     runIf(
-      `R8, generation ${generation}: the reply to EndTxn is lost and the broker killed: the offset is the new one, never the old`,
+      `generation ${generation}: the reply to EndTxn is lost and the broker killed: the offset is the new one, never the old`,
       async () => {
         const name = uniqueName("lost-reply");
         for (let round = 1; round <= 3; round++) {

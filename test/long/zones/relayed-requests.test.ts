@@ -146,7 +146,7 @@ withTools(
 );
 
 withTools(
-  "way to fail 15: small batches need a parcel for each five, and those of the documented batch.size do not",
+  "small batches need a parcel for each five, and those of the documented batch.size do not",
   async () => {
     const documented = /batch\.size=(\d+)/.exec(readSection("scaling.md", "### How relaying works"))?.[1];
     await using cluster = await startForTools();

@@ -1,6 +1,6 @@
 /**
  * Planted bugs of log compaction, merging and forks that the clients of compacted topics must notice. Most of them are failures that other
- * systems have had. `test/sim/storage-failures.ts` lists those.
+ * systems have had.
  */
 import type { Mutant } from "../mutant.ts";
 

@@ -1,6 +1,5 @@
 /**
  * Planted bugs in sides, takeovers between machines and the answers of zombies, which the simulator's clients must notice.
- * `test/sim/machines/failures.ts` says which way to fail each one opens.
  */
 import type { Edit, Mutant } from "../mutant.ts";
 

@@ -1,4 +1,4 @@
-/** Planted bugs in share groups, which the simulator's clients must notice. `test/sim/queues/failures.ts` says which way to fail each one opens. */
+/** Planted bugs in share groups, which the simulator's clients must notice. */
 import type { Mutant } from "../mutant.ts";
 
 const WINDOW = "src/share/window.ts";

@@ -1,4 +1,4 @@
-/** Planted bugs in relays, which the simulator's clients must notice. `test/sim/zones/failures.ts` says which way to fail each one opens. */
+/** Planted bugs in relays, which the simulator's clients must notice. */
 import type { Mutant } from "../mutant.ts";
 
 const POLL_CLIENT = "src/api/relay/poll-client.ts";

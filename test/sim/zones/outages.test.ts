@@ -1,4 +1,4 @@
-/** Relays must go on working during outages. `failures.ts` lists what could go wrong. */
+/** Relays must go on working during outages. */
 import { expect, test } from "bun:test";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";
 import { listParts, listValues, ScriptedZones } from "./scripted-zones.ts";

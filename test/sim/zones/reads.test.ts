@@ -1,4 +1,4 @@
-/** Fetch through a relay. `failures.ts` lists what could go wrong. */
+/** Fetch through a relay. */
 import { expect, test } from "bun:test";
 import { deleteRecordsRaw } from "../../support/raw-client.ts";
 import { decodeBatches } from "../../support/record-batch.ts";

@@ -427,7 +427,7 @@ describe("Fetch", () => {
     expect(reads.map(({ mock }) => mock.calls[0]?.[1].maxBytes)).toEqual(Array(3).fill(Math.floor((2 << 20) / 3)));
   });
 
-  test("every version of Fetch gets zstd batches, also behind batches of other codecs (case U2)", async () => {
+  test("every version of Fetch gets zstd batches, also behind batches of other codecs", async () => {
     const api = await harness();
     for (const codec of [4, 1, 4]) await produce(api, 0, 1, 10, codec);
     for (const version of [4, 9, 10]) expect(rows(await fetch(api, ask([{}]), version))).toEqual([[0, 0, [0, 1, 2]]]);

@@ -155,7 +155,7 @@ describe("members", () => {
 });
 
 describe("offsets", () => {
-  test("are committed and fetched in every version, and what was never committed is -1 (case B2)", async () => {
+  test("are committed and fetched in every version, and what was never committed is -1", async () => {
     const h = await makeHarness();
     const { topicId } = h.metadata.topics.get("t")!;
     for (let version = 2; version <= 10; version++) {
@@ -341,7 +341,7 @@ describe("load", () => {
     expect((await describeAll(silent)).groups[0]?.groupState).toBe("Empty");
   });
 
-  test("goes to the log end as it was at open: a short read is tried again (case M18)", async () => {
+  test("goes to the log end as it was at open: a short read is tried again", async () => {
     const h = await makeHarness();
     await commit(h, 1n);
     const after = crash(h);

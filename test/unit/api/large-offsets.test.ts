@@ -1,6 +1,6 @@
 // Slow: `npm test` leaves this file to CI.
 /**
- * Case M23: large offsets and DeleteRecords at random, against a model that is a list of batches: produce, delete, fetch, list and restart over real storage (ring, WAL, segments and
+ * Large offsets and DeleteRecords at random, against a model that is a list of batches: produce, delete, fetch, list and restart over real storage (ring, WAL, segments and
  * their index), with logs that begin below 2^31, 2^32 and 2^53, and with offsets in requests up to 2^63 - 1. Records are deleted at every kind of offset: inside a
  * batch, at the borders of batches and segments, at and beyond the high watermark, -1 and below it.
  */
@@ -310,7 +310,7 @@ class Run {
 /** More with WEIR_MODEL_SEEDS=100. */
 const SEEDS = Number(process.env.WEIR_MODEL_SEEDS ?? 4);
 test.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-  "large offsets, and DeleteRecords at every kind of offset, seed %i (case M23)",
+  "large offsets, and DeleteRecords at every kind of offset, seed %i",
   async (seed) => {
     const run = new Run(seed);
     await run.open();

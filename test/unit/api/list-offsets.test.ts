@@ -79,7 +79,7 @@ describe("ListOffsets", () => {
     }
   });
 
-  test("what is not there is -1, never 0: an empty partition, a time after the last record, 2^63 - 1 (case B2)", async () => {
+  test("what is not there is -1, never 0: an empty partition, a time after the last record, 2^63 - 1", async () => {
     const api = harness();
     expect(await list(api, -3n)).toMatchObject({ errorCode: 0, offset: -1n, timestamp: -1n, leaderEpoch: -1 });
     expect(await list(api, 0n)).toMatchObject({ errorCode: 0, offset: -1n });
@@ -151,7 +151,7 @@ describe("ListOffsets", () => {
     expect(await tiers()).toEqual([6n, -1n, 6n]);
   });
 
-  test("read_committed: nothing at or above the last stable offset, not even the greatest timestamp, and the answer is -1, not 0 (case B2)", async () => {
+  test("read_committed: nothing at or above the last stable offset, not even the greatest timestamp, and the answer is -1, not 0", async () => {
     const gate = new ScriptedGate();
     const api = new ApiHarness({}, undefined, undefined, gate);
     const { topicId } = api.metadata.addTopic("t");

@@ -92,7 +92,7 @@ describe("Produce", () => {
     }
   });
 
-  test("retried batches of five in flight get their first offsets again, and are answered only when they are durable (cases R1, R2)", async () => {
+  test("retried batches of five in flight get their first offsets again, and are answered only when they are durable", async () => {
     const api = harness();
     await api.partitions.open(api.metadata.topics.get("t")?.topicId ?? "", 0);
     api.storage.isDurableAtOnce = false;
@@ -378,7 +378,7 @@ describe("Produce", () => {
     expect(api.storage.openReservations).toBe(0);
   });
 
-  test("a failed device is a retriable answer, never UNKNOWN_SERVER_ERROR; a partition that moved names its leader (case R7)", async () => {
+  test("a failed device is a retriable answer, never UNKNOWN_SERVER_ERROR; a partition that moved names its leader", async () => {
     const api = harness();
     const topicId = api.metadata.topics.get("t")?.topicId ?? "";
     await api.partitions.open(topicId, 0);

@@ -72,7 +72,7 @@ function moveAway(api: ApiHarness, topicId: string): void {
   api.partitions.unfreeze(frozen);
 }
 
-describe("while a partition is frozen (case M20)", () => {
+describe("while a partition is frozen", () => {
   test("a producer waits, and is told the new leader with its address", async () => {
     const { api, topicId } = harness();
     expect(codeOf(await produce(api))).toBe(ErrorCodes.NONE);

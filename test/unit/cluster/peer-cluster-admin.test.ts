@@ -132,7 +132,7 @@ test("a drain's request that is repeated after its move pins nothing", async () 
   expect(stage.pinned).toEqual([2]);
 });
 
-test("a broker that does not answer holds up nobody else (case M13)", async () => {
+test("a broker that does not answer holds up nobody else", async () => {
   const stage = new Stage();
   stage.isTwoReachable = false;
   expect(await stage.one.move([to(1, 1), to(0, 2)], DEADLINE_MS)).toEqual(["unreachable", "accepted"]);
@@ -168,7 +168,7 @@ test("a broker that is about to stop is told apart from one that serves", async 
   expect((await stage.one.describeBrokers(DEADLINE_MS)).map(({ condition }) => condition)).toEqual(["serving", "draining", "left"]);
 });
 
-test("a hand-over that does not end holds up no request beyond its deadline (case M13)", async () => {
+test("a hand-over that does not end holds up no request beyond its deadline", async () => {
   const stage = new Stage();
   stage.isOneMoving = true;
   const asked = stage.one.move([to(1, 1), to(0, 2)], DEADLINE_MS);

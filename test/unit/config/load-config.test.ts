@@ -155,7 +155,7 @@ describe("sources", () => {
   });
 });
 
-describe("variables of other programs never stop a start (case U1)", () => {
+describe("variables of other programs never stop a start", () => {
   test("applications' settings and mistyped names are one warning, which says what was meant", () => {
     const environment = { KAFKA_BOOTSTRAP_SERVERS: "localhost:9092", KAFKA_BROKERS: "a:1", WEIR_TOKEN: "x", KAFKA_NUM_PARTITON: "3" };
     const { config, warnings } = load({ environment });

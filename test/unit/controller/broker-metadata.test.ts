@@ -96,7 +96,7 @@ describe("a cluster of one", () => {
     expect(given.size).toBe(4_500);
   });
 
-  test("commits offsets beyond 2^31 and 2^32 (case M5)", async () => {
+  test("commits offsets beyond 2^31 and 2^32", async () => {
     const store = new MemoryStore(clock);
     const broker = await startBroker({ store, clock });
     const topicId = await createTopic(broker, "t");
@@ -114,7 +114,7 @@ describe("a cluster of one", () => {
     expect(reopened.image.getPartitionState(topicId, 0)?.ranges.find(2 ** 32 + 8)?.object.key).toBe("data/1-1");
   });
 
-  test("never lets a committed end fall or jump (case M3)", async () => {
+  test("never lets a committed end fall or jump", async () => {
     const broker = await startBroker({ store: new MemoryStore(clock), clock });
     const topicId = await createTopic(broker, "t");
     await broker.commitObject(objectCommit("data/1-a", 1, [commitRange(topicId, 0, 0, 10)]));
@@ -152,7 +152,7 @@ describe("a cluster of one", () => {
     await broker.close();
   });
 
-  test("keeps an old image whole while the log moves on (case M6)", async () => {
+  test("keeps an old image whole while the log moves on", async () => {
     const broker = await startBroker({ store: new MemoryStore(clock), clock });
     const topicId = await createTopic(broker, "t");
     await broker.commitObject(objectCommit("data/1-a", 1, [commitRange(topicId, 0, 0, 10)]));
@@ -223,7 +223,7 @@ describe("a cluster of one", () => {
     await drive(manual, young.close());
   });
 
-  test("stops when the log turns out to be damaged, and says why (case N2)", async () => {
+  test("stops when the log turns out to be damaged, and says why", async () => {
     const store = new MemoryStore(clock);
     const broker = await startBroker({ store, clock });
     const reasons: string[] = [];
@@ -235,7 +235,7 @@ describe("a cluster of one", () => {
     await broker.close();
   });
 
-  test("creates and deletes 10,000 topics in small slots (cases M14, M16)", async () => {
+  test("creates and deletes 10,000 topics in small slots", async () => {
     const store = new MemoryStore(clock);
     const broker = await startBroker({ store, clock });
     const names = Array.from({ length: 10_000 }, (_, index) => ({
@@ -257,7 +257,7 @@ describe("a cluster of one", () => {
   });
 });
 
-describe("an idle cluster of one (case M17)", () => {
+describe("an idle cluster of one", () => {
   test("sends at most one request a minute", async () => {
     const manual = new ManualClock();
     const counted = countRequests(new MemoryStore(manual));

@@ -169,7 +169,7 @@ class JumpingClock extends ManualClock {
 }
 
 describe("garbage", () => {
-  test("goes after the grace period; what is referenced stays, however the wall clock jumps (case S1)", async () => {
+  test("goes after the grace period; what is referenced stays, however the wall clock jumps", async () => {
     const clock = new JumpingClock();
     const store = new MemoryStore(clock);
     const former = await drive(clock, startBroker({ store, clock }));

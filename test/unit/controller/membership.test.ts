@@ -324,7 +324,7 @@ describe("brokers that write one slot each, in turn", () => {
 });
 
 describe("a cluster of three", () => {
-  test("has one image by hash, whoever wrote the snapshots that a new reader begins with (case M8)", async () => {
+  test("has one image by hash, whoever wrote the snapshots that a new reader begins with", async () => {
     const bucket = new Bucket();
     const options = { snapshotEverySlots: 3 };
     const brokers = [await bucket.start(1, options), await bucket.start(2, options)];
@@ -350,7 +350,7 @@ describe("a cluster of three", () => {
     expect(snapshotsRead.size).toBeGreaterThan(5);
   });
 
-  test("writes no large slot when a broker with 10,000 partitions gets another WAL, or gives them away (case M14)", async () => {
+  test("writes no large slot when a broker with 10,000 partitions gets another WAL, or gives them away", async () => {
     const bucket = new Bucket();
     const [first, second] = await bucket.startAll(1, 2, 3);
     const topicId = await bucket.drive(createTopic(first!, "wide", 30_000));
@@ -364,7 +364,7 @@ describe("a cluster of three", () => {
     expect(await bucket.findLargestSlot(again.image.clusterId)).toBeLessThan(LARGE_SLOT_BYTES);
   }, 300_000);
 
-  test("creates and deletes 10,000 topics by requests to each broker (case M16)", async () => {
+  test("creates and deletes 10,000 topics by requests to each broker", async () => {
     const bucket = new Bucket();
     const brokers = await bucket.startAll(1, 2, 3);
     const topicsOf = (nodeId: number) =>

@@ -14,7 +14,7 @@ class HangingStore extends MemoryStore {
   }
 }
 
-test("what others have written is known after catching up; a bucket that hangs is waited for once, a short time (case U7)", async () => {
+test("what others have written is known after catching up; a bucket that hangs is waited for once, a short time", async () => {
   const clock = new ManualClock();
   const store = new HangingStore(clock);
   const sleeper = await drive(clock, startBroker({ store, clock, nodeId: 1, seed: 1 }));

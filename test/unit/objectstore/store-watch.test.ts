@@ -99,7 +99,7 @@ describe("the watch", () => {
     await expect(world.store.get("a")).rejects.toMatchObject({ code: "store-unavailable", remedy: "Trust it." });
   });
 
-  test("deletions that fail, however many, are no outage and do not end one (case U3)", async () => {
+  test("deletions that fail, however many, are no outage and do not end one", async () => {
     const world = newWorld();
     const inner = new MemoryStore(world.clock);
     let code: StoreTroubleCode = "store-unavailable";

@@ -149,7 +149,7 @@ describe("a hand-over", () => {
     expect(await write(cluster, b, topicId, 0, 1)).toBe(1);
   });
 
-  test("that was sent and not answered yet: readers are told nothing either, because the new owner may have changed it (case U7)", async () => {
+  test("that was sent and not answered yet: readers are told nothing either, because the new owner may have changed it", async () => {
     const { cluster, a, topicId, ids } = await startTwo(1);
     await write(cluster, a, topicId, 0, 0);
     const log = await cluster.drive(a.open(topicId, 0));

@@ -38,7 +38,7 @@ async function handOver({ cluster, topicId }: Stage, from: MovingBroker, to: Mov
   await cluster.drive(to.metadata.reach(from.metadata.image.slot));
 }
 
-test("what a producer has sent is known to each next owner: a repeated batch gets its offset, a gap is refused (case M4)", async () => {
+test("what a producer has sent is known to each next owner: a repeated batch gets its offset, a gap is refused", async () => {
   const stage = await start();
   let [owner, next] = [stage.one, stage.two];
   for (let first = 0; first < 25; first += 5) {
@@ -50,7 +50,7 @@ test("what a producer has sent is known to each next owner: a repeated batch get
   }
 });
 
-test("a transaction that was open when its partition moved holds readers back, and is ended at the new owner (case M4)", async () => {
+test("a transaction that was open when its partition moved holds readers back, and is ended at the new owner", async () => {
   const stage = await start();
   const { cluster, one, two, topicId } = stage;
   const log = await cluster.drive(one.open(topicId, 0));
@@ -75,7 +75,7 @@ test("a transaction that was open when its partition moved holds readers back, a
   expect(back.listAborted(0, 2)).toMatchObject([{ producerId: PRODUCER, firstOffset: 0, lastOffset: 1 }]);
 });
 
-test("whoever serves a partition during a takeover has all that was acknowledged, and can read it (case R6)", async () => {
+test("whoever serves a partition during a takeover has all that was acknowledged, and can read it", async () => {
   const stage = await start();
   const { cluster, one, two, topicId } = stage;
   for (let sequence = 0; sequence < 20; sequence++) await send(stage, one, sequence);
@@ -98,7 +98,7 @@ test("whoever serves a partition during a takeover has all that was acknowledged
   await cluster.drive(evacuation);
 });
 
-test("an owner that was paused while its partition changed hands appends nothing when it wakes, and shows no other value (case R3)", async () => {
+test("an owner that was paused while its partition changed hands appends nothing when it wakes, and shows no other value", async () => {
   const stage = await start();
   const { cluster, one, two, topicId } = stage;
   await send(stage, one, 0);

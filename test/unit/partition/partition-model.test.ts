@@ -1,5 +1,5 @@
 /**
- * Cases M4, M5, R1, R2, R4, R5: one partition against a plain model that keeps every batch for ever: random appends, retries, gaps, transactions of both
+ * One partition against a plain model that keeps every batch for ever: random appends, retries, gaps, transactions of both
  * versions, trims, clean reopenings and crashes that lose any part of what was not durable, at offsets beyond 2^40.
  *
  * The model knows one list of batches. Everything it expects (verdicts, offsets, the last stable offset, what read_committed sees) it works out again from
@@ -353,7 +353,7 @@ function check(batch: Omit<ModelBatch, "base" | "last" | "kind">, count: number)
 }
 
 for (let seed = 1; seed <= 40; seed++) {
-  test(`a partition agrees with the model over appends, transactions, trims and crashes, seed ${seed} (cases M4, M5, R1, R2, R4, R5)`, () => {
+  test(`a partition agrees with the model over appends, transactions, trims and crashes, seed ${seed}`, () => {
     const world = new World(seed);
     for (let step = 0; step < 250; step++) {
       const dice = world.random.nextInt(100);

@@ -168,7 +168,7 @@ describe("a broker whose place was taken under the same leader epoch, and which 
 });
 
 describe("producer state over a restart", () => {
-  test("rebuilt from the batches alone: any suffix replayed has its offsets, a gap is seen (case R2)", async () => {
+  test("rebuilt from the batches alone: any suffix replayed has its offsets, a gap is seen", async () => {
     const { api } = harness();
     for (let index = 0; index < 8; index++) await send(api, 7, index * 2, 2);
     const again = restart(api);

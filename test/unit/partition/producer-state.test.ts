@@ -16,7 +16,7 @@ function append(state: ProducerState, producerId: number, epoch: number, first: 
 }
 
 describe("idempotent producers", () => {
-  test("any of the last five batches is a duplicate with its first answer, an older one is out of order (case R2)", () => {
+  test("any of the last five batches is a duplicate with its first answer, an older one is out of order", () => {
     const state = new ProducerState();
     for (let index = 0; index < 7; index++) append(state, 9, 0, index * 10, 10, 100 + index * 10);
     for (let index = 2; index < 7; index++) {

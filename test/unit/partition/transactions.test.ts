@@ -32,7 +32,7 @@ function saveCheckpoint(api: ApiHarness, log: PartitionLog): void {
 }
 
 describe("the last stable offset", () => {
-  test("never passes an open transaction; read_committed sees what lies below the earliest, with the aborted ones (case R4)", async () => {
+  test("never passes an open transaction; read_committed sees what lies below the earliest, with the aborted ones", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: -1, sequence: -1, isTransactional: false });
     await produce(api, { producerId: 7, sequence: 0, records: 2 });
@@ -65,7 +65,7 @@ describe("the last stable offset", () => {
     expect([uploadTo(3), uploadTo(4), uploadTo(5)]).toEqual([1, 2, 5]);
   });
 
-  test("an abort races with a read_committed fetch: as long as the marker is not durable nothing of it is seen (case R4)", async () => {
+  test("an abort races with a read_committed fetch: as long as the marker is not durable nothing of it is seen", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
     api.storage.isDurableAtOnce = false;
@@ -91,7 +91,7 @@ describe("the last stable offset", () => {
     expect((await waiting).nextOffset).toBe(7);
   });
 
-  test("read while the log start moves past it: the aborted transactions below are forgotten, so nothing of them is answered (case R4)", async () => {
+  test("read while the log start moves past it: the aborted transactions below are forgotten, so nothing of them is answered", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0, records: 3 });
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -108,7 +108,7 @@ describe("the last stable offset", () => {
     expect(await fetchCommitted(api, 4)).toMatchObject({ errorCode: 0, nextOffset: 5, aborted: [] });
   });
 
-  test("read while log compaction purges an aborted transaction: its records are not answered without it (case R4)", async () => {
+  test("read while log compaction purges an aborted transaction: its records are not answered without it", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0, records: 3 });
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -164,7 +164,7 @@ describe("markers", () => {
     expect(endTransaction(api, log, { producerId: 7, producerEpoch: 4, isCommit: true, transactionVersion: 1 })).toBe("appended at 3");
   });
 
-  test("a delayed marker of an ended transaction ends no later one: with an epoch per transaction it is stale (case K1)", async () => {
+  test("a delayed marker of an ended transaction ends no later one: with an epoch per transaction it is stale", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
     const first = { producerId: 7, producerEpoch: 1, isCommit: true };
@@ -208,7 +208,7 @@ describe("markers", () => {
     expect([log.lastStableOffset, log.listAborted(0, 100)]).toEqual([0, []]);
   });
 
-  test("a sequence used again after an abort is a new record with a new offset (case R5)", async () => {
+  test("a sequence used again after an abort is a new record with a new offset", async () => {
     const { api, log } = await harness();
     expect((await produce(api, { producerId: 7, sequence: 0 })).baseOffset).toBe(0n);
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -235,7 +235,7 @@ describe("markers", () => {
 });
 
 describe("transactions over a restart", () => {
-  test("nothing is fetched or produced before the tail has been read: an aborted transaction in it is never taken for a committed one (case R6)", async () => {
+  test("nothing is fetched or produced before the tail has been read: an aborted transaction in it is never taken for a committed one", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -265,7 +265,7 @@ describe("transactions over a restart", () => {
     expect(await open(again, topicId)).toBeInstanceOf(PartitionLog);
   });
 
-  test("a replaced owner appends nothing more, not even batches that waited for room, and the next owner goes on with all producers (cases R3, M4)", async () => {
+  test("a replaced owner appends nothing more, not even batches that waited for room, and the next owner goes on with all producers", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0, isTransactional: false });
     await produce(api, { producerId: 8, sequence: 0 });
@@ -296,7 +296,7 @@ describe("transactions over a restart", () => {
   });
 
   for (const withCheckpoint of [false, true]) {
-    test(`open and aborted ones are there again, ${withCheckpoint ? "from a checkpoint and the batches above" : "from the batches alone"} (cases R4, R5)`, async () => {
+    test(`open and aborted ones are there again, ${withCheckpoint ? "from a checkpoint and the batches above" : "from the batches alone"}`, async () => {
       const { api, log, topicId } = await harness();
       await produce(api, { producerId: 8, sequence: 0, records: 2 });
       endTransaction(api, log, { producerId: 8, producerEpoch: 1, isCommit: false, coordinatorEpoch: 3 });

@@ -80,7 +80,6 @@ test.each([
 });
 
 test.each([
-  "a write waits (case M13)",
   "version 2: a write waits",
   "v5: a write waits",
   "S3: a write waits",

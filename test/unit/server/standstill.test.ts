@@ -1,4 +1,4 @@
-/** Case U7: what a client asks a process that stood still is looked at only when the broker knows what others have changed meanwhile. */
+/** What a client asks a process that stood still is looked at only when the broker knows what others have changed meanwhile. */
 import { describe, expect, test } from "bun:test";
 import type { ConnectionEvents, Transport } from "../../../src/base/transport.ts";
 import { readAcceptLimits } from "../../../src/config/accept-limits.ts";
@@ -54,7 +54,7 @@ class Serving {
   }
 }
 
-describe("after a standstill (case U7)", () => {
+describe("after a standstill", () => {
   const standstills: Readonly<Record<string, (serving: Serving) => unknown>> = {
     "a stopped process, which reads its sockets first": ({ clock }) => clock.standStill(5_000),
     "a stopped process, whose timers run first": async ({ clock }) => {

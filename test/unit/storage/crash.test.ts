@@ -1,6 +1,6 @@
 // Slow: `npm test` leaves this file to CI.
 /**
- * Cases B3, N1: the process is killed at random moments, with device writes held and torn, uploads and commits under way. What was released before the kill is there after it, once and in
+ * The process is killed at random moments, with device writes held and torn, uploads and commits under way. What was released before the kill is there after it, once and in
  * order, whether it lies in objects, in the WAL, or in both.
  */
 

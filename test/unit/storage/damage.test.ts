@@ -1,5 +1,5 @@
 /**
- * Case N2: a flipped bit in the middle of the WAL. What is proven unharmed is served and uploaded; what may have lost acknowledged records is held, by name; and the
+ * A flipped bit in the middle of the WAL. What is proven unharmed is served and uploaded; what may have lost acknowledged records is held, by name; and the
  * WAL keeps its place, so that every restart finds the damage again until nothing that it may have hurt is left.
  */
 import { expect, test } from "bun:test";

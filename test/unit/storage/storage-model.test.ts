@@ -189,7 +189,7 @@ class Run {
     else if (kind < 65) this.read(model);
     else if (kind < 70) this.lookUp(model);
     else if (kind < 72 && model.stream.durableEndOffset > model.logStart) {
-      // Case M7: a batch's middle as well as its edge.
+      // A batch's middle as well as its edge.
       const above = model.stream.durableEndOffset - model.logStart;
       model.logStart += Math.floor((random.nextFloat() * above) / 4);
       await this.settleReads();
@@ -237,7 +237,7 @@ async function runSeed(seed: number, steps: number): Promise<Run> {
 /** More with WEIR_MODEL_SEEDS=100. */
 const SEEDS = Number(process.env.WEIR_MODEL_SEEDS ?? 6);
 for (const seed of Array.from({ length: SEEDS }, (_, i) => i + 1)) {
-  test(`every append is readable from every place, seed ${seed} (cases B3, M2, M5, M7, M12, M23)`, async () => {
+  test(`every append is readable from every place, seed ${seed}`, async () => {
     const run = await runSeed(seed, 1600);
     const { world } = run;
     expect(run.reads).toBeGreaterThan(50);
@@ -254,7 +254,7 @@ for (const seed of Array.from({ length: SEEDS }, (_, i) => i + 1)) {
     expect(other.storage.heldBytes).toBe(0);
     expect(world.storage.heldBytes).toBe(0);
 
-    // Case M2: each object once, in LSN order; each range joins the one before.
+    // Each object once, in LSN order; each range joins the one before.
     const keys = world.metadata.commits.map((commit) => commit.objectKey);
     expect(new Set(keys).size).toBe(keys.length);
     for (const key of keys) {

@@ -40,7 +40,7 @@ async function endOverWire(h: ApiHarness, who: ProducerIdentity, committed: bool
   return (await h.callOverWire(endTxnApi, version, request)).errorCode;
 }
 
-describe("the reply to EndTxn is lost (case R8)", () => {
+describe("the reply to EndTxn is lost", () => {
   test("at every durable step of the commit OffsetFetch with require_stable waits or shows the new offset, never the old one", async () => {
     for (let steps = 0; steps < 6; steps++) {
       const h = start();
@@ -89,7 +89,7 @@ describe("the reply to EndTxn is lost (case R8)", () => {
   });
 });
 
-describe("an EndTxn that was delayed (case K1)", () => {
+describe("an EndTxn that was delayed", () => {
   test("version 2: is of another epoch than the next transaction, and ends nothing of it", async () => {
     const h = start();
     const { who } = await begin(h);
@@ -117,7 +117,7 @@ describe("an EndTxn that was delayed (case K1)", () => {
   });
 });
 
-describe("the coordinator's load (case M18)", () => {
+describe("the coordinator's load", () => {
   test("goes to the log end as it was at open: a short read is tried again, and no transactional id looks unknown meanwhile", async () => {
     const before = start();
     const { who } = await begin(before);
@@ -146,7 +146,7 @@ describe("the coordinator's load (case M18)", () => {
   });
 });
 
-test("an offset of an undecided transaction is fetched as -1, not as 0 (case B2)", async () => {
+test("an offset of an undecided transaction is fetched as -1, not as 0", async () => {
   const h = start();
   const { who } = await begin(h);
   expect(await fetchOffset(h, true)).toEqual([ErrorCodes.UNSTABLE_OFFSET_COMMIT, -1]);
@@ -156,7 +156,7 @@ test("an offset of an undecided transaction is fetched as -1, not as 0 (case B2)
   expect(await fetchOffset(h, true)).toEqual([0, -1]);
 });
 
-test("a batch of a transaction, sent again after a kill between WAL write and answer, has one offset, once, and the transaction goes on (case R1)", async () => {
+test("a batch of a transaction, sent again after a kill between WAL write and answer, has one offset, once, and the transaction goes on", async () => {
   const before = start();
   topicIdOf(before);
   const who = await init(before);
@@ -174,7 +174,7 @@ test("a batch of a transaction, sent again after a kill between WAL write and an
   expect(await fetchCommitted(h, 0)).toMatchObject({ highWatermark: 4, lastStableOffset: 4, aborted: [] });
 });
 
-test("whatever the coordinator says, a produce is never answered UNKNOWN_SERVER_ERROR, and what is refused is not in the log (case R7)", async () => {
+test("whatever the coordinator says, a produce is never answered UNKNOWN_SERVER_ERROR, and what is refused is not in the log", async () => {
   const codes = Object.values(ErrorCodes).filter((code) => code !== ErrorCodes.NONE);
   for (const apiVersion of [9, 11, 12]) {
     for (const code of codes) {
@@ -190,7 +190,7 @@ test("whatever the coordinator says, a produce is never answered UNKNOWN_SERVER_
   }
 });
 
-test("after a store that refused every append has room again, all that waited is answered, and the id goes on (case B1)", async () => {
+test("after a store that refused every append has room again, all that waited is answered, and the id goes on", async () => {
   const h = start();
   const { who } = await begin(h);
   h.storage.hasRoom = false;

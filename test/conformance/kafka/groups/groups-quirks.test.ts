@@ -247,7 +247,7 @@ describe("groups", () => {
     connection.close();
   });
 
-  run("commits and fetches: whose, what, and -1 for what was never committed (case B2)", async () => {
+  run("commits and fetches: whose, what, and -1 for what was never committed", async () => {
     const { connection, topic, group } = await open();
     expect(await fetchOffsets(connection, group, topic, [0, 1])).toEqual([0, [0, -1n, ""], [0, -1n, ""]]);
     expect(await commit(connection, group, topic, 7n, { metadata: "m" })).toBe(0);

@@ -129,7 +129,7 @@ describe.skipIf(noServer !== undefined)(`a drain while the store is away${noServ
     await expectKept(where);
   }, 300_000);
 
-  test("of a broker among others ends at its deadline too, and another one has its partitions when the store is back (case M22)", async () => {
+  test("of a broker among others ends at its deadline too, and another one has its partitions when the store is back", async () => {
     using folder = new TemporaryFolder("drain");
     const { settings, ...where } = options(folder.path, "among-others", 1_000);
     const start = (nodeId: number): Promise<WeirProcess> => {

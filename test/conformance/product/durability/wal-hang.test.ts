@@ -1,5 +1,5 @@
 /**
- * Case U5: a WAL volume that hangs without an error, as EBS volumes do under Amazon Linux's NVMe time-out. Whoever looks
+ * A WAL volume that hangs without an error, as EBS volumes do under Amazon Linux's NVMe time-out. Whoever looks
  * at the broker is told: by its log, /readyz and a metric. The disk is a real one to the kernel, and its reads and
  * writes cannot be interrupted.
  */
@@ -32,7 +32,7 @@ describe.concurrent("a WAL device that hangs", () => {
   for (const kind of ["file", "block"] as const) {
     const testKind = kind === "file" || canUseLoopDevices ? testHang : testIf(false, noLoopDevices);
     testKind(
-      `(${kind}) is a log line, a reason at /readyz and a metric, and the write is acknowledged when it responds again (U5)`,
+      `(${kind}) is a log line, a reason at /readyz and a metric, and the write is acknowledged when it responds again`,
       async () => {
         using folder = new TemporaryFolder("wal-hang");
         await using disk = await FaultyDisk.create(folder.path, DISK_BYTES);

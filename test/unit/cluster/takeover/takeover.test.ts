@@ -224,7 +224,7 @@ test("a broker that is started again after a loss has time to connect", async ()
   expect(first.evacuated.length).toBe(1);
 });
 
-test("a process that runs is left alone, whether its connection is lost or it is silent (case M15)", async () => {
+test("a process that runs is left alone, whether its connection is lost or it is silent", async () => {
   using watching = new Watching(1, [1, 2, 3]);
   watching.lose(2);
   watching.states.set(3, { ...WELL, silentMs: 4_000 });
@@ -244,7 +244,7 @@ test("a process that is stopped is ended once it has not answered for a while", 
   expect([watching.killed, watching.evacuated.length]).toEqual([[2], 1]);
 });
 
-test("a process that runs between its stops is left alone, also when its connection is lost (case M15)", async () => {
+test("a process that runs between its stops is left alone, also when its connection is lost", async () => {
   using watching = new Watching(1, [1, 2]);
   watching.condition = "stopped";
   watching.lose(2);

@@ -83,7 +83,7 @@ test("deletion keeps up with a broker at full capacity, of which 3,600 objects e
   await drive(clock, broker.close());
 });
 
-describe("a bulk delete that the store refuses in part (case U3)", () => {
+describe("a bulk delete that the store refuses in part", () => {
   test("is confirmed for good where it was, asked again for the rest, and said once a pass", async () => {
     const { clock, store, logger, broker, pass } = await startWorld();
     await makeGarbage(broker, clock, 0, 1_000);

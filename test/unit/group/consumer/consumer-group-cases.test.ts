@@ -1,4 +1,4 @@
-/** R8, B1, B2, M18 for groups of the consumer protocol: what systems like ours met with classic ones, over the wire, with members under their epochs. */
+/** Groups of the consumer protocol do not have the bugs that other servers have had with classic groups. */
 import { describe, expect, test } from "bun:test";
 import type { Committer } from "../../../../src/group/group-types.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
@@ -108,7 +108,7 @@ async function beginTwo(h: ApiHarness, owner: Member): Promise<ProducerIdentity>
   return who;
 }
 
-describe("the reply to EndTxn is lost (case R8)", () => {
+describe("the reply to EndTxn is lost", () => {
   test("at every durable step of the commit the next member waits or is told the new offset, never the old one", async () => {
     for (let steps = 0; steps < 6; steps++) {
       const { h, owner, next } = await makeGroup();
@@ -154,7 +154,7 @@ describe("the reply to EndTxn is lost (case R8)", () => {
   });
 });
 
-describe("a store that refuses every append for a while (case B1)", () => {
+describe("a store that refuses every append for a while", () => {
   test("joins, heartbeats, commits, fetches and leaves all end, and the members go on when it has room again", async () => {
     const { h, owner, next } = await makeGroup();
     h.storage.hasRoom = false;
@@ -185,7 +185,7 @@ describe("a store that refuses every append for a while (case B1)", () => {
   });
 });
 
-describe("what is not known is not 0 (case B2)", () => {
+describe("what is not known is not 0", () => {
   test("never committed, deleted, undecided, or of a topic that is no more: -1", async () => {
     const { h, owner, next } = await makeGroup();
     expect(await owner.fetch(h, true)).toEqual([0, -1]);
@@ -228,7 +228,7 @@ describe("what is not known is not 0 (case B2)", () => {
   });
 });
 
-describe("the coordinator's load (case M18)", () => {
+describe("the coordinator's load", () => {
   test("goes to the log end as it was at open: nobody is told that group or member are unknown, and members keep what they have", async () => {
     const { h, owner, next } = await makeGroup();
     expect(await owner.commit(h, 5n)).toBe(0);

@@ -43,7 +43,7 @@ describe("readLags", () => {
     ]);
   });
 
-  test("records below the log start can no longer be read, and do not count (case U4)", () => {
+  test("records below the log start can no longer be read, and do not count", () => {
     const lags = lagsOf(["g", "orders", 0, committed(0)], ["g", "quiet", 0, committed(10)]);
     expect(lags.map(({ topic, lag }) => [topic, lag])).toEqual([
       ["orders", 95],

@@ -90,7 +90,7 @@ describe("the cluster's id", () => {
     await expect(open(store, { walClusterId: CLUSTER_ID })).rejects.toMatchObject({ code: "wal-foreign-cluster" });
   });
 
-  test("is refused when damaged, never made anew (case N3)", async () => {
+  test("is refused when damaged, never made anew", async () => {
     const store = new MemoryStore(new ManualClock());
     await open(store);
     const bytes = (await store.get(CLUSTER_KEY))!;

@@ -99,7 +99,7 @@ describe("slots", () => {
     expect(counted.requests).toBeGreaterThan(requestsBefore);
   });
 
-  test("wait out five minutes of 503 (case M10)", async () => {
+  test("wait out five minutes of 503", async () => {
     const { clock, store } = newWorld();
     const faulty = new FaultyStore(store, clock, new SeededRandom(1), NO_FAULTS);
     const log = await openLog(faulty, clock);
@@ -182,7 +182,7 @@ describe("the floor", () => {
   });
 });
 
-describe("image = snapshot + log (case M8)", () => {
+describe("image = snapshot + log", () => {
   test("at every slot, whichever snapshots there are", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
@@ -251,7 +251,7 @@ describe("image = snapshot + log (case M8)", () => {
     expect(log.image).toBe(image);
   });
 
-  test("a flipped bit anywhere in a slot is found and named (case N2)", async () => {
+  test("a flipped bit anywhere in a slot is found and named", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
     await fill(log, 1);
@@ -268,7 +268,7 @@ describe("image = snapshot + log (case M8)", () => {
     }
   });
 
-  test("a damaged or missing newest snapshot is replaced by the older one and the log; nothing is deleted (case N3)", async () => {
+  test("a damaged or missing newest snapshot is replaced by the older one and the log; nothing is deleted", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
     for (let round = 0; round < 3; round++) {
@@ -294,7 +294,7 @@ describe("image = snapshot + log (case M8)", () => {
     expect((await store.list("meta/")).objects.length).toBe(before - 1);
   });
 
-  test("with no readable snapshot it stops and touches nothing: unreadable is not absent (case N3)", async () => {
+  test("with no readable snapshot it stops and touches nothing: unreadable is not absent", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
     for (let round = 0; round < 3; round++) {

@@ -59,7 +59,7 @@ describe("what is sent", () => {
 });
 
 describe("a bulk delete", () => {
-  test("tells which keys are still there, each with its reason; a key that was not there is gone (case U3)", async () => {
+  test("tells which keys are still there, each with its reason; a key that was not there is gone", async () => {
     const keys = namesOf(1_000);
     await putAll(keys);
     const refusals = new Map([

@@ -7,7 +7,7 @@ import { MemoryBudget } from "../../../../src/storage/cache/memory-budget.ts";
 import { DataBlock } from "../../../../src/storage/segment/data-block.ts";
 import { ManualClock, settle } from "../../support/manual-clock.ts";
 
-test("leases wait in order, give back parts, and leave nothing behind (case M12)", async () => {
+test("leases wait in order, give back parts, and leave nothing behind", async () => {
   const budget = new MemoryBudget(100);
   const first = await budget.acquire(80);
   const order: string[] = [];

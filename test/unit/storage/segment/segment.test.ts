@@ -87,7 +87,7 @@ test("the index finds streams, blocks and times", () => {
   expect(b.checkpoint).toMatchObject({ sizeBytes: 19, endOffset: FAR_OFFSET + 6_000_000_002 });
 });
 
-test("every flipped bit of a segment object is detected and named (case N2)", async () => {
+test("every flipped bit of a segment object is detected and named", async () => {
   const whole = sampleSegment();
   const parts = new Set<string>();
   for (let at = 0; at < whole.length; at += 1) {
@@ -101,7 +101,7 @@ test("every flipped bit of a segment object is detected and named (case N2)", as
   expect([...parts].sort()).toEqual(["block", "checkpoint", "footer", "header", "index"]);
 });
 
-test("a flipped bit in a block is named with stream and offsets (case N2)", async () => {
+test("a flipped bit in a block is named with stream and offsets", async () => {
   const bytes = sampleSegment();
   const index = SegmentIndex.open("data/k", bytes, bytes.length, crc32c);
   const block = index.getBlock(index.findStream(STREAM_B)?.firstBlock ?? 0);
@@ -110,7 +110,7 @@ test("a flipped bit in a block is named with stream and offsets (case N2)", asyn
   expect(trouble.message).toContain(`of ${STREAM_B.topicId}-7 [${FAR_OFFSET}, ${FAR_OFFSET + 6_000_000_002})`);
 });
 
-test("an object cut short or lengthened is refused (case N2)", async () => {
+test("an object cut short or lengthened is refused", async () => {
   const whole = sampleSegment();
   for (let length = 0; length < whole.length; length += 7) {
     expect((await troubleOf(verifySegment("k", whole.slice(0, length), crc32c, syncJobs))).code).toBe("segment-damaged");

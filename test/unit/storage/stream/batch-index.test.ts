@@ -7,7 +7,7 @@ import type { Lsn } from "../../../../src/storage/types.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { STREAM_A, STREAM_B } from "../storage-harness.ts";
 
-test("random pushes, trims and finds agree with an array, beyond 2^32 (case M5)", () => {
+test("random pushes, trims and finds agree with an array, beyond 2^32", () => {
   const random = new SeededRandom(5);
   const index = new BatchIndex();
   const model: { base: number; last: number; length: number; lsn: number }[] = [];
@@ -68,7 +68,7 @@ test("rows survive when a buffer of several pages wraps around, grows and shrink
   }
 });
 
-test("a release raises just what its commits hold (case M1)", () => {
+test("a release raises just what its commits hold", () => {
   const tracker = new ReleaseTracker();
   const a = new StreamLog(STREAM_A, 1, 0, 0);
   const b = new StreamLog(STREAM_B, 1, 0, 0);

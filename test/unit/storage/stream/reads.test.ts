@@ -175,7 +175,7 @@ test("unreadable is not absent: a failing store rejects, and the next read works
   expect(world.storage.heldBytes).toBe(0);
 });
 
-test("a flipped bit in an object reaches no reader (case N2)", async () => {
+test("a flipped bit in an object reaches no reader", async () => {
   const { world, stream } = await openCold(1, 5, 1_000);
   const key = world.metadata.get(STREAM_A).ranges[0]?.objectKey ?? "";
   const bytes = (await world.store.get(key)) ?? new Uint8Array();
@@ -203,7 +203,7 @@ test("catch-up memory is bounded: reads wait for slices to be released, and an a
   expect(world.storage.heldBytes).toBe(0);
 });
 
-test("a read that waits too long for memory says so, and answers that hold slices cannot hold each other up for ever (case M13)", async () => {
+test("a read that waits too long for memory says so, and answers that hold slices cannot hold each other up for ever", async () => {
   const { world, stream } = await openCold(4, 30, 3_000, { storage: { catchUpMemoryBytes: 200_000 } });
   const limits = { ...NO_LIMIT, maxBytes: 100_000 };
   const held = await drive(world.clock, stream.read(0, limits));
@@ -266,7 +266,7 @@ test("a slice of the tail outlives the ring: it loads from device, and from obje
   await settleTurns(world.clock, 40);
 });
 
-test("a batch that is damaged on the device is read from objects when it is there, and from nowhere when it is not (case N2)", async () => {
+test("a batch that is damaged on the device is read from objects when it is there, and from nowhere when it is not", async () => {
   const world = await openWorld({ deviceBlocks: 256, ringBlocks: 16, storage: { uploadSizeBytes: 1 << 20, uploadIntervalMs: 1_000_000 } });
   const { stream, model, appendSome } = openAppended(world);
   const damage = async (): Promise<void> => {

@@ -44,7 +44,7 @@ async function cutNow(world: World): Promise<void> {
   await settleTurns(world.clock);
 }
 
-test("uploads overlap and end in any order; commits go in LSN order (case M2)", async () => {
+test("uploads overlap and end in any order; commits go in LSN order", async () => {
   const world = await openGated();
   world.gate.holds = true;
   for (let i = 0; i < 3; i += 1) {
@@ -65,7 +65,7 @@ test("uploads overlap and end in any order; commits go in LSN order (case M2)", 
   expect(world.wal.usedBlocks).toBe(0);
 });
 
-test("the WAL is not trimmed before the commit, nor beyond it (case B3)", async () => {
+test("the WAL is not trimmed before the commit, nor beyond it", async () => {
   const world = await openGated();
   world.gate.holds = true;
   append(world, world.a);

@@ -1,4 +1,4 @@
-/** A device that neither finishes an operation nor fails it, whatever implements it (U5). */
+/** A device that neither finishes an operation nor fails it, whatever implements it. */
 import { describe, expect, test } from "bun:test";
 import { HANG_MS, HangWatch } from "../../../../src/storage/wal/hang-watch.ts";
 import { JournalingWalDevice } from "../../support/journaling-wal-device.ts";
