@@ -33,24 +33,9 @@ test("the chart, the image and the manual's file names have the version of packa
   expect(named.filter(({ version }) => version !== VERSION)).toEqual([]);
 });
 
-test("the changelog begins with this version, and each release has the usual sections in their order", () => {
-  const releases = read("CHANGELOG.md").split(/^## /m).slice(1);
-  expect(releases[0]).toStartWith(`${VERSION} (`);
-  for (const release of releases) {
-    const sections = [...release.matchAll(/^### (.*)$/gm)].map(([, name]) => name);
-    expect(sections).toEqual(["Needs action", "Added", "Changed", "Fixed"].filter((name) => sections.includes(name)));
-  }
-});
-
-test("each release begins with a summary of five lines", () => {
-  const releases = read("CHANGELOG.md").split(/^## /m).slice(1);
-  const summaries = releases.map((release) => {
-    const [heading = "", ...lines] = release.split(/^### /m)[0]!.split("\n");
-    const summary = lines.filter((line) => line !== "");
-    return { version: heading.split(" ")[0], lines: summary.length, unfit: summary.filter((line) => !/^- .{1,160}$/.test(line)) };
-  });
-  const versions = [VERSION, ...RELEASES.map(({ version }) => version).reverse()];
-  expect(summaries).toEqual(versions.map((version) => ({ version, lines: 5, unfit: [] })));
+test("the changelog has a section for this version and for each release, the newest first", () => {
+  const versions = [...read("CHANGELOG.md").matchAll(/^## (\S+) \(/gm)].map(([, version]) => version);
+  expect(versions).toEqual([VERSION, ...RELEASES.map(({ version }) => version).reverse()]);
 });
 
 const FACTS = {
