@@ -1,16 +1,17 @@
 /**
- * Checks this machine's wall clock against the Date headers of the object store, so that a wrong clock deletes nothing early.
+ * Checks this machine's wall clock against the Date headers of the object store, so that a wrong clock cannot cause data to be deleted
+ * early.
  *
  * When the two clocks disagree, nobody knows which is right. `earliestWallMs` then follows the earlier clock, and `latestWallMs` the later
  * one. Callers take timestamps from `latestWallMs`, and test for expiry with `earliestWallMs`. So nothing expires early, provided that one
  * of the two clocks is right at each broker (decision 0026).
  *
  * Some stores, such as a directory, have no clock. Then only a jump of the machine's clock can be noticed. For an hour after a jump, the
- * second clock is the machine's clock as it would read without the jump.
+ * machine's clock is compared with the time that it would show without the jump.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
-/** Two clocks count as agreeing if they differ by less than this. */
+/** This machine's clock and the object store's clock count as agreeing if they differ by less than this. */
 export const CLOCK_TOLERANCE_MS = 5_000;
 /** The resolution of the Date header. */
 const RESOLUTION_MS = 1_000;
@@ -19,8 +20,8 @@ const JUMP_DOUBTED_MS = 3_600_000;
 export class CheckedClock implements Clock {
   readonly #machine: Clock;
   /**
-   * The time of the reference clock minus the monotonic time. The reference is the object store's clock. If the store has none, it is the
-   * machine's wall clock without a recent jump.
+   * Adding this offset to the monotonic time gives the time of the object store's clock. If the store has no clock, it gives this machine's
+   * wall time, ignoring a jump of that clock in the last hour.
    */
   #offsetMs: number;
   #hasStoreTime = false;
@@ -34,8 +35,9 @@ export class CheckedClock implements Clock {
 
   /** Records the Date header of a response from the object store. `sentMs` is the monotonic time at which the request was sent. */
   readonly noteStoreTime = (dateMs: number, sentMs: number): void => {
-    // The store read its clock at some time between request and response, which gives a range of possible offsets. The offset changes only
-    // if it is outside that range. So a slow response, whose range is wide, does not disturb it.
+    // `#offsetMs` estimates the object store's clock minus the monotonic time. The store wrote its Date header at some time between request
+    // and response, which gives a range of possible offsets. The estimate changes only if it is outside that range. So a slow response,
+    // whose range is wide, does not disturb it.
     const [lowestMs, highestMs] = [dateMs - this.monotonicMs(), dateMs + RESOLUTION_MS - sentMs];
     this.#offsetMs = Math.min(highestMs, Math.max(lowestMs, this.#offsetMs));
     this.#hasStoreTime = true;

@@ -1,4 +1,7 @@
-/** Warns while credentials cannot be renewed. Requests still succeed then, so nothing else shows that an outage is coming. */
+/**
+ * Warns while the broker's cloud credentials cannot be renewed. Requests to the object store succeed until the old credentials expire, so
+ * nothing else shows that an outage is coming.
+ */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { SourceError } from "./http/credential-source.ts";
@@ -43,8 +46,9 @@ export class CredentialWatch {
   }
 
   /**
-   * Logs each new kind of failure at once, and a lasting one once a minute. `leftMs` is infinite for credentials that do not expire.
-   * `retry` is called regularly until the source works, because an idle store would never ask again, and the alert would never end.
+   * Records that a renewal of cloud credentials has failed. Each new kind of failure is logged at once, and a lasting one once a minute.
+   * `leftMs` is the time until the current credentials expire, and is infinite if they do not. `retry` is called every 30 s until a renewal
+   * succeeds. Otherwise an idle object store client would never try again, and the alert would never end.
    */
   noteFailure(id: string, { code, message, remedy }: SourceError, leftMs: number, retry: () => void): void {
     const nowMs = this.#clock.monotonicMs();

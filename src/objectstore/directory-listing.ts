@@ -1,6 +1,7 @@
 /**
- * Lists the files below a directory as keys in byte order. A folder sorts as its name plus "/": "a-b" comes before "a/c" because "-" is
- * less than "/". Names that begin with a dot are not keys. Reads each folder on the way once per call.
+ * Lists the files below a directory as object keys, in byte order like S3. A folder sorts as its name plus "/": "a-b" comes before "a/c"
+ * because "-" is less than "/". Names that begin with a dot are skipped. Nothing is cached, so each call reads each folder that it visits
+ * once.
  */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";

@@ -265,7 +265,7 @@ async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** mkdir -p that makes each new level durable. */
+/** Creates a folder and its missing parents, like `mkdir -p`. The parent of each new folder is fsynced, so the folders survive a crash. */
 async function makeFolder(folder: string): Promise<void> {
   const firstMade = await mkdir(folder, { recursive: true });
   if (firstMade === undefined) return;

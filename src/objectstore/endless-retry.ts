@@ -16,7 +16,7 @@ const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 2_000, shares: [0.5, 1]
 export interface RetryEvents {
   readonly failing: EventName;
   readonly working: EventName;
-  /** The first attempt whose failure is reported. The default is 1. */
+  /** Failures are logged from this attempt on. With 3, the first two failures of a call are retried silently. The default is 1. */
   readonly fromAttempt?: number;
   /** What the failure means for users. The log message begins with it. */
   readonly effect?: string;

@@ -11,16 +11,16 @@ const DIRECT_FROM_BYTES = 256 * 1024;
 /** The alignment of offsets and lengths that satisfies O_DIRECT on every device, because no logical block is larger. */
 const DIRECT_BLOCK_BYTES = 4096;
 /**
- * The limits of the size of one write. Other writes to the same device, such as a WAL's, wait behind each one. So small objects are written
- * in small pieces: writes of 4 MiB nearly doubled the p99 latency of producers. Large objects mean high load. Their pieces are larger,
- * because each write is slow on a busy disk.
+ * The minimum and maximum size of one write system call when an object is written to a file. Other writes to the same device, such as a
+ * WAL's, wait behind each call. So small objects are written in small pieces: writes of 4 MiB nearly doubled the p99 latency of producers.
+ * Large objects occur under high load. They are written in larger pieces, because each call is slow on a busy disk.
  */
 const MIN_WRITE_BYTES = 256 * 1024;
 const MAX_WRITE_BYTES = 4 * 1024 * 1024;
 const WRITES_OF_OBJECT = 32;
 /**
- * If the write of a piece takes longer than this, the pieces grow further. Each piece waits for an event-loop iteration. So on a busy event
- * loop, small pieces would let uploads fall behind producers, and the WAL would fill up.
+ * A file is written in pieces. If one write takes longer than this, the following pieces are four times as large. Each write waits for an
+ * event-loop iteration. So on a busy event loop, small pieces would let uploads fall behind producers, and the WAL would fill up.
  */
 const BUSY_WRITE_MS = 8;
 const NEW_FILE = fsConstants.O_WRONLY | fsConstants.O_CREAT | fsConstants.O_EXCL;
@@ -41,7 +41,7 @@ export async function writeNewFile(path: string, bytes: Uint8Array, clock: Clock
   }
 }
 
-/** Returns false if O_DIRECT is rejected here. No file is left in that case. */
+/** Writes the file with O_DIRECT. Returns false, and leaves no file behind, if the operating system rejects O_DIRECT for this write. */
 async function tryWriteDirect(path: string, bytes: Uint8Array, clock: Clock): Promise<boolean> {
   if (await writeDirect(path, bytes, clock)) return true;
   await unlink(path).catch(() => {});

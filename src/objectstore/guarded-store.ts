@@ -1,6 +1,6 @@
 /**
- * Wraps an object store, and can block writes and deletions while the bucket cannot be trusted. Callers then wait as in an outage of the
- * store. Reads continue.
+ * Wraps an object store, and rejects writes and deletions while `distrust` is set, which means that the bucket has failed a safety check.
+ * Callers then wait as in an outage of the store. Reads continue.
  */
 import type { Trouble } from "../base/trouble.ts";
 import type { ObjectStore } from "./object-store.ts";
@@ -13,7 +13,7 @@ export class GuardedStore extends StoreDecorator {
   /** The reason why writes are blocked, or undefined if all requests are allowed. */
   distrust: Trouble | undefined;
 
-  /** The underlying store, for the checks that can unblock writes. */
+  /** The wrapped store, whose writes are never blocked. The checks that decide whether writes may resume use it. */
   get unguarded(): ObjectStore {
     return this.inner;
   }

@@ -1,25 +1,27 @@
 /**
- * Decides whether a stalled read or upload may be aborted early, because a dead connection is more likely than a slow store. That needs
- * evidence: a call of the same kind and of at least half the size has taken less than 1 s, and none has been slow since. So when the store
- * or the network becomes slow, only the calls that are in flight at that moment are aborted.
+ * Decides whether a stalled read or upload may be aborted early, because a dead connection is more likely than a slow object store.
+ *
+ * That needs evidence that the store is fast. An earlier call of the same kind (read or upload) and of at least half the size must have
+ * taken less than 1 s, and no call of that kind may have taken longer since. So when the store or the network becomes slow, only the calls
+ * that are in flight at that moment are aborted.
  */
 import { SMALL_BYTES } from "../flow/network/delivery-window.ts";
 import { countMovedBytes } from "./scheduled-store.ts";
 import type { StoreCall } from "./store-decorator.ts";
 
-/** The time without progress after which a call counts as hung. A bucket that takes 3 s is only slow. */
+/** The time without any bytes transferred after which an object store call counts as hung. It allows for a slow store that takes 3 s. */
 export const HUNG_MS = 4_000;
 const QUICK_MS = 1_000;
 
 type Kind = "read" | "upload";
 
 export class HungCalls {
-  /** For each kind, the size of the largest fast call since the last slow one. */
+  /** For reads and for uploads, the size of the largest call that took less than 1 s. A call that takes longer removes the entry. */
   readonly #quickBytes = new Map<Kind, number>();
 
   /**
-   * Returns whether the call may be aborted after `HUNG_MS` without progress. The call must report its `progress`, because otherwise the
-   * deadline would limit the whole transfer time.
+   * Returns whether an object store call may be aborted after `HUNG_MS` without any bytes transferred. That is only allowed for a call that
+   * reports its `progress`. For any other call, `HUNG_MS` would limit the whole transfer time.
    */
   mayGiveUpEarly(call: StoreCall): boolean {
     const kind = findKind(call);

@@ -17,7 +17,7 @@ const PART = "[A-Za-z0-9_=+@-][A-Za-z0-9._=+@-]*";
 const KEY_PATTERN = new RegExp(`^${PART}(/${PART})*$`);
 const LIST_PREFIX_PATTERN = new RegExp(`^(${PART}/)*(${PART})?$`);
 
-/** Returns whether a name that somebody else has chosen is a valid key. */
+/** Returns whether `key` is a valid object key. Use it for names from outside Weir, for which `assertKey` would end the process. */
 export const isKey = (key: string): boolean => key.length <= MAX_KEY_BYTES && KEY_PATTERN.test(key);
 export const isListPrefix = (prefix: string): boolean => prefix.length <= MAX_KEY_BYTES && LIST_PREFIX_PATTERN.test(prefix);
 

@@ -78,7 +78,8 @@ export class MeteredStore extends StoreDecorator {
     try {
       return await send();
     } catch (error) {
-      // A request that its caller has cancelled, such as the slower one of a hedge, says nothing about the store.
+      // A request that its caller has cancelled is not counted as an error of the store. For example, of two hedged (duplicate) requests,
+      // the slower one is cancelled.
       if (options?.signal?.aborted !== true) this.#errorCounter(operation, error instanceof Trouble ? error.code : "other").add(1);
       throw error;
     } finally {

@@ -15,8 +15,8 @@ import { assertFolder } from "./keys.ts";
 
 export interface PutResult {
   /**
-   * "created" means that this call's bytes are stored. "exists" means that the key already has bytes, perhaps the caller's. An unknown
-   * outcome is never returned as a value (see `createOnce`).
+   * The result of a create-if-absent PUT. "created" means that this call's bytes are stored. "exists" means that the key already has an
+   * object, which may be the caller's own from an earlier attempt. If the outcome is unknown, `createOnce` rejects instead.
    */
   readonly outcome: "created" | "exists";
 }
@@ -55,21 +55,26 @@ export interface StoreCallOptions {
    * still transfers bytes is not aborted.
    */
   readonly deadlineMs?: number;
-  /** The request's priority on a saturated network. The default is the store's priority (`open-store.ts`). */
+  /**
+   * The request's priority when requests compete for a saturated network. The default is the priority that the store client was opened with
+   * (`open-store.ts`).
+   */
   readonly priority?: Priority;
-  /** Tracks whether the request's bytes are still being transferred. A caller that wants to know gets it from `Bandwidth.watch`. */
+  /**
+   * Tracks whether the request's bytes are still being transferred. A caller that needs to know passes a tracker from `Bandwidth.watch`.
+   */
   readonly progress?: Progress | undefined;
   /** If this is true, a failed request is not retried, because the caller retries by its own rules. */
   readonly isSingleAttempt?: boolean;
   /**
-   * If this is true, the request is sent again one second after HTTP 429. By default, a throttled create instead reads its key, and returns
-   * "exists" if it finds the object. The probes of conditional writes set this option, because that read would not show whether the store
-   * honours the condition.
+   * If this is true, a request that gets HTTP 429 is sent again after about a second, because some stores allow only one write a second to
+   * a key. By default, a throttled `createOnce` instead checks whether the object exists, and returns "exists" if so. The tests of a
+   * store's conditional PUT set this option, because that check would not show whether the store honours the condition.
    */
   readonly waitsForKey?: boolean;
   /**
-   * Whether a producer's acknowledgement or the metadata log waits for the request. Such a request is sent from the event loop, like those
-   * of a WAL replica, so that it does not wait for the job thread.
+   * Whether the request is latency-critical, because a producer's acknowledgement or the metadata log waits for it. Such a request is sent
+   * from the event loop, like those of a WAL replica, so that it does not queue on the worker thread for large transfers.
    */
   readonly isAwaited?: boolean;
   /**
@@ -81,8 +86,8 @@ export interface StoreCallOptions {
 
 export interface GetOptions extends StoreCallOptions {
   /**
-   * A buffer of the range's length that the store may read into, and then returns. Nothing is written to it once the call has settled. An
-   * implementation may return its own buffer instead.
+   * A buffer with the length of the requested byte range. The store may read into it and return it, or return a buffer of its own. Nothing
+   * is written to it once the call has resolved or rejected.
    */
   readonly into?: Uint8Array;
 }
@@ -108,19 +113,20 @@ export interface ObjectStore {
   readonly description: string;
 
   /**
-   * Creates the object if no object has the key (PUT If-None-Match: *), else answers "exists". One attempt: a request whose outcome is not
-   * known rejects with Trouble code "store-outcome-unknown" (retryable). Callers read the key to find out whether it was written.
+   * Creates the object if no object has the key (PUT with `If-None-Match: *`), and otherwise returns "exists". A request whose outcome is
+   * unknown is not retried. The call rejects with the retryable Trouble "store-outcome-unknown", and callers read the key to find out
+   * whether it was written.
    *
-   * The runtime may repeat the request once (`http/send-request.ts`). So "exists" may be this call's own object, and no rejection proves
-   * that the key is free. A caller that must know whose object it is compares the bytes.
+   * The runtime may repeat the request once (`http/send-request.ts`). So "exists" may refer to this call's own object, and a rejection
+   * never proves that the key is free. A caller that must know whose object it is compares the bytes.
    *
-   * Once this or `put` has settled, however it ended, nothing reads `bytes`. The caller may use their memory again.
+   * Once this method or `put` has resolved or rejected, nothing reads `bytes`. The caller may then reuse that memory.
    */
   createOnce(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<PutResult>;
 
   /**
-   * Writes an object unconditionally. Use it only if every writer writes the same content to the key, or if the stored value only increases
-   * (`meta/floor`).
+   * Writes an object unconditionally, and replaces any existing one. Use it only if every writer writes the same content to the key, or if
+   * the stored value only increases. An example is `meta/floor`, which has the number of the oldest retained entry of the metadata log.
    */
   put(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<void>;
 
@@ -136,15 +142,16 @@ export interface ObjectStore {
   list(prefix: string, after?: string, options?: ListOptions): Promise<ListPage>;
 
   /**
-   * All keys below `folder`, which ends with "/", in any order and at most 1,000 a page. This also works on directory buckets, so it is the
-   * only listing for a WAL's objects. Keys may be deleted between two pages. See `listWholeFolder`.
+   * Lists one page of the keys below `folder`, which ends with "/". The keys come in any order, at most 1,000 a page. Unlike `list`, this
+   * also works on S3 directory buckets, so a WAL's objects are always listed with it. The caller may delete keys between two pages.
+   * `listWholeFolder` yields all pages.
    */
   listFolder(folder: string, token?: string, options?: StoreCallOptions): Promise<FolderPage>;
 
   /**
-   * Deletes objects, and resolves with those that could not be deleted, each with its reason. All others are certainly gone. A missing
-   * object counts as deleted. Rejects if the store gave no result for the individual keys, and then any of them may be gone. See
-   * `deleteAll`.
+   * Deletes objects, and resolves with those that could not be deleted, each with its reason. All others are certainly deleted, and a
+   * missing object counts as deleted. Rejects if the store gave no result for the individual keys. Then any of the objects may have been
+   * deleted. `deleteAll` is the variant that rejects for any failure.
    */
   delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]>;
 
@@ -160,10 +167,13 @@ export interface ObjectStore {
   /** Whether the response to the latest write showed encryption with an AWS KMS key, but without an S3 Bucket Key. */
   readonly lacksBucketKey?: boolean;
 
-  /** Whether the store allows only one write a second to a key. A write must then not be hedged. */
+  /** Whether the store allows only one write a second to a key. A slow write must then not be duplicated (hedged). */
   readonly limitsKeyWrites?: boolean;
 
-  /** Whether the response to the latest write had a version id. Some stores ignore the condition of a create while versioning is on. */
+  /**
+   * Whether the bucket has versioning, as shown by a version id in the response to the latest write. Some stores ignore the condition of a
+   * create-if-absent PUT while versioning is on.
+   */
   readonly isVersioned?: boolean;
 
   /** Names the source of the credentials and their identity, without secrets. It is undefined until the store has credentials. */
@@ -176,8 +186,8 @@ export interface ObjectStore {
   readonly outage?: Trouble | undefined;
 
   /**
-   * Until the returned function is called, the store stays ready for a request while it is idle. It renews its session and keeps a
-   * connection open. The method is absent if idle time does not slow the next request.
+   * Keeps an idle store client ready, so that its next request is not slower: it renews its session credentials and keeps a connection
+   * open. That lasts until the returned function is called. The method is absent if idle time does not slow the next request.
    */
   keepWarm?(): () => void;
 
@@ -213,7 +223,8 @@ export async function* listWholeFolder(
 }
 
 /**
- * Implements `listFolder` for a store that lists in order. The page is reversed, so that a caller that relies on the order fails in tests.
+ * Implements `listFolder`, which promises no order, on top of the ordered `list`. Each page is reversed on purpose, so that a caller that
+ * wrongly relies on the order fails in tests.
  */
 export async function listFolderByKeys(
   store: Pick<ObjectStore, "list">,

@@ -30,14 +30,17 @@ export async function openObjectStore(place: StorePlace, dependencies: OpenStore
 }
 
 /**
- * Opens an additional store for WAL replicas. Its requests are counted with those of the main store. Only the main store has gauges and
- * reports outages, because a replica reports its own failures.
+ * Opens an additional object store client for WAL replicas in a bucket. Its requests are counted in the same metrics as those of the
+ * broker's main client. It has no gauges and reports no outages, because a WAL replica reports its own failures.
  */
 export function openSideStore(place: StorePlace, dependencies: OpenStoreDependencies): Promise<ObjectStore> {
   return openFurtherStore(place, { ...dependencies, isForSides: true }, DEFAULT_RETRY_POLICY, "wal");
 }
 
-/** The retry policy for table files. A whole file may have 64 MiB, and a reader does not announce its size. */
+/**
+ * The retry policy for Iceberg table files. An attempt gets 45 s, because a file may have 64 MiB, and the size of a read is not known in
+ * advance.
+ */
 const TABLE_RETRY_POLICY = { ...DEFAULT_RETRY_POLICY, maxAttempts: 4, attemptMs: 45_000 };
 
 /** Opens an additional store for table files. Its requests are counted with those of the main store, and it reports no outages. */

@@ -15,8 +15,8 @@ import { storeTrouble } from "./troubles.ts";
 
 export const PROBE_PREFIX = "probe/";
 /**
- * The age at which a probe's object counts as abandoned and may be deleted. It is a share of `sweep.interval.ms`, but at least `leastMs`. A
- * probe seldom takes that long.
+ * The age at which the test object of a conditional-write check (a probe) counts as abandoned and may be deleted. It is half of
+ * `sweep.interval.ms`, but at least 30 s. A running probe seldom takes that long.
  */
 const LEFT_AFTER = { shareOfSweeps: 0.5, leastMs: 30_000 };
 
@@ -29,8 +29,8 @@ export async function probeConditionalWrites(store: ObjectStore, random: Random,
     await probeOnce(store, random, options);
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "store-no-conditional-writes") throw error;
-    // If the probe stalled, the cleanup of abandoned probes may have deleted its object. So it runs again. A store that ignores the
-    // condition fails again.
+    // The failure may be a false alarm. If the probe stalled, the periodic cleanup may have deleted its test object, so that the second
+    // create succeeded. So the probe runs once more. A store that really ignores `If-None-Match` fails again.
     await probeOnce(store, random, options);
   }
 }
@@ -44,7 +44,8 @@ async function probeOnce(store: ObjectStore, random: Random, options?: StoreCall
   const bytes = Buffer.from(`conditional write ${key}\n`);
   const other = Buffer.from(`this must not replace ${key}\n`);
   try {
-    // An unknown outcome is fine here: either way the object is there before the next step, or that step creates it.
+    // The first write creates the test object. If its outcome is unknown, `createMaybe` repeats it, so the object exists before the second
+    // write tries to replace it.
     await createMaybe(store, key, bytes, options);
     const replaced = await store.createOnce(key, other, { ...options, waitsForKey: true });
     const found = await store.get(key, undefined, options);
@@ -62,8 +63,8 @@ async function probeOnce(store: ObjectStore, random: Random, options?: StoreCall
 }
 
 /**
- * Lists the objects that probes have left behind, because their process ended before it deleted them. These are the probe objects older
- * than half of `sweep.interval.ms`, and at least 30 s old. Rejects with a store Trouble.
+ * Lists the test objects that conditional-write checks (probes) have left behind, because their process ended before deleting them. An
+ * object counts as left behind when it is older than half of `sweep.interval.ms`, and at least 30 s old. Rejects with a store Trouble.
  */
 export async function* listLeftProbes(store: ObjectStore, clock: Clock, sweepIntervalMs: number): AsyncGenerator<string> {
   const leftAfterMs = Math.max(LEFT_AFTER.leastMs, LEFT_AFTER.shareOfSweeps * sweepIntervalMs);

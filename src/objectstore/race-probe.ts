@@ -10,9 +10,15 @@ import { makeProbeKey, probeConditionalWrites } from "./probe-store.ts";
 import { storeTrouble } from "./troubles.ts";
 
 export const RACERS = 8;
-/** The size of each racing write. A longer body widens the window between the store's check and its write. */
+/**
+ * The size of each of the concurrent PUTs that race to create one key. A longer body gives a faulty store more time between its check that
+ * the key is free and its write, so the fault is more likely to show.
+ */
 const BODY_BYTES = 16_384;
-/** The number of further races after a first violation. There are several, because a faulty store can pass one by luck. */
+/**
+ * How often the race of concurrent creates is repeated to confirm that the store has failed it. There are several repetitions, because a
+ * faulty store can pass a single race by luck.
+ */
 const CONFIRMING_RACES = 4;
 
 /**
@@ -24,8 +30,8 @@ export async function raceCreates(store: ObjectStore, random: Random, options?: 
     await raceOnce(store, random, options);
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "store-no-conditional-writes") throw error;
-    // A broker with a wrong clock may have deleted the first winner's object as an abandoned probe. So the race is repeated. A faulty store
-    // fails again.
+    // The failure may be a false alarm. A broker with a wrong clock may have deleted the winner's test object as abandoned, so that a
+    // second create succeeded. So the race is repeated. A faulty store fails again.
     for (let race = 0; race < CONFIRMING_RACES; race++) await raceOnce(store, random, options);
   }
 }
@@ -49,7 +55,10 @@ async function raceOnce(store: ObjectStore, random: Random, options?: StoreCallO
   }
 }
 
-/** Runs the sequential probe and the race probe at the same time, at startup. It ends when both have deleted their objects. */
+/**
+ * Tests the store's create-if-absent PUT at startup in two ways at the same time: with consecutive writes to one key, and with concurrent
+ * writes to another. It returns only when both tests have deleted their objects.
+ */
 export async function probeAndRace(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   const results = await Promise.allSettled([probeConditionalWrites(store, random, options), raceCreates(store, random, options)]);
   for (const result of results) if (result.status === "rejected") throw result.reason;

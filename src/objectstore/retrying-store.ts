@@ -128,7 +128,10 @@ export class RetryingStore extends StoreDecorator {
     }
   }
 
-  /** A hung call is aborted early only if it can be retried. */
+  /**
+   * Returns whether a stalled call may be aborted before its timeout. That requires that it can be retried, and that at least half of the
+   * retry budget is left.
+   */
   #mayGiveUpEarly(call: StoreCall): boolean {
     const hasRetry = call.options?.isSingleAttempt !== true && this.#policy.maxAttempts > 1;
     const hasBudget = this.#budget === undefined || 2 * this.#budget.tokens >= this.#budget.capacity;

@@ -1,6 +1,6 @@
 /**
- * Queues each request for network bandwidth (`flow/network/bandwidth.ts`). It wraps the retries, so time in the queue does not count
- * against the deadline.
+ * Makes object store requests queue for network bandwidth by priority (`flow/network/bandwidth.ts`). This wrapper is outside the retry
+ * layer, which starts a call's deadline. So time in the queue does not count against the deadline.
  */
 import type { Bandwidth, Priority } from "../flow/network/bandwidth.ts";
 import { SMALL_BYTES } from "../flow/network/delivery-window.ts";

@@ -117,7 +117,10 @@ export abstract class StoreDecorator implements EveryMember {
     return this.#call("delete", keys[0] ?? "", 0, options, (sent) => this.inner.delete(keys, sent));
   }
 
-  /** Every request comes through here, unless a decorator overrides its method. */
+  /**
+   * The hook that a wrapper overrides to intercept all requests. `send` forwards the request to the wrapped store. A request bypasses this
+   * hook if the wrapper overrides its method, such as `get`, and calls the wrapped store directly.
+   */
   protected pass<Answer>(_call: StoreCall, send: SendCall<Answer>): Promise<Answer> {
     return send();
   }

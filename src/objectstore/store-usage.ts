@@ -17,12 +17,15 @@ export interface StorePrices {
 /** S3 Standard in us-east-1. */
 export const S3_PRICES: StorePrices = { writes: 0.005, reads: 0.0004, storage: 0.023 };
 
-/** The prices of a bucket of `zone.buckets`. Its objects live for a minute at most, so their storage is left out. */
+/**
+ * The prices of a single-zone bucket (the setting `zone.buckets`), such as S3 Express One Zone. The price of storage is left out, because
+ * the objects there live for a minute at most.
+ */
 export interface ZoneBucketPrices extends Omit<StorePrices, "storage"> {
   /** Dollars for a GB that is written, and for one that is read. */
   readonly writtenGb: number;
   readonly readGb: number;
-  /** Further dollars for a GB between the bucket and another zone. */
+  /** The additional dollars for a GB that is transferred between the bucket and a broker in another zone. */
   readonly crossedGb: number;
 }
 
@@ -46,11 +49,14 @@ const WAL_KEY = /^[^/]+\/wal\//;
 /** Matches the keys of the metadata log, which are in `meta/` below the cluster's folder (`metadata/log/keys.ts`). */
 const METADATA_KEY = /^[^/]+\/meta\//;
 
-/** Stands for deleted topics that are not listed by name. A tenant's prefix may come before it. No topic can have this name. */
+/**
+ * The name under which the cost report sums up the usage of deleted topics that it no longer lists one by one. A tenant's prefix may come
+ * before it, as in "shop.(deleted)". No real topic can have this name.
+ */
 export const DELETED_TOPICS = "(deleted)";
 /**
- * The number of deleted topics whose usage stays listed by name. Older ones are merged into "(deleted)" entries whenever the number of
- * entries has doubled.
+ * The number of deleted topics that the cost report still lists by name. The usage of older ones is summed up under "(deleted)". That
+ * cleanup runs whenever the number of topic entries has doubled.
  */
 export const NAMED_DELETED_TOPICS = 500;
 const FIRST_SWEEP_ENTRIES = 2 * NAMED_DELETED_TOPICS;
@@ -64,7 +70,7 @@ export interface UsageNames {
 }
 
 interface TopicPayload {
-  /** The topic's name. It is kept after the topic's deletion, because the requests were still made. */
+  /** The topic's name. It is kept after the topic's deletion, so that the cost report can still show what the topic has cost. */
   readonly name: string;
   bytes: number;
 }
@@ -83,7 +89,7 @@ export class StoreUsage {
   readonly metadataRequests: Record<RequestClass, number> = { writes: 0, reads: 0, deletions: 0 };
   sentBytes = 0;
   receivedBytes = 0;
-  /** The usage of each zone's bucket. The other statistics leave these buckets out. */
+  /** The usage of each single-zone bucket (`zone.buckets`), by zone. The other fields of this class do not include these buckets. */
   readonly zoneBuckets = new Map<string, StoreUsage>();
   /** The size of uploaded segment objects, and that of the record batches in them. */
   objectBytes = 0;
@@ -92,9 +98,15 @@ export class StoreUsage {
   names: UsageNames = { findTopicName: () => undefined, findTenantPrefix: () => "", hasTenant: () => false };
   /** Bytes of fetched record batches. */
   fetchedBytes = 0;
-  /** The part of `fetchedBytes` for which each tenant pays. A tenant need not exist yet, because it may adopt its topics later. */
+  /**
+   * The fetched bytes that are charged to each tenant, by tenant name. The tenant need not exist yet, because a tenant that is created
+   * later can take over existing topics.
+   */
   readonly fetchedByTenant = new Map<string, number>();
-  /** The uploaded bytes by topic id, in the order of the first upload. An entry that sums up deleted topics has its name as the key. */
+  /**
+   * The uploaded bytes by topic id, in the order of each topic's first upload. An entry that sums up deleted topics has no id, so its key
+   * is its name, such as "(deleted)".
+   */
   #payloads = new Map<string, TopicPayload>();
   readonly #sweepEntries = { payloads: FIRST_SWEEP_ENTRIES, fetched: FIRST_SWEEP_ENTRIES };
 
@@ -102,14 +114,14 @@ export class StoreUsage {
     this.prices = prices;
   }
 
-  /** Bytes of uploaded objects for each byte of record batches. */
+  /** The total size of uploaded segment objects divided by the size of the record batches in them. It is 1 before the first upload. */
   get objectShare(): number {
     return this.payloadBytes === 0 ? 1 : this.objectBytes / this.payloadBytes;
   }
 
   /**
-   * Lists the bytes of uploaded record batches by topic. A name may occur several times. The result may be read across event-loop
-   * iterations.
+   * Lists the bytes of uploaded record batches for each topic. A name may occur several times, for example if a topic was deleted and
+   * created again. The caller may yield to the event loop while it iterates.
    */
   listPayloads(): Iterable<Readonly<TopicPayload>> {
     return this.#payloads.values();

@@ -14,12 +14,15 @@ import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
 import { type StoreTroubleCode, storeTrouble } from "./troubles.ts";
 
-/** The number of consecutive failures after which the store counts as unavailable. `FEW_FAILURES` suffice if they span a long time. */
+/** The object store counts as unavailable after 5 consecutive failed requests, or after 2 if they are at least 10 s apart. */
 const FAILURES_IN_A_ROW = 5;
 const FEW_FAILURES = 2;
 const FEW_FAILURES_SPAN_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
-/** The burst and the rate of the requests that are let through while the store is unavailable. */
+/**
+ * While the object store is unavailable, requests are rate-limited to this burst and this rate. Those that are sent show whether it is
+ * back.
+ */
 const PROBE_BURST = 4;
 const PROBES_PER_SECOND = 4;
 
@@ -34,8 +37,8 @@ const NO_OUTAGE: ReadonlySet<string> = new Set<StoreTroubleCode>([
 ]);
 
 /**
- * The error codes which guarantee that a request was not applied. A request that is not sent during an outage can safely fail with the
- * outage's code if it is one of these.
+ * The error codes which guarantee that a request was not applied. During an outage, most requests fail without being sent. They get the
+ * outage's own error code if it is one of these, and otherwise "store-unavailable".
  */
 const SAYS_IT_AGAIN: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-unreachable",

@@ -143,8 +143,8 @@ const KINDS = {
 export type StoreTroubleCode = keyof typeof KINDS;
 
 /**
- * An error of an object store. Its message always begins with `object.store`, even for another store. The field `store` says which store
- * failed.
+ * An error of any object store. Its message always begins with `object.store`, even if the store is that of another setting, such as
+ * `table.store`. The field `store` says which store failed.
  */
 export class StoreTrouble extends Trouble {
   /** The description of the store that failed, such as "s3://bucket/prefix (endpoint)". */
@@ -174,8 +174,8 @@ export function getGeneralRemedy(code: StoreTroubleCode): string {
 }
 
 /**
- * The runtime's message for a socket that it could not open. It is replaced, because it misleads when a correctly configured store has an
- * outage.
+ * The runtime's error message for a connection that it could not open. `describeError` replaces it with "Unable to connect", because the
+ * hint at a typo misleads when a correctly configured store has an outage.
  */
 const RUNTIME_GUESS = "Was there a typo in the url or port?";
 

@@ -40,7 +40,7 @@ export function toFacts(length: unknown, modified: unknown): Omit<ObjectInfo, "k
   return Number.isNaN(lastModifiedMs) ? undefined : { sizeBytes: Number(length), lastModifiedMs };
 }
 
-/** Azure percent-encodes a name that XML cannot hold. */
+/** Returns the name of a blob in a listing. Azure percent-encodes a name with characters that XML forbids, so such a name is decoded. */
 function readName(name: Value): string | undefined {
   if (typeof name === "string") return name || undefined;
   const { "#text": text, "@Encoded": encoded } = toElement(name);
@@ -106,7 +106,10 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
   ["SnapshotsPresent", { remedy: "Delete the blob's snapshots, and exclude this prefix from what makes them." }],
 ]);
 
-/** Implements `Dialect.judge`. ServerBusy (503) and OperationTimedOut (500) are classified by their HTTP status alone. */
+/**
+ * Classifies an error response of Azure Blob Storage, mainly by its error code (`Dialect.judge`). ServerBusy (503) and OperationTimedOut
+ * (500) get no special meaning here, so the caller classifies them by their HTTP status.
+ */
 export function judgeAnswer({ operation, status, headers, text }: HttpAnswer): Verdict {
   const { Code: inBody, Message: message, AuthenticationErrorDetail: detail } = toElement(parseXml(text)?.Error);
   // The response to a HEAD request has no body, so its error code is only in the header.
@@ -114,7 +117,8 @@ export function judgeAnswer({ operation, status, headers, text }: HttpAnswer): V
   // Only the first sentence of the error detail is kept, because the rest quotes the signature and the signed text.
   const reason = typeof detail === "string" ? detail.replace(/(?:\. |\n).*/s, "").replace(/'[\w+/=]{40,}'/g, "") : "";
   const said = [code, typeof message === "string" ? message.split("\n")[0] : "", reason].filter(Boolean).join(": ");
-  // Any 412 from Azure means that the blob exists. A lease on the blob also causes a 412, and only an existing blob can have a lease.
+  // For a create-if-absent PUT, any 412 with an Azure error code means that the blob exists. That includes the 412 for a leased blob,
+  // because only an existing blob can have a lease.
   const isTaken = status === 409 ? code === "BlobAlreadyExists" : status === 412 && code !== "";
   if (operation === "createOnce" && isTaken) return { meaning: "exists", said };
   // Azure rejects a request whose date is more than 15 minutes off. The next request takes its date from this response's Date header.

@@ -1,4 +1,6 @@
-/** Parses `az://` URLs, which name a container of Azure Blob Storage. This file must not load Azure's library. */
+/**
+ * Parses `az://` URLs, which name a container of Azure Blob Storage. This file must not import Azure's SDK, which is loaded only on demand.
+ */
 import type { Environment } from "../../base/system/process-environment.ts";
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 

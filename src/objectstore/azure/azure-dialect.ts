@@ -3,8 +3,9 @@
  *
  * - Azure verifies the CRC-64 of a write but does not keep it. So the CRC is also stored as blob metadata, and each read of a whole blob is
  *   verified against it.
- * - An account with a hierarchical namespace may only hold tables. It lists folders as empty blobs, and in a WAL an empty object is a
- *   fence. The responses to reads reveal such an account, so the bucket probe at startup needs no further permission to detect it.
+ * - A storage account with a hierarchical namespace (Data Lake Storage) may only hold tables. It lists folders as empty blobs, and a WAL
+ *   would mistake an empty blob for a fence that stops its writer. The responses to reads reveal such an account, so the check of the
+ *   bucket at startup needs no further permission to detect it.
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CRC64 } from "../http/checksums.ts";
@@ -28,7 +29,10 @@ export const FLAT_REMEDY =
 const CHECKSUM_HEADER = "x-ms-meta-weircrc64";
 
 export interface AzureCredentials extends Expiring {
-  /** A token, or the signature of a SAS, which is hidden in messages. It is "" with an account key, because no request contains the key. */
+  /**
+   * An access token, or the signature of a shared access signature (SAS). Error messages hide this value. It is "" when an account key is
+   * used, because no request contains the key.
+   */
   readonly secret: string;
 }
 

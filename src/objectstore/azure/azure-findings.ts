@@ -13,7 +13,7 @@ import { AzureDialect, FLAT_REMEDY } from "./azure-dialect.ts";
 import type { AzureLogin } from "./azure-login.ts";
 
 type Parts = Pick<BodyParts, "clock" | "random">;
-/** Resolves with the headers of a successful response. */
+/** Signs and sends one request to Azure Blob Storage. Resolves with the response's headers, and rejects if the request fails. */
 type Ask = (request: HttpRequest, content?: Uint8Array) => Promise<Headers>;
 
 const TIMEOUT_MS = 10_000;
@@ -104,7 +104,8 @@ function judgeProtection(written: Headers, deleted: Headers, { hasShortLivedObje
     return warning(check, detail, `turn it off with \`az storage account blob-service-properties update ${flag} false\``);
   };
   const isVersioned = written.has("x-ms-version-id");
-  // With versioning, no deletion is permanent, so the header cannot show whether soft delete is on.
+  // Azure's header x-ms-delete-type-permanent normally shows whether soft delete is on. With blob versioning no deletion is permanent, so
+  // the header is then ignored.
   const permanent = isVersioned ? null : deleted.get("x-ms-delete-type-permanent");
   return [
     permanent === null

@@ -6,7 +6,10 @@ import type { Environment } from "../../base/system/process-environment.ts";
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import { readConnectionString, readOwnAccount } from "./azure-container.ts";
 
-/** `source` says where the credentials come from, for messages. */
+/**
+ * The credentials for an Azure storage account: an account key, a shared access signature (SAS) or an identity. `source` says where they
+ * come from, for messages.
+ */
 export type AzureLogin = { readonly source: string } & (
   | { readonly kind: "key"; readonly key: Uint8Array }
   | { readonly kind: "sas"; readonly query: string; readonly endMs: number | undefined }

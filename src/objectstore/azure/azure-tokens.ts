@@ -28,20 +28,21 @@ export interface AzureToken {
  */
 export async function fetchToken(identity: Identity): Promise<AzureToken> {
   const found = await makeCredential(identity).getToken(SCOPE);
-  // The runtime's error for an invalid header would reveal the token.
+  // A token that is not valid in an HTTP header is rejected here. Otherwise the runtime would throw an error that quotes the secret token.
   if (found === null || !/^[!-~]+$/.test(found.token)) throw new Error("the response has no usable token");
   return { token: found.token, endMs: found.expiresOnTimestamp };
 }
 
 /**
- * Classifies an error of `fetchToken`. A machine's metadata service returns 404 and 410 while it is being updated.
+ * Classifies the failure of a request for an Azure access token. Status 404 and 410 count as temporary, because Azure's instance metadata
+ * service returns them while it is being updated.
  */
 export function classifyTokenError(error: unknown, { kind }: Identity): SourceFault {
   if (!(error instanceof Error)) return "missing";
   const { status = 0 } = (error.cause ?? {}) as { status?: number };
   // For identities other than managed ones, the library's error has no HTTP status. So its message is searched too.
   if (status >= 500 || [404, 408, 410, 429].includes(status) || PASSING_CODES.test(error.message)) return "unavailable";
-  // The library also reports an error page that is not JSON as a network error.
+  // Azure's SDK reports a network error when the token service cannot be reached, and also when it returns an error page that is not JSON.
   if (NETWORK_CODES.test(error.message)) return "unreachable";
   return kind !== "managed" && /\bAADSTS\d|\binvalid_(?:client|grant)\b/.test(error.message) ? "denied" : "missing";
 }
@@ -51,7 +52,8 @@ function makeCredential(identity: Identity): TokenCredential {
   if (identity.kind === "managed")
     return new ManagedIdentityCredential({ retryOptions, ...(identity.clientId && { clientId: identity.clientId }) });
   const { tenantId, clientId, authorityHost } = identity;
-  // Instance discovery is disabled, because it would ask Azure's public cloud about an authority host that the operator has named.
+  // Azure's SDK normally validates the login server (the authority host) by asking Azure's public cloud about it. This "instance discovery"
+  // is disabled, because the operator has chosen that server.
   const options = { retryOptions, disableInstanceDiscovery: true, ...(authorityHost && { authorityHost }) };
   switch (identity.kind) {
     case "secret":

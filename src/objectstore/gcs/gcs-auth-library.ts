@@ -21,7 +21,10 @@ import { messageOf } from "../../base/trouble.ts";
 import { isPassingStatus, SourceError, type SourceFault } from "../http/credential-source.ts";
 import { type GoogleToken, isToken, quoteService, sendForToken } from "./token-requests.ts";
 
-/** Only a token with this scope can be downscoped for the readers of tables. IAM roles limit what it allows. */
+/**
+ * The OAuth scope of the broker's Google access tokens. It is the broad one, because only from such a token can the broker derive the
+ * restricted ("downscoped") tokens that it gives to readers of Iceberg tables. IAM roles still limit what the token allows.
+ */
 const SCOPES = ["https://www.googleapis.com/auth/cloud-platform"];
 /** Google's token endpoint. The library hard-codes it, and ignores the `token_uri` of a credential file. */
 const OAUTH_URL = "https://oauth2.googleapis.com/token";
@@ -55,7 +58,7 @@ export async function askWithFile(file: JsonObject, path: string, clock: Clock):
     if (error instanceof SourceError) throw error;
     const { failure, fault } = exchange;
     const remedy = fault === "missing" || fault === "denied" ? (REMEDIES[String(file.type)] ?? NEW_FILE) : undefined;
-    // A parser's message would repeat the credential that it has read.
+    // The message of a JSON syntax error is replaced, because it would quote the secret credential that could not be parsed.
     const reason = failure ?? (error instanceof SyntaxError ? "its credential source is not JSON" : messageOf(error));
     throw new SourceError(fault, `${path} gave no token: ${quoteService(reason)}`, remedy);
   }
@@ -102,7 +105,8 @@ function makeClient(file: JsonObject, path: string, transporter: gaxios.Gaxios):
       }
       const options = { ...file, ...common, audience: need("audience"), scopes: SCOPES };
       const client = ExternalAccountClient.fromJSON(options as unknown as ExternalAccountClientOptions)!;
-      // The library does not pass its transporter on to the part that calls STS.
+      // Google's library does not give our HTTP transport (`transporter`) to its inner client for the Security Token Service (STS). So it
+      // is set on that client directly.
       Object.assign(Reflect.get(client, "stsCredential"), { transporter });
       return client;
     }
@@ -124,7 +128,10 @@ class Exchange {
   readonly transporter: gaxios.Gaxios;
   failure: string | undefined;
   fault: SourceFault = "missing";
-  /** The token's lifetime, or undefined if the last response has an expiry time instead. */
+  /**
+   * The access token's lifetime, from `expires_in` in the token service's last response. It is undefined if that response lacks the field,
+   * for example because it has an expiry time instead.
+   */
   lifetimeMs: number | undefined;
   readonly #oauthUrl: string;
 

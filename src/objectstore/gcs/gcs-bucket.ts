@@ -53,7 +53,10 @@ export function isBucketName(name: string): boolean {
 
 export const isProject = (text: string): boolean => /^[a-z0-9][a-z0-9.:-]{0,99}$/.test(text);
 
-/** Returns whether the endpoint has no TLS. Such an endpoint is an emulator, because Google's endpoints have TLS. */
+/**
+ * Returns whether the endpoint has no TLS. Such an endpoint is taken to be an emulator of Cloud Storage, because Google's endpoints have
+ * TLS.
+ */
 export const isPlainHttp = ({ endpoint }: Pick<GcsBucket, "endpoint">): boolean => endpoint?.startsWith("http:") === true;
 
 function explainOption(option: string): string {

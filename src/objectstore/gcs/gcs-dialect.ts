@@ -108,7 +108,8 @@ export class GcsDialect implements Dialect<GcsCredentials> {
 
   isFromStore({ operation, status, headers, text }: HttpAnswer): boolean {
     if (operation === "get") return headers.has("x-goog-generation");
-    // The emulator answers a deletion with 200.
+    // Google answers a successful deletion with 204. The Cloud Storage emulator answers with 200 and a JSON content type, which is accepted
+    // too.
     if (operation === "delete") return status === 204 || headers.get("content-type")?.startsWith("application/json") === true;
     return typeof parseObject(text).name === "string";
   }

@@ -50,7 +50,8 @@ const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: st
     "Check userProject in the URL, and grant the broker roles/serviceusage.serviceUsageConsumer on that project.",
   ],
   [/^403 .*(?:scope\(s\)|authentication scopes)/, "store-access-denied", WIDEN_SCOPE],
-  // Google uses this reason both for a missing access scope and for a missing role, so the remedy names both.
+  // Google returns "insufficientPermissions" both when the machine lacks an OAuth access scope and when the service account lacks an IAM
+  // role. So the advice in the error covers both.
   [/^403 insufficientPermissions /, "store-access-denied", `${GRANT_ROLE} ${WIDEN_SCOPE}`],
   [
     /^403 (?:retentionPolicyNotMet|objectUnderActiveHold|.*(?:retention policy|under active \S+ hold))/,
@@ -75,7 +76,8 @@ export function judgeGcsAnswer({ operation, status, text }: HttpAnswer): Verdict
   const { reason, message } = parseError(text);
   const said = reason === "" ? message : `${reason}: ${message}`;
   const isCreate = operation === "createOnce";
-  // The emulator does not send Google's reason code.
+  // A 412 for a create-if-absent upload means that the object exists. Google confirms that with the reason "conditionNotMet". The Cloud
+  // Storage emulator does not send that reason, so its message is matched instead.
   if (isCreate && status === 412 && (reason === "conditionNotMet" || /^precondition failed$/i.test(message))) return { meaning: "exists" };
   if ([410, 499, 503].includes(status)) return { meaning: isCreate ? "store-outcome-unknown" : "store-unavailable", said };
   const [, meaning, remedy] = CAUSES.find(([pattern]) => pattern.test(`${status} ${reason} ${message}`)) ?? [];

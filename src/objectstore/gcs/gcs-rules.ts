@@ -11,13 +11,20 @@ import { askToken, findTokenSource } from "./gcs-tokens.ts";
 import { quoteService, sendForToken } from "./token-requests.ts";
 
 /**
- * The number of brokers that a new bucket can serve. It starts at 1,000 writes a second, and a busy broker makes 40, including deletions.
+ * The number of busy brokers that a new Cloud Storage bucket can serve before Google scales it up. A new bucket allows about 1,000 writes a
+ * second, and a busy broker makes 40 a second, including deletions.
  */
 const BROKERS_AT_FIRST = 20;
 const DAY_SECONDS = 86_400;
-/** Lifecycle conditions that Weir's live objects never meet. Weir sets no custom time. */
+/**
+ * A bucket lifecycle rule with one of these conditions cannot delete an object that Weir still uses. They match only noncurrent versions,
+ * or objects with the metadata field `customTime`, which Weir never sets.
+ */
 const SPARING_CONDITIONS = ["daysSinceNoncurrentTime", "noncurrentTimeBefore", "daysSinceCustomTime", "customTimeBefore"];
-/** Lifecycle conditions that every version of a deleted object eventually meets. */
+/**
+ * The conditions of a bucket lifecycle rule that every noncurrent version of an object eventually meets. A delete rule with only these
+ * conditions is sure to clean up the old versions in a versioned bucket.
+ */
 const PASSING_CONDITIONS = ["age", "daysSinceNoncurrentTime", "isLive", "matchesPrefix"];
 
 const toObject = (value: unknown): JsonObject => (isObject(value) ? value : {});

@@ -14,11 +14,14 @@ import { askToken, describeTokenSource, findTokenSource, type TokenSource } from
 export interface GcsStoreOptions extends Omit<HttpStoreOptions, "prefix">, Pick<BodyParts, "crc32c" | "s3Access"> {
   /** The environment variables, which determine where access tokens come from. */
   readonly environment: Environment;
-  /** A token from an external catalog. It replaces the environment's credentials, and is never renewed. */
+  /** A Google access token that an external Iceberg catalog has issued. It replaces the environment's credentials, and is never renewed. */
   readonly token?: string | undefined;
 }
 
-/** The stores of one bucket share their deletion rate limiter, because one store writes the WAL's objects and another deletes them. */
+/**
+ * One rate limiter for deletions for each bucket. All `GcsStore` instances of a bucket share it, because the instance that writes WAL
+ * objects sees the bucket's throttling, and another instance deletes those objects.
+ */
 const limiters = new WeakMap<GcsBucket, DeleteLimiter>();
 
 export class GcsStore extends HttpStore<GcsCredentials> {

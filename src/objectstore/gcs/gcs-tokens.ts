@@ -42,7 +42,10 @@ export function findTokenSource(bucket: Pick<GcsBucket, "endpoint">, environment
   return { kind: "metadata", url: `http://${(host || METADATA_HOST).replace(/^http:\/\/|\/+$/g, "")}${TOKEN_PATH}` };
 }
 
-/** Names a source, and the identity in the credential file that was read last. */
+/**
+ * Describes for messages where Google access tokens come from: the metadata server, or a credential file and the identity in it. `file` is
+ * the content of the credential file as it was last read.
+ */
 export function describeTokenSource(source: TokenSource, file: S3Access["googleFile"]): string {
   if (source.kind === "metadata") return "the metadata server, for the service account of this machine or pod";
   const { client_email: email, service_account_impersonation_url: url, audience } = file ?? {};
@@ -78,7 +81,10 @@ async function readCredentialFile(path: string): Promise<JsonObject> {
   return file;
 }
 
-/** Google's library is not used here, because it retries and has no deadline. */
+/**
+ * Gets an access token from Google Cloud's instance metadata server. Google's library is not used for that, because it retries and has no
+ * deadline.
+ */
 async function askMetadataServer(url: string): Promise<GoogleToken> {
   const server = `the metadata server at ${URL.parse(url)?.host ?? "GCE_METADATA_HOST"}`;
   const { status, text } = await sendForToken(url, "GET", { "Metadata-Flavor": "Google" }).catch((error: unknown) => {

@@ -46,7 +46,8 @@ export async function vendGcsCredentials(named: GcsBucket, { role, folder }: Ven
     const answer = tryParseJson(text);
     const { access_token: token, expires_in: seconds } = isObject(answer) ? answer : ({} as JsonObject);
     if (!isToken(token)) throw new Error("the response has no token");
-    // STS gives a lifetime only for service accounts.
+    // Google's Security Token Service (STS) returns `expires_in` only for the tokens of service accounts. Without it, the restricted token
+    // is taken to expire with the broker's own token, from which it is derived.
     const lifetimeMs = Math.floor(Math.min(own.lifetimeMs, Number(seconds) > 0 ? 1_000 * Number(seconds) : own.lifetimeMs));
     return { access: { "gcs.oauth2.token": token, "gcs.oauth2.token-expires-at": String(Math.floor(askedMs) + lifetimeMs) }, lifetimeMs };
   } catch (error) {

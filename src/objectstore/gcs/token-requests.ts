@@ -4,7 +4,7 @@ import { escapeControls } from "../../base/trouble.ts";
 
 export interface GoogleToken {
   readonly token: string;
-  /** The remaining lifetime. The expiry is not kept as a wall time, so a wrong clock does not matter. */
+  /** The access token's remaining lifetime. It is a duration and not an expiry time, so a wrong wall clock does not matter. */
   readonly lifetimeMs: number;
 }
 
@@ -19,11 +19,15 @@ export async function sendForToken(url: string, method: string, headers: Readonl
 }
 
 /**
- * Returns whether a token is valid in an HTTP header. It is checked first, because the runtime's error for a bad header would reveal it.
+ * Returns whether a token is valid in an HTTP header. Tokens are checked before they are used, because the runtime's error for an invalid
+ * header would quote the secret.
  */
 export const isToken = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
-/** Returns a token service's message as one line. Long words are hidden, because the service may repeat what it was sent. */
+/**
+ * Formats a token service's error message as one line. Words that look like tokens or keys are hidden, because the service may echo the
+ * secrets that it was sent.
+ */
 export function quoteService(text: string): string {
   const hidden = text.replace(/\b(?:ya29\.|1\/\/|eyJ)[\w./+=-]+|[\w+=-]{64,}/g, "[hidden]");
   return escapeControls(hidden.replace(/\s+/g, " ").trim().slice(0, 400));

@@ -1,8 +1,9 @@
 /**
- * Moves large (*bulk*) object store transfers to the job thread. Signing, retries, limits and error handling stay on the event loop.
+ * Moves large ("bulk") object store transfers from the event loop to a worker thread, the job thread. Signing, retries, limits and error
+ * handling stay on the event loop.
  *
- * Invariant: a store call resolves or rejects only after its steps on the job thread have ended (`whenReturned`). After that, the job
- * thread neither reads the caller's bytes, nor writes to the caller's buffer `into`, nor begins to send the request.
+ * Invariant: a store call resolves or rejects only after its work on the job thread has ended (`whenReturned`). After that, the job thread
+ * neither reads the caller's bytes, nor writes to the caller's buffer `into`, nor begins to send the request.
  */
 import type { Jobs, RunningJob } from "../../base/jobs.ts";
 import type { Checksum } from "./checksums.ts";
@@ -11,14 +12,17 @@ import type { Send } from "./send-request.ts";
 import { TRANSFER_JOB, type TransferJob } from "./transfer-job.ts";
 
 /**
- * The body size above which a write is sent from the job thread. For a smaller body, the fixed cost of the request on the event loop
- * exceeds the cost of the bytes.
+ * The body size above which an upload is sent from a worker thread (the job thread) instead of the event loop. Moving a smaller upload
+ * would gain little, because its fixed cost on the event loop exceeds the cost of sending its bytes.
  */
 export const BULK_BYTES = 256 * 1024;
 
 export class BulkRequests {
   readonly jobs: Pick<Jobs, "start">;
-  /** The job steps of each store call, keyed by the call's abort signal. */
+  /**
+   * For each object store call, a promise for the end of all work that it has started on the job thread. The key is the call's abort
+   * signal.
+   */
   readonly #steps = new WeakMap<AbortSignal, Promise<unknown>>();
   #job: RunningJob<TransferJob> | undefined;
 
@@ -41,15 +45,18 @@ export class BulkRequests {
     return this.#getJob().step("sum", { name, bytes });
   }
 
-  /** Must be called for each job step that borrows the caller's memory, so that `whenReturned` waits for it. */
+  /**
+   * Registers work on the job thread (`step`) that uses the memory of the store call with this signal. It must be called for all such work,
+   * so that the store call does not end, and its memory is not reused, before the work has ended (`whenReturned`).
+   */
   track<Result>(signal: AbortSignal | undefined, step: Promise<Result>): Promise<Result> {
     if (signal !== undefined) this.#steps.set(signal, Promise.allSettled([this.#steps.get(signal), step]));
     return step;
   }
 
   /**
-   * Returns a promise that resolves when the job steps of the store call with this signal have ended, or undefined if the call has started
-   * none. Once its signal has aborted, a call can start no further step.
+   * Returns a promise that resolves when the job thread has finished all work for the store call with this signal, and so no longer uses
+   * its memory. Returns undefined if the call has started no work there. Once its signal has aborted, a call can start no further work.
    */
   whenReturned(signal: AbortSignal): Promise<unknown> | undefined {
     return this.#steps.get(signal);

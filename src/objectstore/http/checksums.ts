@@ -6,9 +6,9 @@ import { loadAddon } from "../../native/load-addon.ts";
 /** The number of bytes that are hashed before yielding to the event loop. MD5 takes about two milliseconds for them. */
 export const PIECE_BYTES = 1024 ** 2;
 
-/** A kind of checksum. */
+/** A checksum algorithm, such as MD5 or CRC32C, that can be computed piece by piece. */
 export interface Checksum {
-  /** The name that identifies the checksum in messages and in job steps. */
+  /** The algorithm's name. It appears in messages, and tells the worker thread which algorithm to run. */
   readonly name: string;
   /** Whether computing the checksum takes more than a millisecond per MiB. */
   readonly isSlow?: boolean;

@@ -1,6 +1,6 @@
 /**
- * A source of credentials, such as STS, a metadata service or a key file, and its failures. A source is a dependency of its own, so its
- * failures never get the codes or the remedies of the bucket.
+ * Defines a source of cloud credentials, such as STS, a metadata service or a key file, and its errors. A source can fail while the bucket
+ * works. So its failures have their own error codes and advice, and are never reported as failures of the bucket.
  */
 import type { Trouble } from "../../base/trouble.ts";
 import { type StoreTroubleCode, type StoreTroubleContext, storeTrouble } from "../troubles.ts";
@@ -10,9 +10,9 @@ export interface CredentialSource<Held> {
   readonly id: string;
   /** Names the source, and the identity as far as it is known. The text has no secret. */
   describe(): string;
-  /** Fetches credentials, and must not cache them. It receives the last `context` of `RenewedCredentials.provide`. */
+  /** Fetches new credentials, and must not cache them. `context` is the value that was last passed to `RenewedCredentials.provide`. */
   ask(context: unknown): Promise<Held>;
-  /** Returns the credentials that this source last gave to any store of this process, or to its parent. */
+  /** Returns the credentials that this source last gave to any object store client in this process or in the parent process. */
   recall?(): Held | undefined;
 }
 
@@ -29,7 +29,7 @@ export type SourceFault = keyof typeof CODES;
 /** A source gave no credentials. The message names the source, and has no secret. */
 export class SourceError extends Error {
   readonly fault: SourceFault;
-  /** Without it, the general remedy of the error's code applies. */
+  /** Advice for the operator on how to fix the error. If it is undefined, the general advice for the error's code is shown. */
   readonly remedy: string | undefined;
 
   constructor(fault: SourceFault, message: string, remedy?: string) {
@@ -43,8 +43,8 @@ export class SourceError extends Error {
   }
 
   /**
-   * Returns the error of a store call that was not sent for this reason. If the source `hasWorked` before, the call is always retryable,
-   * because the configuration is right.
+   * Returns the error for an object store request that was not sent because no credentials were available. If the credential source has
+   * worked before (`hasWorked`), the error is always retryable, because the configuration is known to be right.
    */
   toTrouble(call: Omit<StoreTroubleContext, "detail">, hasWorked: boolean): Trouble {
     const { store, operation, key, remedy } = call;

@@ -1,17 +1,21 @@
 /**
- * A rate limiter that slows a process's deletions while a bucket throttles requests. Deletions count against the bucket's write limit, and
- * no producer waits for them.
+ * A rate limiter that slows a process's deletions while a bucket throttles requests. Deletions are slowed because they count against the
+ * bucket's write limit, and no producer waits for them.
  *
- * A throttled request pauses deletions for a second, which is also how long a key that was just written to GCS cannot be deleted. They then
- * continue at 100 a second. Further throttling lowers the rate to 50 and then to 25. Each 10 s without throttling undo one step.
+ * When the bucket throttles a request, deletions pause for a second. That is also how long GCS refuses to delete a key that was just
+ * written. Deletions then continue at 100 a second. Further throttling lowers the rate to 50 and then to 25. After each 10 s without
+ * throttling, the rate goes back up one level.
  */
 import type { Clock } from "../../base/clock.ts";
 
 const STOP_MS = 1_000;
-/** Throttled requests within this interval count as one, so that deletions never stop altogether. */
+/**
+ * After the bucket has throttled a request, further throttled requests are ignored for this long. Each one would pause deletions again, so
+ * deletions could otherwise stop altogether.
+ */
 const STEP_MS = 2_000;
 const CALM_MS = 10_000;
-/** The minimum interval between two deletions, for each throttling step. */
+/** The minimum interval between two deletions at each level of the rate limiter: unlimited, then 100, 50 and 25 deletions a second. */
 const GAPS_MS = [0, 10, 20, 40];
 
 export class DeleteLimiter {

@@ -33,8 +33,9 @@ export type Meaning = "exists" | "missing" | "perhaps-missing" | "credentials-re
 
 export interface Verdict {
   /**
-   * The meaning of the error. If it is undefined, the error is classified by its HTTP status. The same happens for a create whose status,
-   * such as 500, leaves open whether the object was written.
+   * What the store's error response means for the caller, such as "exists" or "missing". If it is undefined, the error is classified by its
+   * HTTP status. This field is ignored for a create-if-absent request whose status, such as 500, leaves open whether the object was
+   * written.
    */
   readonly meaning?: Meaning | undefined;
   /** The vendor's error code and message. URL queries and credentials are removed from this text before it is shown. */
@@ -45,14 +46,14 @@ export interface Verdict {
 export interface BulkDeletion {
   readonly request: HttpRequest;
   readonly content: Uint8Array;
-  /** The keys that a successful response names as gone. */
+  /** Returns the keys that a successful response to the bulk deletion reports as deleted. */
   listDeleted(answer: HttpAnswer): readonly string[];
 }
 
 export interface Dialect<Held extends Expiring> {
-  /** Builds `ObjectStore.description` from the validated prefix. */
+  /** Returns the store's name for messages, such as "gs://bucket/prefix" (`ObjectStore.description`). */
   describe(prefix: string): string;
-  /** Remedies in the vendor's terms, which replace the general ones. */
+  /** Advice for operators for each error code, in this cloud vendor's terms. It replaces the general advice for that code. */
   readonly remedies: Partial<Record<StoreTroubleCode, string>>;
   /** Whether the store supports `Range: bytes=-N`. */
   readonly hasSuffixRanges: boolean;
@@ -65,7 +66,7 @@ export interface Dialect<Held extends Expiring> {
    * configured. An error's text must contain no secret.
    */
   askCredentials(): Promise<Held>;
-  /** Implements `CredentialSource.describe`. */
+  /** Describes for messages where the credentials come from, and whose they are. The text contains no secret. */
   describeSource(): string;
   /**
    * Returns the request with its signature or token. `request` already has its final `range` and `content-length` headers. `wallMs` is the
@@ -90,7 +91,10 @@ export interface Dialect<Held extends Expiring> {
 
   /** Classifies a response with a status of 300 or more. */
   judge(answer: HttpAnswer): Verdict;
-  /** Checks the response to a "get" with a status below 300. Returns undefined if the body has the object's bytes as they were written. */
+  /**
+   * Checks that a successful download ("get") contains the object's bytes as they were written, and not, for example, a decompressed form.
+   * Returns undefined if it does, and otherwise the error.
+   */
   judgeObject?(answer: HttpAnswer): Verdict | undefined;
   /**
    * Returns whether the response comes from the store, and is not a proxy's own page. It is called for a write, a "get" or a deletion with
@@ -98,12 +102,12 @@ export interface Dialect<Held extends Expiring> {
    */
   isFromStore(answer: HttpAnswer): boolean;
   /**
-   * Returns the object's checksum from the response to a successful write or whole "get", in the encoding of `checksum`. Returns undefined
-   * if the response has none.
+   * Returns the object's checksum as the store reports it in the response to a write, or to a download of the whole object. It has the
+   * encoding that `Dialect.checksum` produces. Returns undefined if the response has none.
    */
   findChecksum(answer: HttpAnswer): string | undefined;
-  /** Returns undefined if the response does not describe an object. */
+  /** Parses an object's size and modification time from the response to `toHead`. Returns undefined if the response lacks them. */
   parseHead(answer: HttpAnswer): Omit<ObjectInfo, "key"> | undefined;
-  /** Returns undefined if the response is not a complete listing. The last page has no token. */
+  /** Parses one page of a listing. Returns undefined if the response is malformed or cut short. The last page has no continuation token. */
   parseListing(answer: HttpAnswer): FolderPage | undefined;
 }

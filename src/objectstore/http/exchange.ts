@@ -30,7 +30,7 @@ export interface ExchangeParts<Held extends Expiring> {
 export interface Reply extends HttpAnswer {
   /** The body of a successful "get", still unread. */
   readonly body: ReadableStream<Uint8Array> | null;
-  /** The classification of the error, or undefined if the request succeeded. */
+  /** What the store's error response means, such as "exists" or "missing". It is undefined if the request succeeded. */
   readonly verdict: Verdict | undefined;
 }
 
@@ -43,7 +43,9 @@ export interface Payload {
 /** The maximum size of a response that is read as text. A page of 1,000 keys has less than a quarter of this. */
 const MAX_TEXT_BYTES = 16 * 1024 ** 2;
 const MAX_DETAIL_LENGTH = 600;
-/** The minimum length of a string in the credentials that is hidden in messages. A shorter string is a name or a type, and no secret. */
+/**
+ * Error messages hide every string of the credentials that has at least this length. A shorter string is a name or a type, and no secret.
+ */
 const MIN_SECRET_LENGTH = 8;
 const UNTRUSTED_REMEDY =
   "If a private certificate authority has signed the server's certificate, set NODE_EXTRA_CA_CERTS to its PEM file. The check cannot be turned off.";
@@ -63,12 +65,16 @@ export class Exchange<Held extends Expiring> {
     this.#key = key;
   }
 
-  /** Resolves with any complete response, even an error response. */
+  /**
+   * Signs and sends a request. If the store rejects the credentials and newer ones exist, it sends the request once more. Resolves with any
+   * complete response, even an error response.
+   */
   async send(operation: HttpOperation, request: HttpRequest, signal: AbortSignal, payload: Payload = {}): Promise<Reply> {
     const { credentials } = this.#parts;
     for (let isRenewed = false; ; isRenewed = true) {
       const held = credentials.tryGetFresh() ?? (await this.#awaitCredentials());
-      // The call may have ended during the wait, and was then reported as not applied.
+      // The store call may have timed out or been aborted while it waited for credentials. Its caller was then told that nothing was
+      // written, so the request must not be sent now.
       signal.throwIfAborted();
       const { generation } = credentials;
       const reply = await this.#sendOnce(operation, request, held, signal, payload);
@@ -94,13 +100,14 @@ export class Exchange<Held extends Expiring> {
       return this.#make(this.#parts.credentials.hasWorked ? "store-credentials-expired" : "store-access-denied", detail, remedy);
     if (meaning === undefined && REDIRECTS.has(status))
       return this.#make("store-redirected", `to ${headers.get("location") ?? "nowhere"} (${detail})`, remedy);
-    // Only a write or a listing gets here with this meaning. Neither needs an existing object, so the bucket must be missing.
+    // "perhaps-missing" means that either the object or the bucket does not exist. Reads and deletions resolve that earlier, so this is a
+    // write or a listing. Neither needs an existing object, so the bucket must be missing.
     if (meaning === "perhaps-missing") return this.#make("store-no-bucket", detail, remedy);
     const isCode = meaning !== undefined && meaning !== "exists" && meaning !== "missing";
     return this.#make(isCode ? meaning : classifyStatus(status, isCreate), detail, remedy);
   }
 
-  /** Converts a failure to the error that `StoreCalls.run` rejects with. */
+  /** Converts a timeout, an abort or a network error of an object store call to the error that the caller gets, normally a Trouble. */
   readonly classify = (failure: CallFailure): unknown => {
     const { error } = failure;
     if (error instanceof Trouble) return error;

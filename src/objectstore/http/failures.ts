@@ -8,7 +8,7 @@
 import { describeError, type StoreTroubleCode } from "../troubles.ts";
 
 export interface CallFailure {
-  /** The store's description. */
+  /** The store's name for messages, such as "s3://bucket/prefix". */
   readonly store: string;
   readonly operation: string;
   readonly key: string;
@@ -36,7 +36,8 @@ export function classifyEnded({ operation, sent, timedOut }: CallFailure): Store
 /** Classifies a request that got no complete response. */
 export function classifyNetworkError({ operation, error }: CallFailure): StoreTroubleCode {
   const { code } = (error ?? {}) as { code?: unknown };
-  // URLs are removed from the message first, because a bucket or a key may have a name that matches `NEVER_SENT`.
+  // URLs are removed before the message is searched for connection errors (`NEVER_SENT`). Otherwise a bucket or a key with a name like
+  // "certificate" would match.
   const text = describeError(error).replace(/https?:\/\/\S+/g, "");
   if (NEVER_SENT.test(`${typeof code === "string" ? code : ""} ${text}`)) return "store-unreachable";
   return operation === "createOnce" ? "store-outcome-unknown" : "store-unavailable";

@@ -18,7 +18,10 @@ import type { HttpRequest } from "./send-request.ts";
 import { type CallOptions, type ObjectRead, type ReadResult, type ServerCall, ServerStore } from "./server-store.ts";
 import { findObjectSize, type StoreCallsOptions } from "./store-calls.ts";
 
-/** `StorePlace.open` can pass its `BodyParts` as these options, and only has to add the key prefix. */
+/**
+ * The options of an object store client for GCS, Azure or OSS. The general dependencies of a store (`BodyParts`) can be passed as these
+ * options. Only the key prefix must be added.
+ */
 export interface HttpStoreOptions extends StoreCallsOptions {
   /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca?: string | undefined;
@@ -27,7 +30,7 @@ export interface HttpStoreOptions extends StoreCallsOptions {
 interface Call extends ServerCall {
   /** The key, including the store's prefix. */
   readonly wholeKey: string;
-  /** Rejects with `Throttled` for HTTP 429. */
+  /** Sends one HTTP request. Rejects with a `Throttled` error if the response has status 429. */
   send(operation: HttpOperation, request: HttpRequest, payload?: Payload): Promise<Reply>;
   toTrouble(reply: Reply): Error;
 }
@@ -70,7 +73,8 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
         if (!this.#isSuccess(reply) && !(await this.#isMissing(call, reply))) throw call.toTrouble(reply);
       }),
     );
-    // If no key was deleted, the call fails as a whole, like a failed bulk deletion. The caller can then retry all keys.
+    // If no key was deleted and all errors are retryable, the whole call throws, so that the caller retries all keys. A call for a single
+    // key throws for any error.
     if (kept.length > 0 && kept.length === keys.length && (keys.length === 1 || kept.every(({ trouble }) => trouble.retryable)))
       throw kept[0]!.trouble;
     return kept;
@@ -92,8 +96,8 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     if (!this.#isSuccess(reply)) throw call.toTrouble(reply);
     const stored = this.#dialect.findChecksum(reply) ?? sum;
     if (stored === sum) return { outcome: "created" };
-    // The object now exists with other bytes. So a create reports an unknown outcome, which makes its caller read the key instead of
-    // retrying.
+    // The store reports another checksum than was sent, so the object now exists with wrong bytes. A create-if-absent then reports an
+    // unknown outcome. That makes its caller read the object instead of retrying.
     const detail = `${this.checksum.name} is ${sum}, the store has stored ${stored}`;
     throw this.calls.makeTrouble(isCreate ? "store-outcome-unknown" : "store-checksum-mismatch", operation, call.key, detail);
   }

@@ -1,4 +1,7 @@
-/** Keeps credentials and connections to an object store ready while a WAL in it is idle (`ObjectStore.keepWarm`). */
+/**
+ * Keeps credentials fresh and connections open while a WAL that is stored in a bucket is idle, so that the next write does not wait for
+ * them (`ObjectStore.keepWarm`).
+ */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 
 export const WARM_EVERY_MS = 5_000;
@@ -9,7 +12,10 @@ export class KeepWarm {
   readonly #holds = new Set<object>();
   #timer: TimerHandle | undefined;
 
-  /** A failure of `warmUp` is ignored. The next request fails in the same way, and reports it. */
+  /**
+   * `warmUp` prepares the store's credentials or connections. Its failure is ignored, because the next real request fails in the same way
+   * and reports it.
+   */
   constructor(clock: Clock, warmUp: () => Promise<unknown>) {
     this.#clock = clock;
     this.#warmUp = warmUp;
@@ -19,7 +25,10 @@ export class KeepWarm {
     return this.#holds.size > 0;
   }
 
-  /** Keeps the store warm until the returned function is called. Calling that function twice is harmless. */
+  /**
+   * Calls `warmUp` every 5 s until the returned function is called, and until all other callers have done the same. Calling that function
+   * twice is harmless.
+   */
   hold(): () => void {
     const hold = {};
     this.#holds.add(hold);

@@ -2,13 +2,16 @@
 
 export interface ReadBody {
   readonly bytes: Uint8Array;
-  /** This exceeds the length of `bytes` if the body is longer than the buffer, and so was not read to its end. */
+  /**
+   * The number of body bytes that arrived. It exceeds the length of `bytes` if the body did not fit the buffer, and so was not read to its
+   * end.
+   */
   readonly receivedBytes: number;
 }
 
 /**
- * A response body that the job thread has already read. It is a stream so that the AWS SDK and the dialects can carry it like any other
- * body.
+ * A response body that a worker thread has already read completely. It is wrapped as a stream so that the AWS SDK and the other store
+ * clients can handle it like any other body.
  */
 export class ArrivedBody extends ReadableStream<Uint8Array> {
   readonly read: ReadBody;

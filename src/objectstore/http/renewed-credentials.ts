@@ -23,27 +23,41 @@ export interface Expiring {
 }
 
 export interface RenewalOptions {
-  /** Returns `ObjectStore.clockSkewMs`, because the server's clock decides when credentials expire. */
+  /**
+   * Returns the object store's clock minus this machine's clock. It is needed because the store's clock decides when credentials expire.
+   */
   readonly getSkewMs?: () => number;
   readonly watch?: CredentialWatch | undefined;
 }
 
-/** Credentials that last so long are renewed after half of their time, and shorter ones after a quarter. */
+/** Credentials with at least this lifetime are renewed after half of it. Those with a shorter lifetime are renewed after a quarter. */
 const LONG_LIFETIME_MS = 600_000;
-/** The minimum interval between requests to the source. */
+/** The minimum interval between two requests for new credentials. */
 const ASK_EVERY_MS = 2_000;
 const MAX_FAILURE_PAUSE_MS = 30_000;
-/** Without usable credentials, so many failures in a row are retried at once, so that a short command survives one of them. */
+/**
+ * While there are no usable credentials, up to this many failed attempts in a row to get some are retried without a pause. So a short-lived
+ * CLI command survives a single failure.
+ */
 const QUICK_RETRIES = 3;
-/** The backoff for repeating a request that the source has not answered. */
+/** The backoff for repeating a request for credentials that has received no response. */
 const ASK_AGAIN = { firstPauseMs: 10_000, maxPauseMs: 60_000 };
-/** The backoff between renewals while requests are denied. A wrong policy denies all credentials, and must not flood the source. */
+/**
+ * The backoff between renewals of credentials while the object store denies access. A wrong access policy denies new credentials too, and
+ * must not cause a flood of requests to the credential service.
+ */
 const AFTER_DENIAL = { firstPauseMs: ASK_EVERY_MS, maxPauseMs: 16_000 };
-/** How long requests wait for a renewal if there are doubtful credentials. Then these are tried, because the server may accept them. */
+/**
+ * How long object store requests wait for a renewal when the cached credentials have expired or were rejected. After that, the cached
+ * credentials are tried anyway, because the store may still accept them.
+ */
 const BRIEF_WAIT_MS = 2_000;
-/** How long a request waits for the source if there are no usable credentials. It includes the first repetition of `ASK_AGAIN`. */
+/**
+ * How long an object store request waits for credentials if there are no usable ones. It is long enough for an unanswered request for
+ * credentials to be repeated once, after 10 s (`ASK_AGAIN`).
+ */
 const LONGEST_WAIT_MS = 12_000;
-/** The time after which an unanswered renewal is reported as failed. */
+/** A renewal of credentials that has received no response for this long is reported as failed. */
 const SILENT_MS = 4_000;
 
 interface Renewal extends PromiseWithResolvers<void> {
@@ -84,7 +98,7 @@ export class RenewedCredentials<Held extends Expiring> {
     return this.#generation;
   }
 
-  /** Names the source and the identity. It is undefined until there are credentials. */
+  /** Describes for messages where the credentials come from, and whose they are. It is undefined until there are credentials. */
   get description(): string | undefined {
     return this.#current && this.#source.describe();
   }
@@ -112,7 +126,7 @@ export class RenewedCredentials<Held extends Expiring> {
     throw (this.#renewal === undefined ? this.#failure : undefined) ?? this.describeSilence();
   };
 
-  /** Returns the error for a call that has run out of time while it waited for `provide`. */
+  /** Returns the error for an object store call that has timed out while it waited for credentials. */
   describeSilence(): SourceError {
     return new SourceError("timeout", `no response from ${this.#source.describe()}`);
   }
@@ -131,8 +145,9 @@ export class RenewedCredentials<Held extends Expiring> {
   }
 
   /**
-   * Tries to replace the credentials of `generation`, with which a request was rejected or denied. A revoked session looks like a missing
-   * permission. It waits only briefly, and returns whether newer credentials exist.
+   * Tries to renew the credentials after the object store has rejected or denied a request. `generation` identifies the credentials of that
+   * request. A denial counts too, because a revoked session looks like a missing permission. Waits at most 2 s, and returns whether newer
+   * credentials exist.
    */
   async replace(generation: number): Promise<boolean> {
     if (generation < this.#generation) return true;
@@ -148,12 +163,15 @@ export class RenewedCredentials<Held extends Expiring> {
     return generation < this.#generation;
   }
 
-  /** Credentials are unusable only if the clock and the server agree that they have expired. */
+  /** Returns the cached credentials, unless the object store has rejected them and their expiry time has also passed. */
   #tryGetUsable(): Held | undefined {
     return this.#isRefused && this.#getLeftMs() <= 0 ? undefined : this.#current;
   }
 
-  /** The pause is computed anew each time, because the server's clock is not known before its first response. */
+  /**
+   * Returns whether the credentials should be renewed now. This is computed at each call, and not scheduled once. Their expiry is measured
+   * by the object store's clock, which is not known before the store's first response.
+   */
   #isDue(): boolean {
     const sinceMs = this.#clock.monotonicMs() - this.#askedMs;
     if (sinceMs < ASK_EVERY_MS) return false;
@@ -178,7 +196,8 @@ export class RenewedCredentials<Held extends Expiring> {
     if (this.#renewal !== undefined) {
       if (nowMs - this.#renewal.beganMs >= SILENT_MS && this.#failure?.fault !== "timeout") this.#noteFailure(this.describeSilence());
       const leftMs = this.#getLeftMs();
-      // Credentials that are about to expire cannot wait for the whole backoff.
+      // An unanswered request for credentials is normally repeated with a backoff. If the current credentials expire soon, it is repeated
+      // earlier: after a quarter of their remaining time, but at least 4 s.
       const urgentMs = leftMs > 0 ? Math.max(SILENT_MS, leftMs / 4) : Number.POSITIVE_INFINITY;
       if (nowMs - this.#askedMs < Math.min(urgentMs, longestPauseMs(ASK_AGAIN, this.#renewal.questions))) return this.#renewal.promise;
       if (this.#failure !== undefined) this.#noteFailure(this.#failure);
@@ -194,7 +213,8 @@ export class RenewedCredentials<Held extends Expiring> {
     };
     this.#source.ask(this.#context).then(
       (found) => {
-        // A response that comes after another request's failure still counts, but not one that comes after a success.
+        // Several requests for credentials may be in flight. A late response is still used if another request has failed meanwhile. It is
+        // ignored if another request has already delivered credentials.
         if (this.#renewal === renewal || this.#failure !== undefined) end(() => this.#noteAnswer(found));
       },
       (error: unknown) => {
@@ -208,7 +228,8 @@ export class RenewedCredentials<Held extends Expiring> {
   #noteAnswer(found: Held): void {
     this.#adopt(found);
     const source = this.#source.describe();
-    // Before the server has responded, credentials may only seem expired because this machine's clock is wrong.
+    // New credentials that have already expired count as a failed renewal, but only once the object store has responded. Until then its
+    // clock is unknown, and they may only seem expired because this machine's clock is wrong.
     if (this.#getLeftMs() <= 0 && (this.#hasWorked || this.#isRefused)) {
       this.#noteFailure(new SourceError("unavailable", `${source} gives credentials that have expired`));
       return;
@@ -218,7 +239,10 @@ export class RenewedCredentials<Held extends Expiring> {
     this.#options.watch?.noteRenewal(this.#source.id, source);
   }
 
-  /** Without credentials nothing is reported here, because each request then fails with the error. */
+  /**
+   * Records a failed renewal of credentials, and reports it to the log and the metrics. If there have never been any credentials, it is not
+   * reported, because each object store request then fails with this error anyway.
+   */
   #noteFailure(failure: SourceError): void {
     this.#failure = failure;
     this.#failures++;

@@ -30,7 +30,7 @@ export interface ObjectRead {
 export interface ReadResult {
   readonly bytes: Uint8Array;
   readonly contentRange: string | undefined;
-  /** The checksum of a whole object, if the store names one. */
+  /** The object's checksum as the store has reported it. It is undefined for a range read, and if the response has none. */
   readonly checksum: string | undefined;
 }
 
@@ -38,8 +38,8 @@ export type CallOptions = Store.StoreCallOptions | undefined;
 
 const SINGLE_DELETES_AT_ONCE = 16;
 /**
- * The pause before a throttled request is repeated. It is a little more than the second that some stores require between two writes to a
- * key.
+ * The pause before a request that got HTTP 429 is repeated. Some stores allow only one write a second to the same key, so the pause is a
+ * little longer than a second.
  */
 const KEY_PAUSE_MS = 1_100;
 
@@ -59,7 +59,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     this.warmth = new KeepWarm(options.clock, () => this.warmUp());
   }
 
-  /** Runs `act` through `StoreCalls.run`, and turns its failure into a Trouble. */
+  /** Runs one object store call (`act`) within the concurrency limit and the deadline, and converts its failure to a Trouble. */
   protected abstract run<Result>(
     operation: string,
     key: string,
@@ -95,7 +95,8 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
         return await this.write(call, bytes, sum, true);
       } catch (error) {
         if (!this.isThrottled(error) || options?.waitsForKey === true) throw error;
-        // Some stores allow one write a second to a key, and return 429 before they check whether the key exists. So that is checked here.
+        // The create-if-absent PUT got HTTP 429. Some stores allow one write a second to a key, and return 429 before they check whether
+        // the key exists. So the object's metadata is read to find out whether it exists.
         if ((await this.readInfo(call).catch(() => undefined)) === undefined) throw error;
         return { outcome: "exists" };
       }
@@ -174,7 +175,8 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     for (let token: string | undefined; ; ) {
       const page = await this.readPage(call, after, token, pageLength);
       const objects = page.objects.slice(after !== undefined && page.objects[0]?.key === after ? 1 : 0);
-      // A page of a versioned bucket may cover only delete markers. It then has no key to continue from, so its token is followed at once.
+      // In a versioned bucket, a page of a listing may be empty because it covers only delete markers. The caller would have no last key to
+      // continue from, so the next page is fetched here with the continuation token.
       if (objects.length === 0 && page.token !== undefined) {
         ({ token } = this.#checkToken(call, token, page));
         continue;

@@ -33,8 +33,9 @@ export interface AnswerFacts {
 }
 
 /**
- * The limits of concurrent requests for the main store and for the store of WAL replicas. Together they stay below the 256 fetches that the
- * runtime allows a process. Tables use `table/files/request-limiter.ts`.
+ * The limits of concurrent requests for a broker's two object store clients: `first` is for the main bucket, and `sides` is for WAL
+ * replicas. Together they stay below the 256 concurrent fetches that the runtime allows a process. Requests for table files are limited by
+ * `table/files/request-limiter.ts`.
  */
 const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
 /** The maximum size of a latency-critical read (`isAwaited`) that is sent from the event loop. A larger one goes to the job thread. */
@@ -52,7 +53,9 @@ export class StoreCalls {
   serverUrl: string | undefined;
   readonly #options: StoreCallsOptions;
   readonly #permits: Semaphore;
-  /** The abort signals of the calls that an acknowledgement or the metadata log waits for. */
+  /**
+   * The latency-critical calls, each identified by its abort signal. A produce acknowledgement or the metadata log waits for such a call.
+   */
   readonly #awaited = new WeakSet<AbortSignal>();
   readonly #progresses = new WeakMap<AbortSignal, Progress>();
 
@@ -117,10 +120,10 @@ export class StoreCalls {
     }
   }
 
-  /** Returns the progress of the call that has this abort signal. */
+  /** Returns the tracker of transfer progress for the store call that has this abort signal, if that call has one. */
   readonly getProgress = (signal: AbortSignal): Progress | undefined => this.#progresses.get(signal);
 
-  /** Returns `StoreCallOptions.isAwaited` for the call that has this abort signal. */
+  /** Returns whether the store call that has this abort signal is latency-critical (`StoreCallOptions.isAwaited`). */
   isAwaited(signal: AbortSignal): boolean {
     return this.#awaited.has(signal);
   }
@@ -131,8 +134,10 @@ export class StoreCalls {
   }
 
   /**
-   * Returns whether a read is sent from the job thread. `lengthBytes` is the length of a range or a tail. Only segment objects are read in
-   * such parts, hundreds at a time. It is undefined for a whole object, which is metadata unless it belongs to a table.
+   * Returns whether a read is sent from a worker thread (the job thread) instead of the event loop.
+   * - A read of a part of an object, `lengthBytes` long, is sent from there, unless it is latency-critical and at most 1 MiB. Only segment
+   *   objects are read in parts, hundreds at a time.
+   * - A read of a whole object (`lengthBytes` is undefined) is sent from there only for table files. Other whole objects are metadata.
    */
   isBulkRead(lengthBytes: number | undefined, signal: AbortSignal): boolean {
     if (this.bulk === undefined) return false;
@@ -157,8 +162,8 @@ export class StoreCalls {
   }
 
   /**
-   * Returns the body's bytes, or the part of `into` that they fill. Nothing is written to `into` after the abort, because its owner then
-   * reuses it (`endingWith` does not wait for this method).
+   * Reads a response body, into the caller's buffer `into` if there is one, and returns the bytes. Nothing is written to `into` after
+   * `signal` has aborted. The store call rejects at that moment without waiting for this method, and the buffer's owner may reuse it.
    */
   async readBody(
     key: string,
@@ -213,7 +218,10 @@ export class StoreCalls {
   }
 }
 
-/** The object's size from "bytes 0-9/100". A response without Content-Range is the whole object. */
+/**
+ * Returns an object's total size from a Content-Range header: 100 for "bytes 0-9/100". Without that header the response is the whole
+ * object, so its length is returned.
+ */
 export function findObjectSize(contentRange: string | undefined, receivedBytes: number): number {
   const size = Number(/\/(\d+)$/.exec(contentRange ?? "")?.[1]);
   return Number.isSafeInteger(size) ? size : receivedBytes;

@@ -13,7 +13,7 @@ import type { StorePrices } from "../store-usage.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { AZURE } from "./vendors.ts";
 
-/** The prices of the hot tier with ZRS in East US 2. */
+/** Azure's prices for the hot tier with zone-redundant storage in East US 2, in dollars for 1,000 requests and for a GB-month. */
 const AZURE_PRICES: StorePrices = { writes: 0.00625, reads: 0.0004, storage: 0.023 };
 
 const permit = (action: string, letter: string): string => `blobs/${action} (the role ${BLOB_ROLE}, or "${letter}" in a SAS)`;
@@ -48,7 +48,8 @@ export function toAzurePlace(named: AzureContainer, given?: AzureLogin): StorePl
     access: {
       "adls.account-name": account,
       ...(suffix !== undefined && suffix !== PUBLIC_SUFFIX && { "adls.account-host": `${account}.blob.${suffix}` }),
-      // Iceberg's Java library reads this property as the endpoint's URL, although it is named "connection-string".
+      // For a custom endpoint, such as an emulator, table readers need its URL. Iceberg's Java library takes that URL from this property,
+      // although the property is named "connection-string".
       ...(suffix === undefined && { [`adls.connection-string.${host}`]: endpoint }),
     },
     logDir: `az://${container}/${prefix}`,

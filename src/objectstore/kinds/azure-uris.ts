@@ -7,7 +7,10 @@ import { toAzurePlace } from "./azure-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
 import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
-/** The hosts of Azure's public and national clouds. Any other host could be an attacker's. */
+/**
+ * Matches CONTAINER@ACCOUNT.dfs.SUFFIX (or .blob.) in a table location from an Iceberg catalog. Only the suffixes of Azure's public and
+ * national clouds are accepted, because any other host could be an attacker's.
+ */
 const AUTHORITY = /^([^@]+)@(([^.]+)\.(?:dfs|blob)\.(core\.(?:windows\.net|chinacloudapi\.cn|usgovcloudapi\.net)))$/;
 const SOURCE = "the catalog's response";
 const SAS = /^adls\.sas-token(?:\.|$)/;
@@ -25,7 +28,8 @@ export const AZURE_URIS: UriKind = {
     const endpoint = readEndpoint(findProperty(access, "adls.connection-string", host), fail) ?? ownEndpoint ?? atAzure;
     const given = readLogin(access, host, account, fail);
     if (given === undefined && endpoint !== ownEndpoint && endpoint !== atAzure) throw failForeignEndpoint(fail, endpoint);
-    // The broker's key or SAS is valid only for the broker's own account.
+    // If the catalog has sent no credentials, the broker uses its own. Its account key or SAS is valid only for its own storage account. So
+    // for any other account it uses its Entra ID identity.
     const login = given ?? (endpoint === ownEndpoint ? undefined : chooseIdentity(readProcessEnvironment()));
     const { prefix, folder } = splitFolder(parts);
     return { place: toAzurePlace({ account, container, prefix, endpoint }, login), folder, login: JSON.stringify([endpoint, given]) };

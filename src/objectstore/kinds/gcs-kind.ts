@@ -6,7 +6,10 @@ import type { StorePrices } from "../store-usage.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { GOOGLE } from "./vendors.ts";
 
-/** Standard storage in us-central1. Writes and listings are Class A operations, and reads are Class B. */
+/**
+ * Google's prices for Standard storage in us-central1, in dollars for 1,000 requests and for a GB-month. Writes and listings are Class A
+ * operations, and reads are Class B.
+ */
 const GCS_PRICES: StorePrices = { writes: 0.005, reads: 0.0004, storage: 0.02 };
 
 export const GCS_KIND: StoreKind = {

@@ -10,7 +10,8 @@ export const GCS_URIS: UriKind = {
     const [bucket = "", ...parts] = path.split("/");
     if (!isBucketName(bucket)) throw fail("the name of a Cloud Storage bucket");
     const token = access["gcs.oauth2.token"] || undefined;
-    // The runtime's error for an invalid header would reveal the token.
+    // A token that is not valid in an HTTP header is rejected here. Otherwise the runtime would throw an error that quotes the secret
+    // token.
     if (/[^!-~]/.test(token ?? "")) throw fail("a token in ASCII and without spaces from the catalog");
     const ownEndpoint = own.access["gcs.service.host"] ?? GCS_ENDPOINT;
     const endpoint = tryParseEndpoint(access["gcs.service.host"] || ownEndpoint);

@@ -6,7 +6,10 @@ import type { StorePrices } from "../store-usage.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { ALIBABA } from "./vendors.ts";
 
-/** The prices of the Standard class with ZRS, ignoring the monthly free requests. */
+/**
+ * Alibaba's prices for the Standard class with zone-redundant storage, in dollars for 1,000 requests and for a GB-month. The monthly free
+ * requests are ignored.
+ */
 const OSS_PRICES: StorePrices = { writes: 0.0014, reads: 0.0001, storage: 0.0232 };
 
 export const OSS_KIND: StoreKind = {
@@ -40,7 +43,8 @@ export function toOssPlace(named: OssBucket, keys?: OssKeys): StorePlace {
     vendor: ALIBABA,
     prices: OSS_PRICES,
     permissions: { put: "oss:PutObject", get: "oss:GetObject", list: "oss:ListObjects", delete: "oss:DeleteObject" },
-    // The general versioning check, which warns about cost, is skipped. On OSS, `inspect` reports versioning as a failure instead.
+    // `versioningPermission` is undefined so that `weir doctor` skips its general versioning check, which only warns about cost. On OSS,
+    // `inspect` reports versioning as a failure instead.
     rules: { prefix, lifecyclePermission: "oss:GetBucketLifecycle", versioningPermission: undefined, open: openRules },
     inspect: async (use, { clock }) => (await openRules(clock)).inspect(use),
     async open(parts) {

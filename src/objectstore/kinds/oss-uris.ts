@@ -43,7 +43,7 @@ function readKeys(access: StorageAccess, fail: (expected: string) => Error): Oss
   const [accessKeyId, accessKeySecret, securityToken] = names.map((name) => access[name] || undefined);
   if (accessKeyId === undefined || accessKeySecret === undefined)
     throw fail(`both ${names[0]} and ${names[1]} from the catalog, or neither`);
-  // The runtime's error for an invalid header would reveal the credentials.
+  // Credentials that are not valid in an HTTP header are rejected here. Otherwise the runtime would throw an error that quotes them.
   if (/[^!-~]/.test(accessKeyId + (securityToken ?? ""))) throw fail("credentials in ASCII and without spaces from the catalog");
   return { accessKeyId, accessKeySecret, securityToken };
 }

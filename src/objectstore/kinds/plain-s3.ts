@@ -1,6 +1,6 @@
 /**
  * Returns whether `store` is an `s3://` URL with only the options that every Weir release understands. The URL of a WAL's bucket is stored,
- * and other releases may read it. So this list must not grow when `s3://` gets more options.
+ * and a broker of an older release may have to parse it. So the list of options below must not grow when `s3://` gets more options.
  */
 import { findUnknownOption, splitOptions } from "../../base/text/place-options.ts";
 

@@ -9,7 +9,7 @@ import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri
 /** Matches AWS's own endpoints, which the SDK derives from the region alone. */
 const AWS_ENDPOINT = /^https:\/\/s3(?:\.([a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com$/;
 
-/** The option `sse` for each value of Iceberg's `s3.sse.type`. */
+/** Maps each value of Iceberg's property `s3.sse.type` (server-side encryption) to the value of the option `sse` in Weir's `s3://` URLs. */
 const SSE_BY_TYPE: ReadonlyMap<string, string> = new Map([
   ["s3", "AES256"],
   ["kms", "aws:kms"],
@@ -27,7 +27,8 @@ export const S3_URIS: UriKind = {
     const server = chooseServer(access, own.access, credentials !== undefined, fail);
     const isOwnServer = server.endpoint === readEndpoint(own.access, fail);
     const checksum = isOwnServer ? own.checksum : undefined;
-    // Another bucket does not get these options, because its readers may have no access to that KMS key.
+    // The header options of `table.store`, such as its KMS key, apply only to tables in the same bucket. The readers of another bucket may
+    // have no access to that key.
     const ownOptions = isOwnServer && `${own.uri}/`.startsWith(`s3://${bucket}/`) ? own.headerOptions : undefined;
     const headerOptions = addEncryption(ownOptions, access, fail);
     const { prefix, folder } = splitFolder(parts);
@@ -43,7 +44,10 @@ export const S3_URIS: UriKind = {
   },
 };
 
-/** The catalog's encryption replaces that of `table.store`. If both use KMS and the catalog names no key, that of `table.store` stays. */
+/**
+ * Merges the server-side encryption that an Iceberg catalog asks for into the options of the setting `table.store` (`own`). The catalog's
+ * choice wins. If it asks for KMS without naming a key, the key of `table.store` is kept.
+ */
 function addEncryption(own: HeaderOptions | undefined, access: StorageAccess, fail: Fail): HeaderOptions | undefined {
   const type = access["s3.sse.type"]?.toLowerCase() || "none";
   if (type === "none") return own;
@@ -59,7 +63,7 @@ function readCredentials(access: StorageAccess, fail: Fail): Credentials | undef
   const { "s3.access-key-id": accessKeyId, "s3.secret-access-key": secretAccessKey, "s3.session-token": sessionToken } = access;
   if (!accessKeyId && !secretAccessKey && !sessionToken) return undefined;
   if (!accessKeyId || !secretAccessKey) throw fail("both s3.access-key-id and s3.secret-access-key from the catalog, or neither");
-  // The runtime's error for an invalid header would reveal the credentials.
+  // Credentials that are not valid in an HTTP header are rejected here. Otherwise the runtime would throw an error that quotes them.
   if (/[^!-~]/.test(accessKeyId + (sessionToken ?? ""))) throw fail("credentials in ASCII and without spaces from the catalog");
   return { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) };
 }

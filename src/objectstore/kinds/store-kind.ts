@@ -1,6 +1,7 @@
 /**
- * The interface that each kind of object store (S3, GCS, Azure, ...) implements. Other modules use the resulting `StorePlace`, and never
- * test for a vendor. Every kind's file is loaded at startup, so it loads its vendor's libraries only inside `open`.
+ * The interface that each kind of object store (S3, GCS, Azure, ...) implements. It parses a store's URL into a `StorePlace`. Other modules
+ * use only that, and never test for a vendor. Every kind's file is loaded at startup, so it must import its vendor's libraries lazily,
+ * inside `open`.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -20,8 +21,8 @@ export interface StoreKind {
   /** The syntax of this kind's URLs, for error messages. */
   readonly form: string;
   /**
-   * Parses `rest`, the text after the scheme. On an error it throws the result of `fail`, which takes a description of what was expected.
-   * `form` lists every syntax that is allowed here.
+   * Parses a store URL of this kind. `rest` is the text after the scheme. On an error it throws `fail(expected)`, where `expected`
+   * describes the valid syntax. `form` is the text for that description which lists every syntax that the setting accepts.
    */
   parse(rest: string, fail: (expected: string) => Error, form: string): StorePlace;
   /**
@@ -54,12 +55,15 @@ export interface StorePlace {
   readonly server?: string | undefined;
   /** The Iceberg properties, such as the endpoint, that other programs need besides `uri` and their credentials. They contain no secret. */
   readonly access: StorageAccess;
-  /** The failure domain that holds the objects. If it is lost, they are lost. "zone" and "region" imply that the store has a server. */
+  /**
+   * Where the objects are kept, and so which failure loses them: that of the process, a directory, a zone or a region. "zone" and "region"
+   * imply that the store is a remote service.
+   */
   readonly keptIn: "memory" | "directory" | "zone" | "region";
   /** The vendor's id of the bucket's zone, if the bucket's name contains it. Unlike a zone's name, it is the same in every account. */
   readonly zoneId?: string | undefined;
   readonly vendor: Vendor;
-  /** The checksum that writes carry, if the setting offers a choice. */
+  /** The checksum algorithm that uploads use. It is set only for S3, where the URL's option `checksum` can choose it. */
   readonly checksum?: "crc32c" | "md5";
   /** Whether requests may go through Weir's own HTTP client (decision 0033). The URL then accepts the option `sdkOnly`. */
   readonly hasDirectPath?: boolean;
@@ -72,17 +76,26 @@ export interface StorePlace {
   readonly headerOptions?: HeaderOptions | undefined;
   /** The default prices, which the `cost.` settings override. */
   readonly prices: StorePrices;
-  /** The vendor's names of the permissions, for remedies. */
+  /** The vendor's name of the permission that each operation needs, such as "s3:PutObject". Error messages tell operators to grant it. */
   readonly permissions: Readonly<Record<"put" | "get" | "list" | "delete", string>>;
-  /** The reason why no cluster can be created here. An existing cluster still opens, and a WAL replica may be stored here. */
+  /**
+   * The error that explains why this store cannot hold a new cluster, for example because it is an S3 directory bucket. A cluster that
+   * already exists here still starts, and a WAL replica may be stored here.
+   */
   readonly unfitForCluster?: Trouble | undefined;
   /** Access to the bucket's lifecycle rules and versioning. It is absent if the store has no rules that remove or keep objects. */
   readonly rules?: BucketRules;
   /** Checks vendor-specific settings, such as soft delete, for `weir doctor`. A setting that cannot be read gets the verdict "unknown". */
   inspect?(use: StoreUse, parts: Pick<BodyParts, "clock" | "random" | "crc32c">): Promise<readonly StoreFinding[]>;
-  /** Returns the bare store, without decorators. It makes no request. Rejects with a Trouble that names the setting. */
+  /**
+   * Creates the client for this store, without the wrappers for retries and metrics. It sends no request. Rejects with a Trouble that names
+   * the setting.
+   */
   open(parts: BodyParts): Promise<ObjectStore>;
-  /** Returns credentials that only read one folder. Rejects with a Trouble. The method is absent if the vendor has no such credentials. */
+  /**
+   * Issues temporary credentials that can only read one folder, for the readers of an Iceberg table ("credential vending"). Rejects with a
+   * Trouble. The method is absent if the vendor has no such credentials.
+   */
   vend?(request: VendRequest, parts: Pick<BodyParts, "clock" | "s3Access">): Promise<VendedCredentials>;
   /** The vendor's settings for vending read-only credentials to table readers. They are present if `vend` is. */
   readonly vendingSettings?: VendingSettings;
@@ -92,13 +105,16 @@ export interface StorePlace {
 export interface StoreUse {
   /** The number of brokers that write to the bucket, as far as it is known. It is at least 1. */
   readonly brokers: number;
-  /** Whether WAL objects or relay objects go to the bucket, so that each produced byte is written and deleted once more. */
+  /**
+   * Whether the bucket receives WAL objects, or the temporary objects that carry records between zones. Each produced byte is then written
+   * to it and deleted once more.
+   */
   readonly hasShortLivedObjects: boolean;
   /** Whether the bucket holds only table files, which need no conditional writes. The default is false. */
   readonly isForTables?: boolean;
 }
 
-/** A row of `weir doctor`. */
+/** The result of one check of a bucket's settings, which `weir doctor` prints as one row. */
 export interface StoreFinding {
   /** The name of the check, such as "soft delete". */
   readonly check: string;
@@ -136,18 +152,25 @@ export interface BodyParts {
   readonly crc32c: Crc32c;
   /** Receives the Date header of each response, and the monotonic time at which the request was sent (`CheckedClock.noteStoreTime`). */
   readonly onStoreTime?: (dateMs: number, sentMs: number) => void;
-  /** The credentials, region and certificate authorities that were read last. All stores of one process share them as a fallback. */
+  /**
+   * The last credentials, region and certificate authorities that any object store client of this process has loaded. The other clients
+   * fall back on them when their own attempt to load them fails.
+   */
   readonly s3Access?: S3Access;
   /** Receives the outcome of each renewal of credentials. All stores of one process share it. */
   readonly credentialWatch?: CredentialWatch | undefined;
   /** If this is true, a missing directory is not created. The default is false. */
   readonly isReadOnly?: boolean;
-  /** Whether this is an additional store of the process, for WAL replicas. The default is false. */
+  /** Whether this is a separate client that is used only for WAL replicas in a bucket ("sides"). The default is false. */
   readonly isForSides?: boolean;
-  /** Whether the store holds table files, so that its objects may be large and others may have chosen its prefix. The default is false. */
+  /**
+   * Whether the store holds Iceberg table files. Its objects may then be large, and its key prefix may come from an external catalog. The
+   * default is false.
+   */
   readonly isForTables?: boolean;
   /**
-   * Whether a backup or a restore moves whole segment objects through the store, with no memory for a second copy. The default is false.
+   * Whether a backup or a restore copies whole segment objects through this client, and cannot spare the memory to hold an object twice. An
+   * S3 store then prefers Weir's own HTTP client to the SDK. The default is false.
    */
   readonly isForCopies?: boolean;
   /** If this is true, every request goes through the vendor's SDK. It overrides the URL's option (`StorePlace.sdkOnly`). */

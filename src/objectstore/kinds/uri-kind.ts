@@ -28,9 +28,12 @@ export interface UriKind {
 
 export interface LocatedFolder {
   readonly place: StorePlace;
-  /** The key prefix of the table within `place`. "" means that the table has the whole place. */
+  /** The key prefix of the table within the store `place`. It is "" if the store's own prefix already is the table's folder. */
   readonly folder: string;
-  /** Identifies the endpoint and the credentials. Places with equal `uri` and `login` can share one client. It may contain secrets. */
+  /**
+   * Identifies the endpoint and the credentials that reach this folder. Two folders with equal `place.uri` and `login` can share one object
+   * store client. It may contain secrets.
+   */
   readonly login: string;
 }
 
@@ -38,8 +41,9 @@ export interface LocatedFolder {
 const MAX_FOLDER_BYTES = 300;
 
 /**
- * Decides whether a table's path becomes a folder within a store for the whole bucket, or the prefix of a separate store. The folder is
- * preferred, because tables with the same credentials can then share one store. That requires a path that is a valid, short key.
+ * Splits a table's path within its bucket into the `prefix` of an object store client and a `folder` below that prefix. Normally the prefix
+ * is empty and the path is the folder, so tables with the same credentials can share one client for the bucket. A path that is not a valid
+ * key, or is longer than 300 bytes, becomes the prefix of a separate client instead.
  */
 export function splitFolder(parts: readonly string[]): { readonly prefix: string; readonly folder: string } {
   const path = parts.join("/");

@@ -19,7 +19,10 @@ const DIRECTORY_URIS: UriKind = {
 };
 
 const URI_KINDS: readonly UriKind[] = [S3_URIS, GCS_URIS, AZURE_URIS, OSS_URIS, DIRECTORY_URIS];
-/** The maximum length of a location's path. Together with a key of 700 bytes, it stays within S3's limit. */
+/**
+ * The maximum length of the path in a table's location. With a file's key of up to 700 bytes, it stays within S3's limit of 1,024 bytes for
+ * a key.
+ */
 const MAX_PATH_BYTES = 320;
 
 /** Rewrites the URI's scheme to its canonical spelling. For example, `s3a://` becomes `s3://`. */

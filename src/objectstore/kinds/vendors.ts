@@ -8,7 +8,7 @@ export interface Vendor {
   readonly zonePrice: number;
   /** The name of the request that deletes many keys. If it is absent, Weir deletes keys one by one. */
   readonly bulkDelete?: string;
-  /** The prefix that reports use for a `wal` setting with this vendor's bucket: "s3:" or "bucket:". */
+  /** How reports show the `wal` setting of a broker whose WAL is in the cluster's own bucket at this vendor: "s3:" or "bucket:". */
   readonly walName: string;
   /** The prices of the vendor's single-zone buckets. They are absent if it has none that Weir can use. */
   readonly zoneBucketPrices?: ZoneBucketPrices;

@@ -82,7 +82,10 @@ export function findOssRegion(endpoint: string): string | undefined {
   return match?.[1] ?? match?.[2];
 }
 
-/** OSS rejects a bucket name in the path. So path style is used only for a host that cannot have a subdomain. */
+/**
+ * Returns whether the bucket's name goes into the URL's path instead of its host name. The real OSS rejects that, so it is done only for IP
+ * addresses and localhost, which cannot have a subdomain.
+ */
 export const isPathStyle = (endpoint: string): boolean => /^(?:[\d.]+|\[.*\]|localhost)$/.test(new URL(endpoint).hostname);
 
 /** Returns the URL to which a slash and an object's name are appended. */

@@ -44,8 +44,8 @@ const TIMEOUT_MS = 8_000;
 const SESSION_SECONDS = 3_600;
 
 /**
- * Returns whether a credential is valid in an HTTP header. It is checked first, because the runtime's error for an invalid header would
- * reveal it.
+ * Returns whether a credential is valid in an HTTP header. Credentials are checked before they are used, because the runtime's error for an
+ * invalid header would quote the secret.
  */
 export const isKeyText = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
@@ -70,7 +70,7 @@ export async function askOssKeys(place: OssBucket, sources: CredentialSources): 
   return readMachineRole(role, sources.metadataUrl);
 }
 
-/** Names the source that `askOssKeys` uses, and its identity. */
+/** Describes for messages where the OSS credentials come from, and which AccessKey or RAM role they belong to. */
 export function describeOssSource(environment: Environment): string {
   const read = (name: string): string | undefined => environment[name]?.trim() || undefined;
   const [variable] = KEY_VARIABLES.find(([id]) => read(id) !== undefined) ?? [];

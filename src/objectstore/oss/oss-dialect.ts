@@ -15,7 +15,8 @@ import { OssSigner } from "./oss-signer.ts";
 import { findText, listChildren, tryParseDocument } from "./oss-xml.ts";
 
 /**
- * Maps an HTTP status and an error code to their meaning. Throttling has status 429 or 503 with many codes, so the status alone decides it.
+ * Maps the HTTP status and the error code of an OSS response to their meaning. Throttling is not listed here. It has many error codes, and
+ * is recognized by status 429 or 503 alone.
  */
 const MEANINGS: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ["409 FileAlreadyExists", "exists"],
@@ -120,7 +121,10 @@ export class OssDialect implements Dialect<OssKeys> {
     return { method: "DELETE", url: this.#signer.toUrl(key), headers: {} };
   }
 
-  /** OSS does not list the keys that it failed to delete, so the request asks for the list of deleted keys. */
+  /**
+   * Builds a DeleteMultipleObjects request. OSS does not report the keys that it failed to delete. So the request turns quiet mode off, and
+   * the response lists the deleted keys.
+   */
   toDeleteMany(keys: readonly string[]): BulkDeletion {
     const objects = keys.map((key) => `<Object><Key>${Bun.escapeHTML(key)}</Key></Object>`);
     const content = Buffer.from(`<?xml version="1.0" encoding="UTF-8"?><Delete><Quiet>false</Quiet>${objects.join("")}</Delete>`);

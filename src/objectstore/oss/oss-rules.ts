@@ -11,8 +11,8 @@ import { findText, listChildren, tryParseDocument } from "./oss-xml.ts";
 
 const TIMEOUT_MS = 10_000;
 /**
- * The number of brokers above which `weir doctor` warns. OSS slows down above 1,000 conditional creates a second, and a busy broker makes
- * 40.
+ * The number of brokers above which `weir doctor` warns about an OSS bucket's request rate. OSS slows down above 1,000 create-if-absent
+ * PUTs a second, and a busy broker makes 40 a second.
  */
 const MAX_BROKERS = 20;
 
@@ -36,7 +36,9 @@ export class OssRules implements RuleReader {
     }));
   }
 
-  /** Returns whether versioning is enabled or suspended. In both states, OSS ignores the condition of a create. */
+  /**
+   * Returns whether the bucket's versioning is enabled or suspended. In both states, OSS lets a create-if-absent PUT overwrite an object.
+   */
   async readIsVersioned(): Promise<boolean> {
     return findText(await this.#read("versioning", "VersioningConfiguration"), "Status") !== undefined;
   }

@@ -1,8 +1,9 @@
 /**
- * Objects in a bucket of Alibaba Cloud's OSS.
+ * The object store client for a bucket of Alibaba Cloud's OSS.
  *
- * A bucket with versioning, also suspended, ignores the condition of a create. So a create whose response names a version may have replaced
- * an object, and is never reported as created. No create is sent after that, because OSS cannot turn versioning off again.
+ * If the bucket has versioning, even suspended, OSS lets a create-if-absent PUT overwrite an object. So if the response to such a PUT has a
+ * version id, `createOnce` rejects instead of reporting "created". All later calls of `createOnce` reject without sending anything, because
+ * OSS cannot turn versioning off again.
  */
 import type { Clock } from "../../base/clock.ts";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";

@@ -22,9 +22,12 @@ import { recallAuthorities, UNTRUSTED_STORE_REMEDY } from "./s3-trust.ts";
 
 interface Link {
   readonly name: string;
-  /** The remedy for a rejection by this source. */
+  /** Advice for the operator if this source of credentials rejects the request. */
   readonly remedy: string;
-  /** Returns whether an error only means that this source does not exist, which the environment does not tell for every source. */
+  /**
+   * Returns whether an error only means that this source of credentials does not exist here, so that the next source is tried. It is needed
+   * for sources whose existence no environment variable shows, such as a profile or the instance metadata service.
+   */
   isAbsent?(error: unknown): boolean;
   ask(context: never): Promise<Credentials & { readonly originalExpiration?: Date }>;
 }
@@ -36,7 +39,7 @@ const REACH_STS =
 const INSTANCE = "the instance metadata service";
 const REQUEST_TIMEOUT_MS = 8_000;
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
-/** The errors with status 400 that STS asks to retry. */
+/** Matches the errors of AWS STS that have status 400 but are temporary, and should be retried. */
 const PASSING = /^(?:Throttling|RequestLimitExceeded|IDPCommunicationError)/;
 const NO_PROCESS = /^Profile .* (?:did not contain credential_process|could not be found)/;
 
@@ -54,11 +57,14 @@ export class AwsChain implements CredentialSource<Credentials> {
   readonly id: string;
   readonly #given: Credentials | undefined;
   readonly #access: S3Access;
-  /** The source that is being asked or was asked last, and the identity that it has given. */
+  /** The name of the credential source that is being asked or was asked last. `#identity` describes the access key that it has returned. */
   #name = "the AWS default chain";
   #identity = "";
 
-  /** `given` replaces the chain. Throws the Trouble "tls-bad-certificate" if the file in `AWS_CA_BUNDLE` cannot be used. */
+  /**
+   * If `given` has credentials, they are used instead of the AWS default chain. Throws the Trouble "tls-bad-certificate" if the file in
+   * `AWS_CA_BUNDLE` cannot be used.
+   */
   constructor(given?: Credentials, access: S3Access = {}) {
     this.id = given === undefined ? `aws ${access.profile ?? ""}` : "given";
     this.#given = given;
@@ -83,7 +89,8 @@ export class AwsChain implements CredentialSource<Credentials> {
     for (const link of listLinks(readProcessEnvironment(), this.#access)) {
       [this.#name, this.#identity] = [link.name, ""];
       try {
-        // The SDK postpones the expiry of an instance's expired credentials, which would hide the outage of their source.
+        // When the instance metadata service is down, the AWS SDK extends the expiry of the expired credentials. That would hide the
+        // outage, so the original expiry is restored.
         const { originalExpiration, ...found } = await link.ask(context as never);
         this.#access.credentials = originalExpiration === undefined ? found : { ...found, expiration: originalExpiration };
         this.#access.source = link.name;
@@ -92,9 +99,11 @@ export class AwsChain implements CredentialSource<Credentials> {
         return this.#access.credentials;
       } catch (error) {
         if (link.isAbsent?.(error) !== true) throw toSourceError(link, error);
-        // The SDK also goes on after a profile that exists and fails. That failure is reported if no later source exists.
+        // Like the AWS SDK, this loop tries the next credential source even if the AWS profile exists but has failed. The profile's error
+        // is saved, and is reported if no later source exists.
         if (misses.length === 0 && !isUnresolved(error)) ofProfile = toSourceError(link, error);
-        // A profile that has worked is not given up for the machine's identity, which has other permissions.
+        // If the failing AWS profile has given credentials before, the later sources are not tried. They would switch the process to the
+        // machine's identity, which has other permissions.
         if (ofProfile !== undefined && this.#access.source === link.name) break;
         misses.push(`${link.name}: ${quote(error)}`);
       }
@@ -115,7 +124,8 @@ function listLinks(environment: Environment, access: S3Access): readonly Link[] 
         return await (await import("@aws-sdk/credential-provider-ini")).fromIni({ ...init, profile })(context);
       } catch (error) {
         if (!isUnresolved(error)) throw error;
-        // A profile may have a `credential_process` beside a role whose source profile has no keys, as with aws-vault.
+        // The SDK has found no credentials in the profile, so its `credential_process` is tried. A profile can have one in addition to a
+        // role whose source profile has no keys. aws-vault sets profiles up like that.
         const { fromProcess } = await import("@aws-sdk/credential-provider-process");
         return fromProcess({ ...init, profile })(context).catch((ofProcess: unknown) => {
           throw NO_PROCESS.test(quote(ofProcess)) ? error : ofProcess;
@@ -150,7 +160,8 @@ function listLinks(environment: Environment, access: S3Access): readonly Link[] 
   const instance: Link = {
     name: INSTANCE,
     remedy: "Attach an IAM role to the instance. In a container, the hop limit of the metadata service must be 2.",
-    // Outside EC2 there is no such service. Its failure is an outage only in a process that has had credentials from it.
+    // Outside EC2 there is no instance metadata service, so a failure normally means that this source does not exist. It counts as an
+    // outage only if this process has received credentials from the service before.
     isAbsent: () => access.source !== INSTANCE,
     ask: async () => (await import("@smithy/credential-provider-imds")).fromInstanceMetadata({ logger: SILENT })(),
   };
@@ -167,7 +178,7 @@ function toSourceError({ name, remedy }: Link, error: unknown): SourceError {
     readonly $metadata?: { readonly httpStatusCode?: number };
     readonly statusCode?: number;
   };
-  // The providers for containers and instances give some causes only as text.
+  // The AWS SDK's credential providers for containers and EC2 instances sometimes give the HTTP status only in the error's message.
   const status = $metadata?.httpStatusCode ?? statusCode ?? Number(/responded with status: (\d+)/.exec(said)?.[1] ?? 0);
   if (isPassingStatus(status) || PASSING.test(said) || (status > 0 && status < 400)) return new SourceError("unavailable", message);
   if (status > 0) return new SourceError("denied", message, remedy);
@@ -181,7 +192,10 @@ function toSourceError({ name, remedy }: Link, error: unknown): SourceError {
   return new SourceError("missing", message, remedy);
 }
 
-/** Returns the first line of an error. Later lines, a parser's message and the command of a `credential_process` may have secrets. */
+/**
+ * Returns an error's message in a form that is safe to log. Only its first line is kept. JSON syntax errors and the command line of a
+ * `credential_process` are replaced. All the omitted text may contain secrets.
+ */
 function quote(error: unknown): string {
   if (error instanceof SyntaxError) return "the response is not JSON";
   const { Message: more } = error as { Message?: unknown };

@@ -57,7 +57,7 @@ export class AwsSigner {
     return (await this.#signer.sign(request, { signingDate: new Date(this.#clock.wallMs()) })).headers;
   }
 
-  /** Records a rejection, so that the credential chain is asked again. It may have newer credentials. */
+  /** Records that AWS has rejected the current credentials, so that the next request tries to get newer ones from the default chain. */
   noteRefused(): void {
     this.#credentials.noteRefused(this.#credentials.generation);
   }

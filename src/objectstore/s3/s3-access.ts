@@ -13,7 +13,7 @@ export interface S3Access {
   source?: string;
   /** The AWS profile to use. It overrides `AWS_PROFILE` and any access keys in the environment. */
   readonly profile?: string | undefined;
-  /** The region from the AWS default chain. It is not looked up again. */
+  /** The AWS region that the SDK's default lookup has found. It is saved here so that later S3 clients do not look it up again. */
   region?: string;
   /** The content of Google's credential file. */
   googleFile?: Readonly<Record<string, unknown>>;

@@ -15,7 +15,10 @@ export interface S3Bucket {
   readonly headerOptions?: HeaderOptions | undefined;
 }
 
-/** The URL option that turns off Weir's own S3 client (`direct/`). It affects only one process, and is no part of a bucket's address. */
+/**
+ * The name of the `s3://` URL option that sends all requests through the AWS SDK instead of Weir's own S3 client. It affects only the
+ * process that has it. Two URLs that differ only in this option name the same bucket.
+ */
 export const SDK_ONLY = "sdkOnly";
 
 /** Parses the text after `s3://`, and throws `fail(expected)` if it is invalid. It implements `StoreKind.parse`. */

@@ -41,7 +41,8 @@ const CAUSES: readonly (readonly [pattern: RegExp, code: StoreTroubleCode, remed
     "store-refused",
     "Check that the bucket's KMS key, or that of sseKmsKeyId, exists, is symmetric and enabled, and is not pending deletion.",
   ],
-  // MinIO calls its KMS with an identity of its own, so no permission of the broker helps.
+  // These are KMS errors from MinIO. It calls its KMS with its own identity, so the advice is to check the store and not the broker's
+  // permissions.
   [
     /^(?:kms:\w+:|NotImplemented: .*KMS is not configured)/,
     "store-refused",

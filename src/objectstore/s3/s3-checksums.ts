@@ -8,7 +8,7 @@
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Checksum, MD5, makeCrc32cChecksum } from "../http/checksums.ts";
 
-/** What the headers of a response say of an object. */
+/** The response headers of S3 that determine whether a downloaded object can be verified, and against which checksum. */
 export interface ObjectMarks {
   /** From `x-amz-checksum-crc32c`. */
   readonly checksum: string | undefined;
@@ -37,7 +37,10 @@ export class S3Checksums {
     if (this.isMd5) this.#areEtagsMd5 = this.#areEtagsMd5 !== false && toMd5(etag) === sum;
   }
 
-  /** Returns the checksum that a whole read must have, or undefined if it cannot be verified. */
+  /**
+   * Returns the checksum that a download of a whole object must have, from the response's headers. Returns undefined if the download cannot
+   * be verified.
+   */
   findExpected({ checksum, etag, encryption }: ObjectMarks): string | undefined {
     if (this.isMd5) return this.#areEtagsMd5 === true && encryption === undefined ? toMd5(etag) : undefined;
     // A value that ends with "-N" is a checksum over the checksums of N parts. It cannot be compared with the object's bytes.

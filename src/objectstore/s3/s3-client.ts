@@ -25,7 +25,9 @@ export interface S3Place {
   readonly headerOptions?: HeaderOptions | undefined;
 }
 
-/** Without a logger, the SDK prints a hint on the console for each response that an abort has interrupted. */
+/**
+ * A logger that discards everything. Without one, the AWS SDK prints a hint on the console for each response that an abort has interrupted.
+ */
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
 interface CommandFacts {
@@ -78,12 +80,13 @@ export function makeS3Client(
       const request = args.request as BuiltRequest;
       context.logger = SILENT;
       if (config.region === undefined && access.region === undefined) void noteRegion(client, access);
-      // With an IP address as the endpoint, the SDK puts two slashes after a directory bucket's name. Every key would begin with one.
+      // This works around a bug of the AWS SDK. With an IP address as the endpoint, it puts two slashes after a directory bucket's name in
+      // the path, so every key would begin with a slash.
       if (endpoint !== undefined) request.path = request.path.replace(/(--xa?-s3\/)\//, "$1");
       for (const [name, value] of listCommandHeaders(headerOptions, context)) request.headers[name] = value;
       if (request.method === "PUT") request.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
-      // The checksum is requested by a header, because with ChecksumMode the SDK would verify it in JavaScript, which is slower than the
-      // addon.
+      // S3 is asked for the object's checksum by setting the header directly. With the SDK's option `ChecksumMode`, the SDK would also
+      // verify the checksum in JavaScript, which is slower than Weir's native code.
       if (context.commandName === "GetObjectCommand" && !isMd5) request.headers["x-amz-checksum-mode"] = "ENABLED";
       if (context.commandName === "DeleteObjectsCommand" && context.s3ExpressIdentity === undefined) replaceChecksumByMd5(request);
       return next(args);
@@ -121,7 +124,7 @@ export function makeS3Client(
 function listCommandHeaders(options: HeaderOptions | undefined, { commandName, isS3ExpressBucket }: CommandFacts): HeaderList {
   if (commandName === "PutObjectCommand") return listOptionHeaders(options, "put");
   if (commandName === "CreateSessionCommand") return listOptionHeaders(options, "session");
-  // A directory bucket takes no expected owner with this request.
+  // This request gets no additional headers, because a directory bucket does not accept `x-amz-expected-bucket-owner` with it.
   if (commandName === "GetBucketLifecycleConfigurationCommand" && isS3ExpressBucket === true) return [];
   return listOptionHeaders(options, "other");
 }
@@ -133,12 +136,13 @@ async function noteRegion(client: S3Client, access: S3Access): Promise<void> {
 }
 
 /**
- * Makes the SDK use Weir's own S3 Express sessions. For each request, the SDK first asks whether there is a session, and then asks for it.
+ * Returns the SDK configuration that signs requests with the S3 Express sessions that Weir manages, instead of the SDK's own. For each
+ * request, the SDK first calls `disableS3ExpressSessionAuth` to ask whether there is a session, and then `getS3ExpressIdentity` to get it.
  */
 function useSessions(sessions: S3Sessions): S3ClientConfig {
   return {
-    // With a session, the SDK signs for the service of the client's first request. It expects that to be CreateSession, which another
-    // client sends here.
+    // The service name for signatures is set explicitly. With a session, the SDK would take it from this client's first request, which it
+    // expects to be CreateSession. But Weir sends CreateSession with another client.
     ...{ signingName: "s3express" },
     disableS3ExpressSessionAuth: async () => (await sessions.provide()) === undefined,
     s3ExpressIdentityProvider: { getS3ExpressIdentity: async (ordinary) => (await sessions.provide()) ?? ordinary },

@@ -1,4 +1,7 @@
-/** Names the conditions that companies commonly put into policies. A denial by S3 never says which condition a request has failed. */
+/**
+ * Adds advice to an AccessDenied error about the conditions that IAM and bucket policies commonly have, such as required encryption or TLS.
+ * S3 itself never says which condition a request has failed.
+ */
 import { StoreTrouble } from "../troubles.ts";
 import { isDirectoryBucket } from "./s3-bucket.ts";
 import { type HeaderOptions, renderHeaderOptions } from "./s3-header-options.ts";
@@ -9,17 +12,21 @@ interface DeniedPlace {
   readonly headerOptions?: HeaderOptions | undefined;
 }
 
-/** Matches the denials that are about something else than a condition on the request. */
+/** Matches AccessDenied messages whose cause is a KMS key or Object Lock. Advice about policy conditions would not help there. */
 const OTHER_CAUSE = /\bkms:|object lock/i;
 
-/** Extends the remedy of an AccessDenied by the conditions that this request may have failed. Returns any other error unchanged. */
+/**
+ * Adds to an AccessDenied error's advice the IAM policy conditions that the request may have failed, such as a required encryption header.
+ * Returns any other error unchanged.
+ */
 export function adviseOnConditions(error: unknown, operation: string, place: DeniedPlace): unknown {
   if (!(error instanceof StoreTrouble) || error.code !== "store-access-denied") return error;
   const { code, message, retryable, exitCode, cause } = error;
   if (!(cause instanceof Error) || cause.name !== "AccessDenied" || OTHER_CAUSE.test(cause.message)) return error;
   const { bucket, endpoint, headerOptions = {} } = place;
   const { expectedBucketOwner } = headerOptions;
-  // S3 Tables chooses a table's bucket and its encryption, and no URL names that bucket.
+  // Advice to add URL options for encryption or an ACL is given only for writes, and not for a bucket of S3 Tables. That service chooses
+  // the bucket and its encryption itself, so the operator has no URL to add options to.
   const takesHeaders = ["put", "createOnce", "CreateSession"].includes(operation) && !bucket.endsWith("--table-s3");
   const advice = [
     error.remedy,

@@ -22,8 +22,8 @@ export interface SessionRequest {
 
 /**
  * Creates an S3 Express session. Returns undefined if a custom endpoint does not support sessions, so the ordinary credentials must be
- * used. Rejects with a Trouble instead of the SDK's error, so that the request that needed the session cannot mistake the error for its
- * own.
+ * used. Rejects with a Trouble instead of the SDK's error. Otherwise the PUT or GET that waits for the session could mistake the error for
+ * S3's response to itself.
  */
 export async function createSession({ place, description, credentials, clock }: SessionRequest): Promise<Session | undefined> {
   let serverMs: number | undefined;

@@ -102,7 +102,8 @@ export function classifyS3Error(failure: S3Failure): unknown {
   if (cause !== undefined) return make(cause.code, failure, { remedy: cause.remedy });
   if (known !== undefined) return make(known, failure);
   if (ELSEWHERE.has(name) || REDIRECTS.has(status)) return classifyElsewhere(failure, name);
-  // This error is identified by its name, because the SDK reports status 503 when it came in a 200 response.
+  // InternalError is recognized by its name and not by the HTTP status. If it came in the body of a 200 response, the SDK reports status
+  // 503, which would wrongly mean that nothing was written.
   if (name === "InternalError") return make(isCreate ? "store-outcome-unknown" : "store-unavailable", failure);
   if (status === undefined) return make(classifyNetworkError(failure), failure);
   if (mayRefuseCrc32c(failure, status)) return make("store-refused", failure, { remedy: MD5_REMEDY });
@@ -122,17 +123,17 @@ function mayRefuseCrc32c({ operation, error, isMd5 }: S3Failure, status: number)
 }
 
 /**
- * The failures of Weir's own S3 client that do not fall back to the SDK by themselves, as a rejected request does. Their remedy suggests
- * `sdkOnly`.
+ * The error codes after which Weir's own S3 client does not fall back to the AWS SDK by itself. So the error's advice tells the operator
+ * how to force the SDK, with the URL option `sdkOnly`.
  */
 const DIRECT_FAILURES: ReadonlySet<string> = new Set<StoreTroubleCode>(["store-outcome-unknown", "store-timeout", "store-unavailable"]);
 const DIRECT_REMEDY = `If this goes on, check that the store is up and reachable from here, and run \`weir doctor\`. If only Weir's own S3 client fails, add ${SDK_ONLY}=true to the options of the s3:// URL.`;
 
-/** Adds a remedy to the error that `classifyS3Error` has returned for a request of `direct/s3-direct.ts`. */
+/** Adds the advice to try `sdkOnly=true` to a timeout or a similar failure of Weir's own S3 client. Returns any other error unchanged. */
 export function adviseOnDirectFailure(error: unknown): unknown {
   if (!(error instanceof StoreTrouble) || !DIRECT_FAILURES.has(error.code)) return error;
   const { code, message, retryable, exitCode, cause } = error;
-  // An error with a specific remedy keeps it, for example if the credential source is down.
+  // If the error already has specific advice, for example because the credential service is down, that advice is kept.
   if (error.remedy !== getGeneralRemedy(code as StoreTroubleCode)) return error;
   return new StoreTrouble(error.store, { code, message, remedy: DIRECT_REMEDY, retryable, exitCode, cause });
 }
@@ -163,12 +164,13 @@ function classifyElsewhere(failure: S3Failure, name: string): Trouble {
   const { error } = failure;
   const region = regionIn(error);
   if (region !== undefined) {
-    // The DNS names of a new bucket may take hours to point to its region.
+    // A temporary redirect although the configured region is right is retryable. The DNS name of a new bucket may take hours to point to
+    // its region.
     if (region === failure.region && name === "TemporaryRedirect") return make("store-unavailable", failure);
     const remedy = `Set region=${region} in object.store, and correct an endpoint that names another region.`;
     return make("store-wrong-region", failure, { said: `the bucket is in ${region}`, remedy });
   }
-  // S3 also returns this error for a malformed access key.
+  // AuthorizationHeaderMalformed usually means a wrong region. If the message mentions no region, the access key is malformed.
   if (name === "AuthorizationHeaderMalformed" && !/region/i.test(describeError(error))) return make("store-access-denied", failure);
   if (ELSEWHERE.has(name)) return make("store-wrong-region", failure);
   return make("store-redirected", failure, { said: `to ${responseHeaders(error).location ?? "nowhere"}` });
@@ -200,14 +202,14 @@ export function isSessionRefused(error: unknown): boolean {
 }
 
 /**
- * Returns whether the error means that the server does not implement the request. Such a server may also mistake the request for the read
- * of an object without a name, and return NoSuchKey.
+ * Returns whether the error of a CreateSession request means that the server does not implement it. NoSuchKey counts too, because such a
+ * server may mistake the request for a GET of an object with an empty key.
  */
 export function isUnknownRequest(error: unknown): boolean {
   return error instanceof Error && ["NotImplemented", "MethodNotAllowed", "NoSuchKey"].includes(error.name);
 }
 
-/** A definite "no such object": the bucket exists and the server says the key does not. */
+/** Returns whether the error proves that the object does not exist. NoSuchKey does, because a missing bucket has another error code. */
 export function isMissingObject(error: unknown): boolean {
   return error instanceof Error && error.name === "NoSuchKey";
 }

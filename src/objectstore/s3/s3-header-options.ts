@@ -1,24 +1,30 @@
 /**
- * The options of an `s3://` URL that add headers to requests, because a policy may demand them. They have the names of the AWS CLI's flags.
- * They are no part of a bucket's address. This file must not load the AWS SDK.
+ * The options of an `s3://` URL that add headers to requests, because a bucket policy may demand such headers. They are named like the AWS
+ * CLI's flags. Two URLs that differ only in these options name the same bucket. This file must not import the AWS SDK, which is loaded on
+ * demand.
  */
 
 export const HEADER_OPTIONS = ["acl", "expectedBucketOwner", "sse", "sseKmsKeyId"] as const;
 type Name = (typeof HEADER_OPTIONS)[number];
 
-/** Each value is safe in a URL's query and in an HTTP header. */
+/**
+ * The values of the `s3://` URL options that add request headers. Each is validated, so it is safe in a URL's query and in an HTTP header.
+ */
 export type HeaderOptions = Readonly<Partial<Record<Name, string>>>;
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
 const RULES: Readonly<Record<Name, { readonly header: string; readonly values: RegExp; readonly form: string }>> = {
-  // The other canned ACLs would let strangers read the records.
+  // Only these two canned ACLs are allowed. Others, such as public-read, would let strangers read the topics' records.
   acl: { header: "x-amz-acl", values: /^(?:bucket-owner-full-control|private)$/, form: "bucket-owner-full-control or private" },
   expectedBucketOwner: { header: "x-amz-expected-bucket-owner", values: /^\d{12}$/, form: "as an account id of 12 digits" },
   sse: { header: "x-amz-server-side-encryption", values: /^(?:AES256|aws:kms(?::dsse)?)$/, form: "AES256, aws:kms or aws:kms:dsse" },
   sseKmsKeyId: { header: "x-amz-server-side-encryption-aws-kms-key-id", values: /^[\w:/.-]{1,2048}$/, form: "as the ARN of a KMS key" },
 };
 
-/** Picks these options from all options of a URL. Returns undefined if it has none. Throws `fail(expected)` if one is invalid. */
+/**
+ * Picks the options that add request headers, such as `sse` and `acl`, from all options of an `s3://` URL. Returns undefined if it has
+ * none. Throws `fail(expected)` if one is invalid.
+ */
 export function parseHeaderOptions(
   all: ReadonlyMap<string, string>,
   isDirectory: boolean,
@@ -37,9 +43,10 @@ export function parseHeaderOptions(
 
 const NAMES_BY_REQUEST = {
   put: HEADER_OPTIONS,
-  // A directory bucket encrypts as its session says, and its policies judge CreateSession. A PUT may only repeat these values.
+  // CreateSession carries the encryption headers. A directory bucket takes the encryption settings from the session, and checks its
+  // policies against that request. A PUT may only repeat the same values.
   session: ["sse", "sseKmsKeyId"],
-  // S3 rejects a read that has an encryption header.
+  // All other requests get no encryption headers, because S3 rejects a read that has one.
   other: ["expectedBucketOwner"],
 } as const;
 

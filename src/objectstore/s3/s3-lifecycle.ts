@@ -64,8 +64,9 @@ export class S3RuleReader implements RuleReader {
 }
 
 /**
- * Returns after how many days the rule removes the noncurrent version of a deleted WAL object, or undefined if it may keep it. Such an
- * object has only one version. So a rule that spares the newest versions keeps it, and a rule that selects by tag or size may miss it.
+ * Returns after how many days a lifecycle rule removes the old version that a deleted WAL object leaves in a versioned bucket. Returns
+ * undefined if the rule may never remove it. A WAL object is written once, so it leaves only one version. A rule that keeps the newest
+ * noncurrent versions keeps that one, and a rule that filters by tag or size may not match it.
  */
 function findVersionDays({ Filter, NoncurrentVersionExpiration: expiration }: LifecycleRuleOutput): number | undefined {
   const { Tag, Tags = [], ObjectSizeGreaterThan, ObjectSizeLessThan } = { ...Filter, ...Filter?.And };

@@ -14,11 +14,14 @@ export interface Session {
   readonly lifetimeMs: number;
 }
 
-/** The share of its lifetime after which a session is renewed, and after which it is no longer used. */
+/** An S3 Express session is renewed after 60% of its lifetime, and is no longer used after 95%. */
 const RENEW_AT = 0.6;
 const END_AT = 0.95;
 const RENEW_EVERY_MS = 2_000;
-/** How long the store assumes that the server has no sessions before it asks again. The response may have come from a failing proxy. */
+/**
+ * After the server has responded that it does not support CreateSession, the request is tried again after this long. That response may have
+ * come from a failing proxy.
+ */
 const UNSUPPORTED_FOR_MS = 60_000;
 
 interface HeldSession {
@@ -53,7 +56,8 @@ export class S3Sessions {
       return undefined;
     }
     if (held === undefined || nowMs >= held.endAtMs) return this.#renew();
-    // If this renewal fails, a later request tries again. The first request after the session's end gets the error.
+    // The session is renewed in the background. A failure is ignored while the session is still valid, and a later request tries again.
+    // Only a request after the session's expiry gets the error.
     if (nowMs >= held.renewAtMs && nowMs - this.#askedMs >= RENEW_EVERY_MS) this.#renew().catch(() => {});
     return held.credentials;
   }

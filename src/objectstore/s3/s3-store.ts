@@ -80,8 +80,8 @@ interface Found extends ReadResult {
 }
 
 /**
- * Matches the ARN of an AWS KMS key, which has a region and an account. Other stores also respond with `aws:kms`, but have no Bucket Keys
- * and no fee.
+ * Matches the ARN of a real AWS KMS key, which has a region and an account. The check for a missing S3 Bucket Key applies only to such
+ * keys. Other S3-compatible stores also report `aws:kms` encryption, but have no Bucket Keys and no fee for KMS requests.
  */
 const AWS_KMS_KEY = /^arn:aws[\w-]*:kms:[\w-]+:\d{12}:/;
 
@@ -202,7 +202,8 @@ export class S3Store extends ServerStore<S3Call> {
     const from = token !== undefined ? { ContinuationToken: token } : after === undefined ? {} : { StartAfter: this.#locate(after).Key };
     const command = new ListObjectsV2Command({ Bucket, Prefix, MaxKeys: length, ...from });
     const output = await this.#client.send(command, { abortSignal });
-    // The SDK takes any document with status 200, such as a proxy's page, for an empty listing.
+    // The AWS SDK parses any document with status 200, such as a proxy's page, as an empty listing. So a response that has none of a
+    // listing's fields is rejected.
     if ((output.IsTruncated ?? output.KeyCount ?? output.Name ?? output.Contents) === undefined)
       throw storeTrouble("store-unavailable", this.calls.getContext("list", prefix, "the response is not a listing"));
     const objects = (output.Contents ?? []).map(({ Key = "", Size = 0, LastModified }) => ({
@@ -267,8 +268,8 @@ export class S3Store extends ServerStore<S3Call> {
   async #get(call: S3Call, read: DirectRead): Promise<Found | undefined> {
     const { key, signal } = call;
     const { range, into, isBulk } = read;
-    // A whole object may exceed the direct client's size limit. So that client reads only ranges, and the objects that an acknowledgement
-    // or the metadata log waits for, which are short.
+    // Weir's own S3 client (`#direct`) can read whole objects only up to 8 MiB. So it is used only for range reads, and for
+    // latency-critical reads of the WAL or the metadata log, whose objects are small.
     call.isDirect = this.#direct !== undefined && (range !== undefined || this.calls.isAwaited(signal));
     try {
       const direct = call.isDirect ? await this.#direct?.trySend(key, read, signal) : undefined;
@@ -290,7 +291,9 @@ export class S3Store extends ServerStore<S3Call> {
     }
   }
 
-  /** Reads the first or last bytes of an object. Only an empty object cannot satisfy such a range. */
+  /**
+   * Reads the first or last bytes of an object. If S3 answers that the range is invalid, the object is empty, and is read without a range.
+   */
   #getEdge(call: ServerCall, read: DirectRead): Promise<Found | undefined> {
     return this.#get(call, read).catch((error: unknown) => {
       if (!isRangeUnsatisfiable(error)) throw error;
@@ -311,7 +314,8 @@ export class S3Store extends ServerStore<S3Call> {
       if (this.#sessions === undefined && credentials.tryGetFresh() === undefined) {
         awaitsSource = true;
         await this.#client.config.credentials();
-        // If the call has ended during the wait, it was reported as not applied.
+        // The store call may have timed out or been aborted while it waited for credentials. Its caller was then told that nothing was
+        // written, so the request must not be sent now.
         signal.throwIfAborted();
         awaitsSource = false;
       }
@@ -337,7 +341,8 @@ export class S3Store extends ServerStore<S3Call> {
         isMd5: this.#checksums.isMd5,
         credentialsWorked: credentials.hasWorked,
       });
-      // A Trouble from elsewhere, such as that of a denied session, has its remedy already.
+      // An error that was already a Trouble, such as that of a denied CreateSession, has its own advice for the operator. None is added to
+      // it.
       if (trouble === failure.error && call?.isDirect !== true) return trouble;
       return call?.isDirect === true ? adviseOnDirectFailure(trouble) : adviseOnConditions(trouble, operation, this.#options);
     });

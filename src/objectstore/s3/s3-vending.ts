@@ -20,7 +20,10 @@ import type { S3Place } from "./s3-client.ts";
 import { S3HttpHandler } from "./s3-http.ts";
 import { recallAuthorities } from "./s3-trust.ts";
 
-/** The lifetime of vended credentials. It is the maximum that STS allows when the broker itself uses a role. */
+/**
+ * The lifetime of the temporary credentials that table readers get. One hour is the maximum that STS allows when the broker itself runs
+ * under an assumed role.
+ */
 const LIFETIME_SECONDS = 3_600;
 const DEADLINE_MS = 10_000;
 const MAX_SESSION_NAME = 64;
@@ -93,7 +96,8 @@ export function printReadPolicy(partition: string, bucket: string, folder: strin
     { Effect: "Allow", Action: "s3:GetObject", Resource: `${bucketArn}/${files}` },
     { Effect: "Allow", Action: "s3:ListBucket", Resource: bucketArn, Condition: { StringLike: { "s3:prefix": files } } },
   ];
-  // Without this statement, a bucket with a KMS key cannot be read. Other vendors reject the condition.
+  // The policy also allows KMS decryption through S3, or readers could not read a bucket that is encrypted with a KMS key. This is added
+  // only on AWS, because other vendors reject the condition `kms:ViaService`.
   const decrypt = { Effect: "Allow", Action: "kms:Decrypt", Resource: "*", Condition: { StringLike: { "kms:ViaService": "s3.*" } } };
   return JSON.stringify({ Version: "2012-10-17", Statement: isAws ? [...Statement, decrypt] : Statement });
 }

@@ -56,7 +56,7 @@ export class AnswerParser {
   #lastModified: string | undefined;
   #body: Uint8Array = NO_BYTES;
   #filledBytes = 0;
-  /** What remains of the body or of the present chunk. */
+  /** The number of bytes that are still expected of the body, or of the current chunk of a chunked body. */
   #leftBytes = 0;
 
   /** The buffer `into` receives the body if the response is successful, and its Content-Length equals the buffer's length. */

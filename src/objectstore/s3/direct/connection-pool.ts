@@ -10,13 +10,14 @@ import type { HttpAnswer } from "./answer-parser.ts";
 import { type ConnectionOwner, HttpConnection, type HttpRequest, type Server } from "./http-connection.ts";
 
 /**
- * How long an idle connection is kept. Amazon S3 closes one after about 20 s, and a request that is sent at that moment has an unknown
- * outcome.
+ * How long an idle connection is kept. Amazon S3 closes an idle connection after about 20 s. A request that is sent at that moment has an
+ * unknown outcome, so the pool closes the connection first.
  */
 const IDLE_MS = 15_000;
 const SWEEP_EVERY_MS = 5_000;
 /**
- * If a request has waited this long, the connections that have been idle since before it began are closed, because they may be dead too.
+ * If a request has had no response for this long, its connection may be dead. The connections that have been idle since before that request
+ * began may then be dead too, so they are closed instead of reused.
  */
 const SUSPECT_AFTER_MS = 500;
 
@@ -98,8 +99,8 @@ export class ConnectionPool implements JobSteps {
 }
 
 /**
- * The job that runs a connection pool for large requests. Its sockets encrypt on the job thread, and send the caller's bytes without a
- * copy.
+ * Runs a pool of S3 connections on the worker thread (the job thread), for large requests. TLS encryption then happens off the event loop,
+ * and the caller's bytes are sent without a copy.
  */
 export const CONNECTIONS_JOB: JobKind<Server, ConnectionPool, { readonly clock: Clock }> = {
   name: "connections",

@@ -1,8 +1,8 @@
 /**
  * One HTTP/1.1 connection, which carries one request at a time.
  *
- * Invariants: once `send` has settled, nothing reads the request's body or writes to its `into`. A request is never sent twice. Only a
- * connection with a request keeps the process alive.
+ * Invariants: once `send` has resolved or rejected, nothing reads the request's body or writes to its response buffer (`into`). A request
+ * is never sent twice. An idle connection does not keep the process alive.
  */
 import type { Socket } from "bun";
 import { freeNow } from "../../../base/buffer-pool.ts";
@@ -55,8 +55,8 @@ interface Exchange extends PromiseWithResolvers<HttpAnswer> {
 /** The connect timeout, which includes the name lookup and the TLS handshake. A lost SYN is retransmitted after a second. */
 const CONNECT_MS = 3_000;
 /**
- * How long a connection waits for the response to an aborted upload. The loser of a hedged request is usually answered a moment later, and
- * waiting for that is cheaper than a new handshake.
+ * How long a connection stays open to receive the response to an upload that the caller has aborted. That is typically the slower of two
+ * hedged (duplicate) requests. Its response usually arrives a moment later, and waiting for it is cheaper than a new TLS handshake.
  */
 const ABANDONED_MS = 1_000;
 /**

@@ -24,8 +24,8 @@ const KEY = "address";
 const SCOPE = /^AWS4-HMAC-SHA256 Credential=[^,]*\/\d{8}\/([^/,]+)\/([^/,]+)\/aws4_request,/;
 
 /**
- * Lets the SDK build and sign a dummy PUT, and extracts the address from it. Returns undefined if `s3-signer.ts` could not sign such a
- * request. Rejects if no region or no credentials are found.
+ * Finds the URL and the signing scope for a bucket by letting the AWS SDK build and sign a dummy PUT, which is not sent. Returns undefined
+ * if that request has a form that Weir's own signer (`s3-signer.ts`) does not support. Rejects if no region or no credentials are found.
  */
 export async function findAddress(client: S3Client, bucket: string, keyPrefix: string): Promise<S3Address | undefined> {
   const command = new PutObjectCommand({ Bucket: bucket, Key: keyPrefix + KEY, Body: new Uint8Array(0), ChecksumCRC32C: "AAAAAA==" });

@@ -1,15 +1,16 @@
 /**
- * The fast path to S3: PUTs and GETs without the AWS SDK, signed here and sent on Weir's own connections (decision 0033). Large ones use
- * the job thread. A request that this file declines goes through the SDK.
+ * Weir's own S3 client, the fast path. It signs PUTs and GETs and sends them on its own connections, without the AWS SDK (decision 0033).
+ * Large ones are sent from a worker thread. It may *decline* a request, which the caller then sends through the SDK instead.
  *
- * | What happens                                     | A create                        | A read          |
- * |--------------------------------------------------|---------------------------------|-----------------|
- * | a proxy, or no connection                        | is declined                     | is declined     |
- * | a redirect, or a refusal such as 400 or 403      | is declined, it was not applied | is declined     |
- * | 408, 409, 412, 416, 429, 5xx, or a missing key   | throws what the SDK would       | the same        |
- * | the connection breaks, or the answer is not HTTP | throws, its outcome is unknown  | is declined     |
+ * | What happens                                       | A PUT                          | A GET       |
+ * |----------------------------------------------------|--------------------------------|-------------|
+ * | a proxy is configured, or the connect fails        | is declined                    | is declined |
+ * | a redirect, or a rejection such as 400 or 403      | is declined, it wrote nothing  | is declined |
+ * | 408, 409, 412, 416, 429, 5xx, or a missing key     | throws what the SDK would      | the same    |
+ * | the connection breaks, or the response is not HTTP | throws, its outcome is unknown | is declined |
  *
- * Invariant: a create that may have been applied is never declined. Only its caller repeats it, and so knows that a copy may come late.
+ * Invariant: a PUT that may have been applied is never declined, so the SDK does not resend it silently. Only the store's caller repeats
+ * it, and so knows that the first PUT may still take effect later.
  */
 import type { S3Client } from "@aws-sdk/client-s3";
 import type { Clock } from "../../../base/clock.ts";
@@ -42,13 +43,14 @@ export interface S3DirectOptions extends ClientOptions {
   readonly ca: string | undefined;
   readonly headerOptions?: HeaderOptions | undefined;
   readonly clock: Clock;
-  /** Returns whether a spare connection should be kept open in addition to those in use. */
+  /** Returns whether an extra connection should be kept open, so that the next request waits for no handshake. */
   readonly wantsSpare: () => boolean;
   readonly bulk: BulkRequests | undefined;
   /** Returns the progress tracker of the store call that has this abort signal. */
   readonly getProgress?: (signal: AbortSignal) => Progress | undefined;
   /**
-   * Called with the failure when requests begin to go through the SDK. The argument is undefined if nothing has failed, as behind a proxy.
+   * Called when requests fall back from Weir's own S3 client to the AWS SDK. `failure` describes the error that caused it. It is undefined
+   * if nothing has failed, for example if the SDK is used because a proxy is configured.
    */
   readonly onDeclined?: ((failure: string | undefined) => void) | undefined;
 }
@@ -73,14 +75,18 @@ interface DirectWrite {
   readonly replaces: boolean;
 }
 
-/** The maximum size of a whole-object read, whose size is not known in advance. It is enough for WAL objects. */
+/** The size limit for a GET of a whole object, whose size is not known in advance. It is large enough for WAL objects. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
-/** How long requests go through the SDK after a rejection. A rejection may be transient, for example with expired credentials. */
+/**
+ * After S3 has rejected a request from Weir's own client, all requests go through the AWS SDK for this long. Then the own client is tried
+ * again, because the cause may be temporary, such as expired credentials.
+ */
 const REFUSED_FOR_MS = 60_000;
 const UNREACHABLE_FOR_MS = 10_000;
 /**
- * The 4xx statuses that are thrown to the caller. They do not suggest a fault of the direct client, so they cause no fallback to the SDK.
+ * The 4xx statuses that are normal failures of a request, and are thrown to the caller. Other 4xx statuses may mean a fault of Weir's own
+ * S3 client, and make requests fall back to the AWS SDK.
  */
 const ORDINARY_FAILURES: ReadonlySet<number> = new Set([408, 409, 412, 416, 429]);
 /** Matches keys that need no escaping in a URL. */
@@ -101,7 +107,8 @@ export class S3Direct {
   }
 
   /**
-   * Opens a spare connection if one is wanted and no idle connection will last for `forMs`. Rejects if no region or credentials are found.
+   * Opens a connection to S3 in advance if `wantsSpare` asks for one, unless an idle connection will stay open for the next `forMs`.
+   * Rejects if no region or no credentials are found.
    */
   async warmUp(forMs: number): Promise<void> {
     const route = this.#isDeclining() ? undefined : await this.#findRoute();
@@ -153,7 +160,7 @@ export class S3Direct {
       answer = await this.#send(route, { head, body, maxAnswerBytes, into, socket }, isBulk, signal);
     } catch (error) {
       signal.throwIfAborted();
-      // The error is identified by its name, because it loses its class when it comes from a job.
+      // The error is identified by its name and not with `instanceof`, because an error from the worker thread has lost its class.
       const { name } = error as Error;
       if (name === "NotConnected") this.#declineFor(UNREACHABLE_FOR_MS);
       else if (name === "BadAnswer") this.#declineFor(REFUSED_FOR_MS);
@@ -212,8 +219,8 @@ export class S3Direct {
   }
 
   /**
-   * Finds the bucket's address and creates the connection pools. Returns undefined if requests must use the SDK. Concurrent requests do not
-   * share one lookup, because a lookup that waits for credentials may never end.
+   * Finds the bucket's address and creates the connection pools. Returns undefined if requests must use the AWS SDK instead. Concurrent
+   * requests each run their own lookup. A shared lookup could wait for credentials for ever, and would then block all requests.
    */
   async #findRoute(): Promise<Route | undefined> {
     const { client, bucket, keyPrefix, ca, clock, bulk } = this.#options;

@@ -27,7 +27,7 @@ export interface UnsignedRequest {
   readonly range?: string | undefined;
   /** Whether to ask the server for the object's checksum in the response. */
   readonly wantsChecksum?: boolean;
-  /** The headers of the URL's options, in the order of their names. */
+  /** Additional headers that the options of the `s3://` URL ask for, such as for server-side encryption. They are sorted by name. */
   readonly more?: HeaderList;
 }
 
@@ -49,8 +49,8 @@ export class S3Signer {
   }
 
   /**
-   * Returns the signed headers and `authorization` as lines that end with CRLF. `isSession` is true if the credentials come from
-   * CreateSession.
+   * Signs a request, and returns its HTTP headers, including `authorization`, as lines that end with CRLF. `isSession` is true if the
+   * credentials come from S3 Express's CreateSession.
    */
   sign(request: UnsignedRequest, credentials: Credentials, isSession: boolean, wallMs: number): string {
     const { method, host, path, checksum, md5, isCreate, range, wantsChecksum, more = NO_HEADERS } = request;
@@ -106,7 +106,10 @@ class SigningKey {
   readonly secret: string;
   readonly day: string;
   readonly scope: string;
-  /** Each buffer holds its HMAC pad, followed by space for the data that is hashed with it. */
+  /**
+   * The input buffers of the inner and the outer hash of the HMAC. Each begins with its precomputed pad, and has space for the data after
+   * it.
+   */
   readonly #inner: Buffer;
   readonly #outer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES, 0x5c);
   readonly #innerDigest = this.#outer.subarray(BLOCK_BYTES);
@@ -131,7 +134,9 @@ class SigningKey {
     return Bun.SHA256.hash(this.#outer, "hex");
   }
 
-  /** The "string to sign". Its length is the same for all requests. */
+  /**
+   * Returns the "string to sign" of AWS Signature Version 4. Its length is the same for all requests, so one buffer can be reused for it.
+   */
   #toText(time: string, canonicalRequest: string): string {
     return `${ALGORITHM}\n${time}\n${this.scope}\n${Bun.SHA256.hash(canonicalRequest, "hex")}`;
   }
