@@ -41,8 +41,9 @@ export async function findRack(
 }
 
 /**
- * Handles `broker.rack=auto` when no cloud is found. The rack is then literally named "auto". That is an error if the rack decides which
- * zone gets the WAL's replica, unless `zone.buckets` has a zone of that name.
+ * Handles `broker.rack=auto` when no cloud is detected, so that the machine's zone cannot be read. The rack is then literally named "auto",
+ * with a warning. But the broker refuses to start if its rack decides which zone gets the WAL's replica, because the replica could end up
+ * in the broker's own zone. The exception is a `zone.buckets` that really has a zone named "auto".
  */
 function keepAsName({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): FoundRack {
   const choosesZone = walRemote !== undefined && walRemote.kind !== "bucket";

@@ -20,7 +20,10 @@ import {
 import { type TokenRules, withToken } from "./metadata-token.ts";
 
 const TOKEN: TokenRules = { header: "X-aws-ec2-metadata-token", refusals: [401], explain: explainHopLimit };
-/** The assumed timeout of the autoscaling group's lifecycle hook, because an instance cannot read the real one. */
+/**
+ * The time that an instance is assumed to have left when its autoscaling group takes it out of service. The real time is the timeout of the
+ * group's lifecycle hook, which an instance cannot read.
+ */
 const HOOK_MS = 60_000;
 const AVOID_MS = 30 * 60_000;
 
@@ -65,8 +68,8 @@ function parseInstanceAction(answer: MetadataAnswer, nowMs: number): readonly No
 }
 
 /**
- * Parses a rebalance recommendation. It applies for `AVOID_MS` from the time at which AWS gave it, so a restart of the broker does not
- * extend it.
+ * Parses an EC2 rebalance recommendation, AWS's warning that a spot instance may soon be interrupted. It stays in effect for 30 minutes
+ * (`AVOID_MS`), counted from the time at which AWS issued it. So a restart of the broker does not extend it.
  */
 function parseRecommendation(answer: MetadataAnswer, nowMs: number): readonly Notice[] {
   const givenMs = parseTime(answer, parseObject(answer).noticeTime);
@@ -84,8 +87,8 @@ function parseLifecycleState(answer: MetadataAnswer): readonly Notice[] {
 }
 
 /**
- * Adds a remedy to a timeout of the token request. The IP hop limit applies only to the response with the token, so a container's network
- * bridge may drop just that response.
+ * Adds advice about the instance's IP hop limit to the error when the request for an IMDSv2 token times out. The hop limit applies only to
+ * the response with the token, so a container's network bridge may drop just that response.
  */
 function explainHopLimit(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.code !== "cloud-timeout") return error;

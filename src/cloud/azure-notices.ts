@@ -70,8 +70,8 @@ function parseEvent(answer: MetadataAnswer, event: Readonly<Record<string, unkno
   const { EventType: type, NotBefore: time, DurationInSeconds: seconds } = event;
   const kind = KINDS.get(type);
   if (kind === undefined) return [];
-  // A freeze that has already started (empty NotBefore) is ignored. It lasts seconds, but stays in the list for about ten minutes. A freeze
-  // of zero seconds is ignored too.
+  // Azure announces a "Freeze" event before it pauses the VM. One that has already started (empty NotBefore) is ignored, because it lasts
+  // seconds but stays in Azure's list of events for about ten minutes. A freeze of zero seconds is ignored too.
   if (kind === "pause" && (time === "" || seconds === 0)) return [];
   if (time === "") return [{ kind, reason: `Azure has started the event ${type} for this machine`, leftMs: 0 }];
   const endMs = parseTime(answer, time);

@@ -3,32 +3,35 @@
 export type CloudName = "aws" | "gcp" | "azure" | "alibaba";
 
 /**
- * | kind          | the cloud                                         | the broker                                        |
- * |---------------|---------------------------------------------------|---------------------------------------------------|
- * | `spot`        | takes the machine back                            | leaves                                            |
- * | `scale-in`    | removes it from service in its autoscaling group  | leaves                                            |
- * | `maintenance` | reboots, moves or deletes it at an announced time | leaves a minute before                            |
- * | `pause`       | freezes it for some seconds at an announced time  | the same, but only if another broker can receive  |
- * | `rebalance`   | thinks that it may soon take it back              | is avoided                                        |
+ * The kinds of interruption notices that a cloud gives for this machine, and how the broker reacts to each:
+ *
+ * - `spot`: the cloud will reclaim this spot instance. The broker leaves the cluster at once.
+ * - `scale-in`: the autoscaling group takes the machine out of service. The broker leaves at once.
+ * - `maintenance`: the cloud reboots, moves or deletes the machine at an announced time. The broker leaves a minute before.
+ * - `pause`: the cloud freezes the machine for some seconds at an announced time. The broker leaves a minute before, but only if another
+ *   broker can take its partitions.
+ * - `rebalance`: the cloud may soon reclaim the machine. The broker keeps running, but the cluster avoids it.
  */
 export const NOTICE_KINDS = ["spot", "scale-in", "maintenance", "pause", "rebalance"] as const;
 export type NoticeKind = (typeof NOTICE_KINDS)[number];
 
 export interface Notice {
   readonly kind: NoticeKind;
-  /** The text for operators. It also identifies the notice, so it must be the same at each read. */
+  /** The description of the notice for operators. It also identifies the notice, so it must be the same each time the cloud is polled. */
   readonly reason: string;
   /**
-   * The time until the machine is terminated, or until a rebalance recommendation expires. Only the value from the notice's first read is
-   * used.
+   * The time until the machine is terminated, or until a rebalance recommendation expires. Every poll of the cloud returns the notice
+   * again, but only the value from the first poll is used.
    */
   readonly leftMs: number;
 }
 
-/** The error code for a notice path that the metadata service does not have. That path is then polled with a backoff. */
+/** The error code for the case that the metadata service lacks the URL path for notices. That path is then polled with a backoff. */
 export const NO_NOTICES = "cloud-no-notices";
 
-/** Reads one path of a metadata service. It rejects with a Trouble if there is no valid answer in time. */
+/**
+ * Reads the current notices from one URL path of the cloud's metadata service. Rejects with a Trouble if no valid response arrives in time.
+ */
 export type NoticeSource = () => Promise<readonly Notice[]>;
 
 export interface Cloud {

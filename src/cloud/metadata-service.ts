@@ -23,7 +23,10 @@ export interface MetadataAnswer {
 export type AskMetadata = (request: MetadataRequest) => Promise<MetadataAnswer>;
 
 const CLOCKS_AGREE_MS = 3_000;
-/** A notice is ignored once its announced end is this far in the past. A machine that still runs then has been spared or resumed. */
+/**
+ * A spot interruption notice is ignored once its termination time is this far in the past. A machine that still runs then was not
+ * terminated after all, or has been started again.
+ */
 export const STALE_MS = 10 * 60_000;
 export const METADATA_TIMEOUT_MS = 2_000;
 export const METADATA_REMEDY = "check `cloud` and `cloud.metadata.url`, or set cloud=none";
@@ -61,8 +64,8 @@ export function parseTime({ path }: MetadataAnswer, value: unknown): number {
 }
 
 /**
- * Returns the current time by the service's clock, which the times in a response use. This machine's clock is more precise, and is used if
- * the two agree.
+ * Returns the current time for comparing with the times in a response of the metadata service. That is normally this machine's wall clock,
+ * which is more precise. If the response's Date header differs from it by more than 3 s, the header's time is returned.
  */
 export function getNowMs({ date = "" }: MetadataAnswer, clock: Pick<Clock, "wallMs">): number {
   const [dateMs, wallMs] = [Date.parse(date), clock.wallMs()];

@@ -27,23 +27,27 @@ export interface StandingNotice extends Omit<Notice, "leftMs"> {
 
 const READ_EVERY_MS = 1_000;
 /**
- * The backoff for polling a path that the service lacks. GKE hides a path permanently, but a service may also lack it only for a moment.
+ * The backoff for polling a URL path for notices that the cloud's metadata service does not have. On Google Kubernetes Engine (GKE) the
+ * path is hidden from pods permanently. Polling continues anyway, because elsewhere the path may be missing only for a moment.
  */
 const ABSENT_RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 600_000 };
 const FIRST_READ_WITHIN_MS = 1_000;
-/** How long before a maintenance the broker leaves. Maintenance is announced up to days in advance. */
+/**
+ * The broker leaves the cluster this long before the cloud's scheduled maintenance of its machine. It does not leave at once, because
+ * maintenance is announced up to days in advance.
+ */
 const MAINTENANCE_LEAD_MS = 60_000;
 const UNCONFIRMED_MS = 60_000;
 
 export class NoticeWatch {
-  /** Resolves when each source has been read once, and after a second at the latest. */
+  /** Resolves when the cloud has been polled once for each kind of interruption notice, and after a second at the latest. */
   readonly whenRead: Promise<void>;
   readonly #cloud: Cloud;
   readonly #options: NoticeWatchOptions;
   readonly #tasks: PeriodicTasks;
   readonly #standing = new Map<NoticeSource, readonly StandingNotice[]>();
   readonly #failing = new Set<NoticeSource>();
-  /** For each source, the number of reads since its last valid response in which the service lacked the path. */
+  /** For each URL path that is polled for notices, how often the metadata service has reported it missing since the last valid response. */
   readonly #absent = new Map<NoticeSource, number>();
   readonly #listeners: (() => void)[] = [];
   readonly #failures: Counter;
@@ -74,8 +78,8 @@ export class NoticeWatch {
   }
 
   /**
-   * The notice for which the broker must leave the cluster now, if any. Of several, it is the one with the earliest deadline. A "pause"
-   * notice is chosen only if there is no other.
+   * The cloud's interruption notice for which the broker must leave the cluster now, if any. Of several, it is the one with the earliest
+   * deadline. A "pause" notice, which only freezes the machine for some seconds, is chosen only if there is no other.
    */
   get due(): StandingNotice | undefined {
     const soonMs = this.#options.clock.monotonicMs() + MAINTENANCE_LEAD_MS;
@@ -89,7 +93,7 @@ export class NoticeWatch {
     return this.#list().find(({ kind }) => kind === "rebalance");
   }
 
-  /** Registers a listener that is called after each read, even a failed one. */
+  /** Registers a listener that is called after each poll of the cloud's metadata service, even a failed one. */
   onRead(listener: () => void): void {
     this.#listeners.push(listener);
   }

@@ -1,11 +1,11 @@
 /**
- * Sends requests to the cloud's instance metadata service. It uses no proxy, which would reach the service of its own machine, and follows
- * no redirects, which would leak the token.
+ * Sends requests to the cloud's instance metadata service. They bypass any HTTP proxy, because a proxy would reach the metadata service of
+ * the proxy's machine. Redirects are not followed, because that would leak the session token.
  */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import { type AskMetadata, badAnswer, METADATA_REMEDY, METADATA_TIMEOUT_MS, type MetadataAnswer } from "./metadata-service.ts";
 
-/** The maximum size of a response. Azure lists the events of up to 100 machines. */
+/** The maximum size of a response from the metadata service. Azure's list of scheduled events covers up to 100 machines. */
 const MAX_ANSWER_BYTES = 256 * 1024;
 
 export function connectMetadataService(url: string): AskMetadata {
