@@ -4,10 +4,11 @@
  */
 import type { TimeSlices } from "../time-slices.ts";
 import { isObject } from "./json.ts";
+import { findStringEnd, NestingScanner } from "./json-pieces.ts";
 
 const PIECE_ELEMENTS = 64;
 const PIECE_BYTES = 16 * 1024;
-const [QUOTE, BACKSLASH, COMMA, ARRAY_START, ARRAY_END, OBJECT_START, OBJECT_END] = Buffer.from('"\\,[]{}');
+const [QUOTE, COMMA, ARRAY_START] = Buffer.from('",[');
 
 /** The bytes of `JSON.stringify(value)`. `value` is plain data, and must not change meanwhile. */
 export async function encodeJsonInSlices(slices: TimeSlices, value: unknown): Promise<Uint8Array<ArrayBuffer>> {
@@ -51,7 +52,7 @@ export async function parseJsonInSlices(slices: TimeSlices, data: Uint8Array): P
   const arrays: unknown[][] = [];
   let [outline, outlineStart] = ["", 0];
   for (let at = 0; at < bytes.length; at++) {
-    if (bytes[at] === QUOTE) at = findStringEnd(bytes, at);
+    if (bytes[at] === QUOTE) at = findStringEnd(bytes, at + 1);
     if (bytes[at] !== ARRAY_START) continue;
     const elements: unknown[] = [];
     outline += `${bytes.toString("utf8", outlineStart, at)}[${arrays.push(elements) - 1}`;
@@ -67,19 +68,10 @@ export async function parseJsonInSlices(slices: TimeSlices, data: Uint8Array): P
 }
 
 /** The index of the array's end, or of a comma between two of its elements. An element begins at `start`. */
-function findPieceEnd(bytes: Uint8Array, start: number): number {
-  for (let at = start, depth = 0; at < bytes.length; at++) {
-    const byte = bytes[at];
-    if (byte === QUOTE) at = findStringEnd(bytes, at);
-    else if (byte === ARRAY_START || byte === OBJECT_START) depth++;
-    else if (byte === ARRAY_END || byte === OBJECT_END) depth--;
-    if (depth < 0 || (byte === COMMA && depth === 0 && at - start >= PIECE_BYTES)) return at;
+function findPieceEnd(bytes: Buffer, start: number): number {
+  const scanner = new NestingScanner();
+  for (let at = start; ; at++) {
+    at = scanner.findDelimiter(bytes, at, start + PIECE_BYTES);
+    if (at === bytes.length || scanner.depth < 0 || bytes[at] === COMMA) return at;
   }
-  return bytes.length;
-}
-
-function findStringEnd(bytes: Uint8Array, start: number): number {
-  let at = start + 1;
-  while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
-  return at;
 }

@@ -16,13 +16,13 @@
  */
 import { isUtf8 } from "node:buffer";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
+import { findMember, trimJson } from "../../base/text/json-pieces.ts";
 import { escapeControls, messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import type { ConsumedRecord } from "../consumer.ts";
 import type { Decoded } from "../registry/record-codec.ts";
-import { findMember, trimJson } from "./json-pieces.ts";
 import { fromKcatLine, isKcatLine, tryParseBinaryLine } from "./kcat-lines.ts";
 
 /** A key or a value as a decoder has turned it into text. */

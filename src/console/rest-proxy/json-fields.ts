@@ -1,8 +1,8 @@
 /** Parses the JSON of REST Proxy requests without rounding numbers. A null field counts as absent. An unknown field is rejected. */
 import { isUtf8 } from "node:buffer";
 import type { Clock } from "../../base/clock.ts";
+import { looksLikeArray, measureStructure, splitInSteps } from "../../base/text/json-pieces.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
-import { looksLikeArray, measureStructure, splitInSteps } from "../../client/records/json-pieces.ts";
 import { trimLine } from "../../client/records/record-lines.ts";
 import { type ExactJson, ExactNumber, parseExactJson } from "../../schema/exact-json.ts";
 import { SchemaError } from "../../schema/schema.ts";

@@ -1,4 +1,4 @@
-// Watches: src/console/api/records src/console/pages/messages src/client/records
+// Watches: src/console/api/records src/console/pages/messages src/client/records src/base/text/json-pieces.ts
 /** Records that KafkaJS has written go through files, by the console and by the commands. kcat compares them. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";

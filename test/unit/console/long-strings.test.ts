@@ -1,6 +1,6 @@
 /** A long string in a request body is searched by the runtime. A loop over its bytes would block the event loop for a second. */
 import { expect, spyOn, test } from "bun:test";
-import { measureStructure, splitInside } from "../../../src/client/records/json-pieces.ts";
+import { measureStructure, splitInside } from "../../../src/base/text/json-pieces.ts";
 import { Fields } from "../../../src/console/rest-proxy/json-fields.ts";
 import { ObjectCutter } from "../../../src/console/rest-proxy/object-cutter.ts";
 import { parseExactJson } from "../../../src/schema/exact-json.ts";
@@ -65,4 +65,9 @@ test("base64 has at most two padding characters, at its end", () => {
   const read = (value: string) => new Fields(new Map([["value", value]]), "the record", ["value"]).getBase64("value");
   for (const value of ["YQ", "YQ==", "YWI=", ""]) expect(read(value)).toEqual(Buffer.from(value, "base64"));
   for (const value of ["Y===", "Y=Q=", "YQ-_", "YWJ\n", "YWJjZ"]) expect(() => read(value)).toThrow("base64");
+});
+
+test("a record with an unclosed array does not swallow the next record", () => {
+  const records = ['{"value":[1}', '{"value":2]}', '{"value":3}'];
+  expect([...new ObjectCutter().cut(Buffer.from(records.join("\n")))].map(String)).toEqual(records);
 });

@@ -4,8 +4,8 @@
  */
 import { isUtf8 } from "node:buffer";
 import { tryParseJson } from "../../../base/text/json.ts";
+import { trySplitArray } from "../../../base/text/json-pieces.ts";
 import { messageOf, nonRetryable, usage } from "../../../base/trouble.ts";
-import { trySplitArray } from "../../../client/records/json-pieces.ts";
 import { trimLine } from "../../../client/records/record-lines.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;

@@ -1,8 +1,8 @@
 /** Turns a body of many records into bytes, within the bounds of a request. `client/records/record-lines.ts` has the format. */
 import type { Clock } from "../../../base/clock.ts";
+import { looksLikeArray, measureStructure, splitInSteps } from "../../../base/text/json-pieces.ts";
 import { TimeSlices } from "../../../base/time-slices.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
-import { looksLikeArray, measureStructure, splitInSteps } from "../../../client/records/json-pieces.ts";
 import { type GivenRecord, parseRecordLine, trimLine } from "../../../client/records/record-lines.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { waitBeforeStep } from "../../access/long-steps.ts";

@@ -1,7 +1,7 @@
 /** Large bodies, and bodies in tiny chunks, leave turns of the event loop to others. */
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
-import { measureStructure, STEP_BYTES, splitInSteps } from "../../../../src/client/records/json-pieces.ts";
+import { measureStructure, STEP_BYTES, splitInSteps } from "../../../../src/base/text/json-pieces.ts";
 import { waitBeforeStep } from "../../../../src/console/access/long-steps.ts";
 import { readBody } from "../../../../src/console/access/request-body.ts";
 import { ObjectCutter } from "../../../../src/console/rest-proxy/object-cutter.ts";

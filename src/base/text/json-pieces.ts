@@ -1,5 +1,6 @@
 /** Cuts JSON into its members without parsing them, so that they stay as they were written. */
-import { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "../../schema/columns/json/json-text.ts";
+
+const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
 
 /**
  * The number of bytes that a plain loop searches for the end of a string before `indexOf` is used. That takes about as long as one call of
@@ -65,6 +66,43 @@ export function findStringEnd(json: Buffer, from: number): number {
   return at;
 }
 
+/** Follows the strings and brackets of JSON, which may arrive in chunks. It does not validate the JSON. */
+export class NestingScanner {
+  /** The number of open brackets. It is negative after the bracket that closes the value in which the scan began. */
+  depth = 0;
+  readonly #countsArrays: boolean;
+  #isInString = false;
+  #isEscaped = false;
+
+  constructor({ countsArrays } = { countsArrays: true }) {
+    this.#countsArrays = countsArrays;
+  }
+
+  /**
+   * Returns the position of the next comma, colon or closing bracket after which no bracket is open. For `{"a":1},2` that is 6, and then 7.
+   * Without one it returns the length of `json`, and the next call continues with the bytes that follow. Commas and colons before
+   * `separatorsFrom` are skipped.
+   */
+  findDelimiter(json: Buffer, from: number, separatorsFrom = from): number {
+    for (let at = this.#isInString ? this.#passString(json, from + Number(this.#isEscaped)) + 1 : from; at < json.length; at++) {
+      const byte = json[at];
+      if (byte === QUOTE) at = this.#passString(json, at + 1);
+      else if (byte === OPEN_OBJECT || (byte === OPEN_ARRAY && this.#countsArrays)) this.depth++;
+      else if (byte === CLOSE_OBJECT || (byte === CLOSE_ARRAY && this.#countsArrays)) {
+        if (--this.depth <= 0) return at;
+      } else if (at >= separatorsFrom && this.depth === 0 && (byte === COMMA || byte === COLON)) return at;
+    }
+    return json.length;
+  }
+
+  #passString(json: Buffer, from: number): number {
+    const end = findStringEnd(json, from);
+    this.#isInString = end >= json.length;
+    this.#isEscaped = end > json.length;
+    return end;
+  }
+}
+
 /** Yields the items of an array, or alternately the names and values of an object. */
 export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer> {
   for (const piece of splitInSteps(json, isObject)) if (piece !== undefined) yield piece;
@@ -74,25 +112,13 @@ export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer>
 export function* splitInSteps(json: Buffer, isObject: boolean): Generator<Buffer | undefined> {
   const end = json.length - 1;
   let start = 1;
-  let depth = 0;
-  let isInString = false;
+  const scanner = new NestingScanner();
   for (let at = 1; at < end; ) {
     const part = json.subarray(0, Math.min(at + STEP_BYTES, end));
-    while (at < part.length) {
-      if (isInString) {
-        at = findStringEnd(part, at);
-        isInString = at >= part.length;
-        if (!isInString) at++;
-        continue;
-      }
-      const byte = part[at++];
-      if (byte === QUOTE) isInString = true;
-      else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) depth++;
-      else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--;
-      else if (depth === 0 && (byte === COMMA || (isObject && byte === COLON))) {
-        yield trimJson(json.subarray(start, at - 1));
-        start = at;
-      }
+    for (at = scanner.findDelimiter(part, at); at < part.length; at = scanner.findDelimiter(part, at + 1)) {
+      if (part[at] !== COMMA && !(isObject && part[at] === COLON)) continue;
+      yield trimJson(json.subarray(start, at));
+      start = at + 1;
     }
     if (at < end) yield undefined;
   }
