@@ -39,11 +39,6 @@ export interface WeirOptions {
 
 const pollMs = 10;
 
-/** `bench/on-bucket.ts` sets the variable. Brokers with the same folder are one cluster. */
-function findDefaultStore(folder: string): string {
-  return process.env.TEST_OBJECT_STORE?.replace("FOLDER", Bun.hash(folder).toString(16)) ?? `file:${join(folder, "store")}`;
-}
-
 /** The environment without what would be configuration to the executable: a test says all of it. */
 export function cleanEnvironment(): Record<string, string | undefined> {
   const others = Object.entries(process.env).filter(([name]) => !/^(?:WEIR|KAFKA)_|^CLUSTER_ID$/.test(name));
@@ -111,7 +106,7 @@ export class WeirProcess {
       "http.listener": `${host}:${httpPort}`,
       ...(options.choosesNodeId ? {} : { "node.id": "1" }),
       wal: `file:${join(options.folder, "wal")}?size=256MiB`,
-      "object.store": findDefaultStore(options.folder),
+      "object.store": `file:${join(options.folder, "store")}`,
       ...options.settings,
     };
     const overrides = Object.entries(settings).flatMap(([key, value]) => ["--override", `${key}=${value}`]);

@@ -8,7 +8,7 @@ import { produceBatch } from "../../support/raw-client.ts";
 import { mustRunTool } from "../../support/tools.ts";
 import { KeyedBatches } from "../keyed-batches.ts";
 import { buildRawLoad, type RawFlags, type RawResult, rawArguments } from "../raw-load.ts";
-import { fillOrders, PARTITIONS as ORDER_PARTITIONS, turnOn } from "../tables/stage.ts";
+import { fillOrders, PARTITIONS as ORDER_PARTITIONS, turnOn } from "./orders.ts";
 import { ON_IDLE_CORES, type Server } from "./stage.ts";
 
 export interface Work {

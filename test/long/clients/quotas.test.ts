@@ -33,7 +33,7 @@ run(
   300_000,
 );
 
-/** Small, so that a busy machine reaches it. test/bench/limited-client.ts measures 5 MB/s. */
+/** Small, so that a busy machine reaches it. */
 const QUOTA = 500_000;
 const RECORD_BYTES = 1_000;
 /** What came after a quiet time may come at once; later the rate is kept. */

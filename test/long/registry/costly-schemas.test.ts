@@ -1,4 +1,4 @@
-/** Schemas that are too deep, too large or too slow are refused with their cause. `test/bench/costly-schemas.ts` has the times. */
+/** Schemas that are too deep, too large or too slow are refused with their cause. */
 import { expect } from "bun:test";
 import { copyFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

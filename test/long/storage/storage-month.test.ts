@@ -1,4 +1,4 @@
-/** The first day and a half of `test/bench/storage-month.ts`. */
+/** The first day and a half of the simulated month of `test/bench/storage-cost/month.ts`. */
 import { expect, test } from "bun:test";
 import { findOverhead, type MonthSample, simulateMonth } from "../../bench/storage-cost/month.ts";
 

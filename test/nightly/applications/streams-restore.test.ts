@@ -1,5 +1,5 @@
 // Watches: src/maintenance/compaction test/conformance/kafka/applications
-/** Kafka Streams applications restore a table from a changelog that Weir compacts; `bun test/bench/streams-restore.ts` does it with a million keys, beside Apache Kafka. */
+/** Kafka Streams applications restore a table from a changelog that Weir compacts. */
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { buildStreams, hasStreams, noStreams } from "../../conformance/kafka/applications/streams-program.ts";

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the programs that judge Weir's Iceberg tables into build/lake. Needs: python3, java >= 17, mvn >= 3.8.
 #
-#   test/support/lake/setup.sh [python] [engines] [spark] [catalog] [sink]      # default: all but the sink, which only a benchmark runs
+#   test/support/lake/setup.sh [python] [engines] [spark] [catalog]      # default: all
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 home=$here/../../../build/lake

@@ -1,31 +1,20 @@
-/** What the rows of `../tables.ts` share: brokers, topics of orders, and the processor time of a broker with its workers. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+/** A topic of orders, for the row that converts records to a table. */
 import type { SchemaType } from "../../../src/schema/schema.ts";
 import { prefixSchemaId } from "../../../src/schema/wire-format.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { encodeOrder, makeOrder, ORDER_SCHEMAS } from "../../support/lake/orders.ts";
 import { registerSchema, runVerb } from "../../support/lake/table-rig.ts";
-import { createTopicRaw, produceBatch } from "../../support/raw-client.ts";
+import { produceBatch } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
-import { WeirProcess } from "../../support/weir-process.ts";
+import type { WeirProcess } from "../../support/weir-process.ts";
 
 const BATCH_RECORDS = 200;
 export const PARTITIONS = 6;
 
-export function startBroker(folder: string, settings: Readonly<Record<string, string>> = {}): Promise<WeirProcess> {
-  return WeirProcess.start({ folder, settings: { wal: `file:${join(folder, "wal")}?size=1GiB`, ...settings } });
-}
-
-export async function createTopic(weir: WeirProcess, topic: string, partitions: number): Promise<void> {
-  using connection = await KafkaConnection.open(weir.kafkaPort);
-  await createTopicRaw(connection, topic, { partitions });
-}
-
 export const turnOn = (weir: WeirProcess, topic: string, mode = "append", intervalMs = 1000): Promise<string> =>
   runVerb(weir, "config", "set", "topic", topic, `weir.table=${mode}`, `weir.table.interval.ms=${intervalMs}`);
 
-export async function mustProduce(connection: KafkaConnection, topic: string, partition: number, batch: Uint8Array): Promise<void> {
+async function mustProduce(connection: KafkaConnection, topic: string, partition: number, batch: Uint8Array): Promise<void> {
   const { errorCode } = await produceBatch(connection, topic, partition, batch);
   if (errorCode !== 0) throw new Error(`Produce to ${topic} answered error ${errorCode}`);
 }
@@ -53,31 +42,4 @@ export async function fillOrders(weir: WeirProcess, topic: string, type: SchemaT
     ends[partition]! += BATCH_RECORDS;
   }
   return { records, megabytes: bytes / 1e6, ends };
-}
-
-export function listChildren(pid: number): number[] {
-  const isChild = (name: string): boolean => {
-    try {
-      return readStat(Number(name))[1] === pid;
-    } catch {
-      return false;
-    }
-  };
-  return readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name) && isChild(name))
-    .map(Number);
-}
-
-/** The fields after the process's name. */
-function readStat(pid: number): number[] {
-  const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-  return text
-    .slice(text.lastIndexOf(")") + 2)
-    .split(" ")
-    .map(Number);
-}
-
-/** With the children that run and those that have ended. */
-export function readFamilySeconds(pid: number): number {
-  return [pid, ...listChildren(pid)].flatMap((each) => readStat(each).slice(11, 15)).reduce((sum, ticks) => sum + ticks / 100, 0);
 }

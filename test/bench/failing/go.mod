@@ -1,3 +1,0 @@
-module weir/failing
-
-go 1.26.0
