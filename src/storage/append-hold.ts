@@ -1,4 +1,7 @@
-/** Blocks appends to the WAL while the bucket is not trusted to keep their records, even if the WAL has space. */
+/**
+ * Blocks appends to the WAL while a check of the bucket has found that it cannot be trusted to keep uploaded records
+ * (`broker/life/wire-store-checks.ts`). Producers then wait, even if the WAL has space.
+ */
 export class AppendHold {
   #isHeld = false;
   readonly #waiters = new Set<() => void>();

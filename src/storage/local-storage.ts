@@ -83,13 +83,13 @@ export interface LocalStorageOptions {
    */
   readonly keepsTailShort?: boolean;
   /**
-   * The limits within which an upload may be delayed beyond `uploadSizeBytes`, so that each partition gets a larger offset range in it. By
-   * default, uploads are never delayed.
+   * With many partitions, an upload may be delayed until more than `uploadSizeBytes` have accumulated, so that the object holds more data
+   * of each partition. This option limits the delay. If it is undefined, uploads are never delayed.
    */
   readonly cutRoom?: CutRoom | undefined;
   /**
-   * True if somebody waits for every upload. An upload is then split into several objects only if that makes it faster. The default is
-   * false.
+   * True if the process serves no clients and only empties a WAL, so that every upload is being waited for. An upload is then split into
+   * several objects only if that makes it faster. The default is false.
    */
   readonly isUrgent?: boolean;
   readonly uploadIntervalMs: number;
@@ -173,8 +173,8 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
     this.#rewriteBuffers = new BufferPool({
       clock: options.clock,
-      // This pool keeps one object's worth less memory than a merge may use, because the background jobs keep the memory for one object's
-      // blocks themselves.
+      // The pool keeps at most the memory that one merge may use, minus the size of one object. The difference is for the blocks of one
+      // object, whose memory the background jobs keep themselves.
       retainedBytes: (OUTPUT_MEMORY_SHARE - 1) * options.uploadSizeBytes,
       idleMs: REWRITE_MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
@@ -210,8 +210,8 @@ export class LocalStorage implements Storage, MovableStorage {
     });
     this.#walRetry = new EndlessRetry(clock, random, logger, { failing: "wal.unreadable", working: "wal.readable" });
     this.#writer = new ObjectWriter({ ...lasting, retry: this.#retry });
-    // An upload that was delayed is larger than usual, and is compressed all at once. The CPU budget for compression must allow for that
-    // burst.
+    // An upload may be delayed until more than `uploadSizeBytes` have accumulated (`cutRoom`). All of it is then compressed at once, so the
+    // CPU budget for compression must allow for that larger burst.
     const burstBytes = Math.max(options.uploadSizeBytes, (options.cutRoom?.maxBytes ?? 0) / 2);
     this.#compression = new CompressionBudget({ ...lasting, uploadSizeBytes: burstBytes });
     this.#uploader = new Uploader({
@@ -292,9 +292,7 @@ export class LocalStorage implements Storage, MovableStorage {
     return this.#damageHold.size;
   }
 
-  /**
-   * The memory that reads and uploads currently hold. It must be 0 when all read results are released and no upload is running (rule M12).
-   */
+  /** The memory that reads and uploads currently hold. It must be 0 when all read results are released and no upload is running. */
   get heldBytes(): number {
     const budgets = [
       this.#sliceBudget,
@@ -351,8 +349,8 @@ export class LocalStorage implements Storage, MovableStorage {
     const log = this.#logs.get(key);
     if (log === undefined) return undefined;
     if (options.leaderEpoch > log.leaderEpoch) {
-      // A partition gets a new leader epoch only after all its records are uploaded. So if this process still has newer records of the old
-      // epoch, it has been fenced.
+      // A partition gets a new leader epoch only after all its records are uploaded. So if this process still has records of the old epoch
+      // beyond the uploaded end offset, another process has taken over, and this one is fenced.
       if (options.committedEndOffset < log.writtenEndOffset) throw streamNotSettled(key, options, log.nextOffset, log.leaderEpoch);
       this.#forget(log);
       return undefined;
@@ -406,8 +404,8 @@ export class LocalStorage implements Storage, MovableStorage {
   getCutOffset(id: StreamId): number {
     const key = streamKey(id);
     const log = this.#logs.get(key);
-    // During a leader change, the controller compares the returned offset with the end of the partition's uploaded records. It cannot know
-    // about records above that offset, so every record must already be part of an upload.
+    // When a partition moves to another leader, the controller checks that its uploaded records end at the returned offset. The controller
+    // cannot see records that are only in the WAL. So every record must already be part of a running or finished upload.
     assert(log?.isDirty !== true && !this.isRecovering(id), "a partition is handed over with records that are in no upload", key);
     return log?.cutOffset ?? this.#ranges.getCommittedEnd(id);
   }
@@ -534,8 +532,8 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /**
-   * Records in the metadata log how far the WAL is uploaded, so that the next start need not scan that part. Call it after everything was
-   * uploaded, if some partitions were uploaded separately by `flushStreams`.
+   * Records in the metadata log how far the WAL is uploaded, so that the next start need not scan that part. Uploads of single partitions
+   * (`flushStreams`) may leave that position behind. So after such uploads, call this once all records are uploaded.
    */
   async commitPosition(): Promise<void> {
     await this.#uploader.commitPosition();

@@ -17,13 +17,13 @@ export interface CommittedRange {
    */
   readonly storedAs?: StreamId;
   /**
-   * The size of the whole segment object. It is set if the range was read from an index object in the bucket (a page), because
-   * `CommittedRangesPort.getObjectBytes` knows only the objects whose metadata is in memory.
+   * The size of the whole segment object that holds this range. It is set only for an old range whose metadata was read from an index
+   * object in the bucket (a page). For other ranges, `CommittedRangesPort.getObjectBytes` returns the size.
    */
   readonly objectBytes?: number;
   /**
-   * This is set if the object is an index object (a page). A page holds no records. It lists the smaller offset ranges that make up this
-   * one, and their objects (`CommittedRangesPort.readPage`).
+   * This is set if `objectKey` names an index object (a page) instead of a segment object. A page holds no records. It lists the smaller
+   * offset ranges that make up this range, and their objects (`CommittedRangesPort.readPage`).
    */
   readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean; readonly storedBytes?: number };
 }
@@ -31,8 +31,9 @@ export interface CommittedRange {
 export interface CheckpointPlace {
   readonly objectKey: string;
   /**
-   * The offset at which the producer state checkpoint was taken. If the checkpoint's content is rewritten later, this offset stays the
-   * same, and the real end offset is stored in the content (`maintenance/reclaiming/restating.ts`).
+   * The partition's end offset when this producer state checkpoint was first written. Maintenance may later rewrite the checkpoint with the
+   * state at another offset (`maintenance/reclaiming/restating.ts`). This field then keeps its value, and the new offset is stored inside
+   * the checkpoint.
    */
   readonly endOffset: number;
   /** This is set if the partition was cloned from another one, and the object stores the checkpoint under that source partition's id. */
@@ -103,15 +104,16 @@ export interface RangeCompaction {
    */
   readonly endOffset: number | undefined;
   /**
-   * The lowest offset at which a clone of the partition may end from now on. A clone that ended earlier would lack keys: compaction has
-   * removed their old records, and the newer records, or the commits of their transactions, lie beyond the clone's end.
+   * A topic can be cloned (forked) up to a chosen offset. This is the lowest such offset that is allowed after this compaction. For
+   * example, if compaction has removed a key's record at offset 10 in favour of one at 50, a clone up to offset 30 would lack the key. The
+   * same holds if the clone ends before the commit marker of the newer record's transaction.
    */
   readonly forkLimit: number;
 }
 
 /** A segment object as the metadata log knows it. */
 export interface ObjectSummary {
-  /** The object's number. Objects are numbered in the order in which the metadata log records them. */
+  /** The sequence number of the segment object. Objects are numbered in the order in which the metadata log records them. */
   readonly number: number;
   readonly sizeBytes: number;
   /** The number of offset ranges and producer state checkpoints in the object that are still in use, over all partitions. */
@@ -119,7 +121,10 @@ export interface ObjectSummary {
 }
 
 export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffObject"> {
-  /** Whether objects may be replaced by merging or log compaction. It is false if the cluster format is too old for that. */
+  /**
+   * Whether merging and log compaction may replace segment objects. It is false if the version of the cluster's metadata format is too old
+   * to record a replacement.
+   */
   readonly canReplace: boolean;
   /** Returns undefined if the metadata log does not know the object. */
   describeObject(objectKey: string): ObjectSummary | undefined;
@@ -164,7 +169,9 @@ export interface ObjectCommitPort {
 }
 
 export interface CommittedRangesPort {
-  /** The number of the newest metadata log entry that this interface's results reflect. */
+  /**
+   * The number of the newest metadata log entry that this broker has applied. The methods below answer with the metadata as of that entry.
+   */
   readonly imageSlot?: number;
   /**
    * Returns the uploaded offset range that contains `offset`, or else the first one above it, or else undefined. The result may point to an
@@ -188,8 +195,8 @@ export interface CommittedRangesPort {
    */
   getCachedPage(stream: StreamId, range: CommittedRange, offset?: number): readonly CommittedRange[] | undefined;
   /**
-   * Returns a token that stays the same object only while the stream's ranges are unchanged. Without a token, the caller must assume that
-   * they have changed.
+   * Returns an opaque object for use as a cache key. As long as the same object is returned for a partition, its offset ranges are
+   * unchanged. If there is no such object, the caller must assume that they have changed.
    */
   getRangesToken?(stream: StreamId): object | undefined;
   /** Returns the size of a segment object. The size is unknown if this method is missing or returns undefined. */
@@ -204,8 +211,9 @@ export interface CommittedRangesPort {
   /** Returns the offset at which the partition was cloned from another one, or undefined if it is not a clone. */
   getForkedEnd(stream: StreamId): number | undefined;
   /**
-   * Returns the offset up to which the partition's newest producer state checkpoint is valid, or 0 if there is no checkpoint. A cloned
-   * partition starts with its source's checkpoint, which may have been taken at a higher offset than the one returned.
+   * Returns the offset up to which the partition's newest producer state checkpoint applies, or 0 if there is no checkpoint. A cloned
+   * partition starts with the checkpoint of its source partition. That may also cover later records which the clone lacks, so the result
+   * can be below the checkpoint's own offset.
    */
   getStateEnd(stream: StreamId): number;
 }

@@ -109,7 +109,7 @@ export interface Storage {
   close(): Promise<void>;
 }
 
-/** The further storage operations that are needed to move partitions to another leader. */
+/** The storage operations that a broker needs, in addition to `Storage`, to hand over partitions to another leader. */
 export interface MovableStorage extends Pick<Storage, "flushToObjects"> {
   /**
    * Returns whether WAL recovery has found records of the partition that are not uploaded, or a possible loss of records, and the partition

@@ -31,7 +31,10 @@ export interface WalPosition {
    * together.
    */
   readonly predecessorChecksum: number;
-  /** The WAL epoch of the write that ends at `lsn`. Later writes never have a lower epoch. */
+  /**
+   * The WAL epoch of the write that ends at `lsn`. The epoch rises each time that the WAL is opened, so later writes never have a lower
+   * one.
+   */
   readonly walEpoch: number;
 }
 
@@ -79,8 +82,8 @@ export interface ReadLimits {
   /** True if the reader will continue up to `endOffset`. Segment objects are then prefetched from its first read on. */
   readonly isScan?: boolean;
   /**
-   * The number of partitions that the consumer reads in turn, with `Stream.announceRead` before each read. These partitions share the
-   * consumer's read-ahead space.
+   * The number of partitions that the consumer reads in turn. They share the cache space for this consumer's prefetched blocks. Such a
+   * consumer calls `Stream.announceRead` before each read.
    */
   readonly streamsInRotation?: number | undefined;
 }
@@ -163,7 +166,10 @@ export interface Stream {
    * batches between `fromOffset` and `endOffset` are searched. It usually takes at most two ranged reads from the object store.
    */
   findBatchByTimestamp(timestampMs: number, fromOffset: number, endOffset: number): Promise<number | undefined>;
-  /** Base offset of the batch with the greatest max timestamp (the earliest such), for ListOffsets MAX_TIMESTAMP. */
+  /**
+   * Returns the batch with the highest timestamp between `fromOffset` and `endOffset`, for a ListOffsets request with MAX_TIMESTAMP. If
+   * several batches have that timestamp, the earliest one is returned.
+   */
   findMaxTimestampBatch(fromOffset: number, endOffset: number): Promise<{ baseOffset: number; maxTimestampMs: number } | undefined>;
 
   /**
@@ -179,8 +185,8 @@ export interface Stream {
  */
 export interface CheckpointSource {
   /**
-   * Returns a new checkpoint if enough has changed since the last one, and otherwise undefined. `force` is set when the partition is closed
-   * or the broker is drained.
+   * Returns a new checkpoint of the partition's producer state if enough has changed since the last one, and otherwise undefined. `force`
+   * asks for one even after a small change. It is set when the partition is closed or the broker is drained.
    */
   takeCheckpoint(force: boolean): Uint8Array | undefined;
 }

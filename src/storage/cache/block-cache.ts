@@ -43,8 +43,8 @@ export class BlockCache {
   }
 
   /**
-   * Returns a cached block without adding a reference to it. The caller must call `retain` on the block before it yields to the event loop,
-   * because the block may be evicted then.
+   * Returns a cached block without raising its reference count. To use the block after an `await`, the caller must first call `retain` on
+   * it. Otherwise the cache may evict the block and reuse its memory.
    */
   get(key: string): HeldBlock | undefined {
     const kept = this.#kept.get(key);

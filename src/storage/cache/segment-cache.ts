@@ -27,8 +27,8 @@ import { SmallObjects } from "./small-objects.ts";
 /** The most bytes that one ranged GET requests. A single block that is larger is still fetched with one GET. */
 export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
 /**
- * The most unused memory that the pool of download buffers keeps for reuse. The next two constants are the same limit for the pool of
- * decompressed blocks, and the idle time after which both pools free their memory.
+ * The most unused memory that the pool of download buffers keeps for reuse. RETAINED_BLOCK_BYTES is the same limit for the pool of
+ * decompressed blocks. Both pools free their memory after MEMORY_IDLE_MS without use.
  */
 const RETAINED_RANGE_BYTES = 2 * FETCH_MAX_BYTES;
 const RETAINED_BLOCK_BYTES = 16 * 1024 * 1024;
@@ -78,8 +78,8 @@ interface FetchedRange {
 export class SegmentCache {
   readonly #options: SegmentCacheOptions;
   /**
-   * Limits the memory of blocks that are being decompressed. Its leases are held only during CPU work. So a caller can wait for this budget
-   * while it holds a lease of the fetch budget, without the risk of a deadlock.
+   * Limits the memory of blocks that are being decompressed. Memory from this budget is held only during CPU work, never while waiting for
+   * other memory. So a caller can wait for it while holding memory of the download budget (`fetchBudget`), without the risk of a deadlock.
    */
   readonly #openingBudget: MemoryBudget;
   readonly #rangeBuffers: BufferPool;
@@ -172,8 +172,8 @@ export class SegmentCache {
   }
 
   /**
-   * Caches an object's producer state checkpoints if they were fetched together with its index, which they directly precede. A new leader
-   * can then open all partitions of the object with that one request.
+   * Caches the producer state checkpoints of a segment object, if the GET for the object's index has returned them too. They are stored
+   * directly before the index. A new leader then needs no further request to load the producer state of the object's partitions.
    */
   #adoptCheckpoints({ objectKey, checkpointsPosition, position }: SegmentIndex, tail: Uint8Array, tailPosition: number): void {
     if (checkpointsPosition < tailPosition || checkpointsPosition === position) return;
@@ -364,8 +364,8 @@ export class SegmentCache {
   }
 
   /**
-   * Fetches all producer state checkpoints of a segment object with one request, and caches them. A broker that takes over partitions opens
-   * all partitions of an object at about the same time.
+   * Fetches all producer state checkpoints of a segment object with one request, and caches them. This saves requests after a leader
+   * change, when the new leader needs the checkpoints of many partitions at about the same time.
    */
   #getCheckpoints(objectKey: string, range: { readonly start: number; readonly end: number }): Promise<Uint8Array | undefined> {
     const cached = this.#checkpoints.get(objectKey);

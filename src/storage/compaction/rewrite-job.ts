@@ -1,4 +1,7 @@
-/** The part of log compaction that filters record batches off the event loop. A subclass decides which records of each batch are kept. */
+/**
+ * The part of log compaction that filters record batches and builds a new segment object from the rest. It runs off the event loop. A
+ * subclass of `RewriteJob` decides which records of each batch are kept.
+ */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
@@ -32,8 +35,8 @@ export interface BatchRules {
    */
   readonly compact: (batch: Uint8Array) => NewBatch | undefined;
   /**
-   * Returns an empty batch with the same offsets as `batch`, in newly allocated memory. It replaces a removed batch whose offsets must stay
-   * covered.
+   * Returns a batch without records that spans the same offsets as `batch`, in newly allocated memory. It is written in place of a batch
+   * that compaction has removed, where the log must not have a gap in its offsets.
    */
   readonly empty: (batch: Uint8Array) => NewBatch;
 }
@@ -44,8 +47,9 @@ export interface RewriteProgress {
   readonly storedBytes: number;
   readonly payloadBytes: number;
   /**
-   * True if compaction has changed or removed a batch, so that the new object differs from the old data. Removing a batch that was already
-   * empty does not count. Every range may end with such a batch, and would otherwise be rewritten by every compaction run.
+   * True if compaction has changed or removed a batch, so that the new object differs from the old data. Removing a batch that had no
+   * records does not count. An earlier compaction may have left such a batch at the end of every offset range, and each later run would
+   * then rewrite all ranges.
    */
   readonly isChanged: boolean;
 }
@@ -115,8 +119,9 @@ class NewObject {
   #staging: Uint8Array | undefined;
   #pendingBytes = 0;
   /**
-   * An empty batch in place of the last batch that was added, if compaction has removed all its records. It is written if the object ends
-   * here, so that the object's offsets have no gap at the end.
+   * Is set if compaction has removed all records of the most recently added batch. It is a batch without records that spans the same
+   * offsets. If no further batch is added, it is written as the object's last batch, so that the object ends at the same offset as the old
+   * data.
    */
   #removed: RepackedBatch | undefined;
   #leaderEpoch = 0;

@@ -21,7 +21,8 @@ import type { RewriteJob, RewriteProgress } from "./rewrite-job.ts";
 import type { ScanJob } from "./scan-job.ts";
 
 /**
- * The burst that the rate limiter allows log compaction, in milliseconds at the full rate. Blocks are read ahead, so they arrive in bursts.
+ * How much unused rate log compaction may save up in the rate limiter, in milliseconds at the full rate. It needs this allowance because
+ * blocks are prefetched, and so arrive in bursts.
  */
 const CREDIT_MS = 1_000;
 
@@ -40,13 +41,14 @@ export interface RewriteRules {
   /** The limits on the size and the time span of each new offset range. */
   readonly limits: RangeLimits;
   /**
-   * If true, an offset range in which compaction changes nothing stays in its old object, unless it is the last range of the run. By
-   * default all ranges are rewritten.
+   * If true, an offset range in which compaction removes nothing is not rewritten, and stays in its old segment object. The last range of a
+   * compaction run is always rewritten. By default, all ranges are rewritten.
    */
   readonly keepsUnchanged?: boolean;
   /**
-   * Loads the metadata of the offsets [baseOffset, endOffset) into memory, if it was moved to an index object in the bucket (a page).
-   * Offset ranges cannot be replaced while they are listed in a page. Rejects with a Trouble.
+   * Prepares the offsets [baseOffset, endOffset) for being replaced. The list of their segment objects may have been moved from memory to
+   * an index object in the bucket (a page). Offset ranges in a page cannot be replaced, so this moves them back into the in-memory
+   * metadata. Rejects with a Trouble.
    */
   readonly uncover?: (baseOffset: number, endOffset: number) => Promise<void>;
   /** Returns whether this compaction run should continue. Once it returns false, no more offset ranges are replaced. */
@@ -66,8 +68,8 @@ export interface RewriteResult {
 }
 
 /**
- * How many copies of a new object's data are in memory at once. One is in the separate blocks, and one in the object that they are copied
- * into.
+ * Log compaction holds the data of a new segment object in memory this many times. One copy is the separately compressed blocks, and the
+ * other is the finished object that they are copied into.
  */
 const COPIES = 2;
 
@@ -105,8 +107,8 @@ export class Rewriter {
   }
 
   /**
-   * Compacts a partition's offset ranges into new objects, and records each object in the metadata log. `compaction` says how far the
-   * partition is compacted after the last object. Rejects with a Trouble, or with `signal.reason`.
+   * Compacts a partition's offset ranges into new segment objects, and records each object in the metadata log. `compaction` is recorded
+   * with the last object, and has the offset up to which the partition is then compacted. Rejects with a Trouble, or with `signal.reason`.
    */
   async rewrite(
     stream: StreamId,
@@ -165,8 +167,8 @@ export class Rewriter {
           objectKeys: output.ranges.map((old) => old.objectKey),
           checkpointKey: undefined,
         };
-        // The compacted end offset is advanced with every new object, not only with the last. A long run may never finish, because merging
-        // replaces its last ranges or because the broker restarts.
+        // Every new object advances the offset up to which the partition counts as compacted, not only the last object of the run.
+        // Otherwise a long run could lose all its progress, if the broker restarts or a merge replaces the run's last input ranges.
         const told = next === undefined ? compaction : { ...compaction, endOffset: range.endOffset };
         const request = { objectKey, objectSizeBytes, replacements: [replacement], compaction: told };
         rules.onReplacing();
@@ -200,12 +202,13 @@ class Output {
   }
 
   /**
-   * Returns whether the offset range `next` may go into the same new object. The estimate assumes that compaction shrinks it by the same
-   * factor as the earlier ranges.
+   * Returns whether the offset range `next` still fits into the segment object that compaction is building. The estimate assumes that
+   * compaction shrinks `next` by the same factor as the ranges that are already in the object.
    */
   hasRoom(next: CommittedRange, { limits, keepsUnchanged }: RewriteRules, objectBytes: number): boolean {
     const { storedBytes, payloadBytes } = this.progress;
-    // The new object is already large, so it is closed here. The next range may then turn out to be unchanged, and need not be rewritten.
+    // The new object is already too large to be merged later, so nothing more is added. If compaction then removes nothing from `next`,
+    // that range can stay in its old object.
     if (keepsUnchanged === true && payloadBytes >= findLargeBytes(objectBytes)) return false;
     const leftShare = storedBytes / Math.max(this.#readBytes, 1);
     return storedBytes + leftShare * next.sizeBytes <= objectBytes && this.span.hasRoom(next, limits);

@@ -1,7 +1,7 @@
 /**
- * Remembers the parts of segment objects that merging could not read, so that it skips them. A part is tried again after a minute, because
- * it may only have been corrupted in transit. If it fails again, it is tried a day after the first failure, because an operator may have
- * restored the object by then.
+ * Remembers the parts of segment objects that merging could not read, so that it skips them. A part is one partition's data in an object,
+ * or the whole object. A part is tried again after a minute, because it may only have been corrupted in transit. If it fails again, it is
+ * tried a day after the first failure, because an operator may have restored the object by then.
  */
 import type { Clock } from "../../base/clock.ts";
 
@@ -48,8 +48,8 @@ export class DamagedParts {
   }
 
   /**
-   * Makes damaged parts that are due for another attempt available to merging again. Call it only between merge runs, because a run relies
-   * on the set of skipped parts not shrinking.
+   * Lets merging retry the damaged parts of segment objects whose waiting time has passed. Call it only between two merges, because a
+   * running merge assumes that a part which it has skipped stays skipped.
    */
   review(): void {
     const nowMs = this.#clock.monotonicMs();

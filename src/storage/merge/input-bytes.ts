@@ -24,14 +24,14 @@ interface Piece {
  */
 const GAP_BYTES = 64 * 1024;
 /**
- * A GET may also fetch unneeded bytes between two needed ranges. Their total is limited to this share of the needed bytes, because they
- * take memory too.
+ * To save requests, a merge may fetch two needed byte ranges of an object with one GET, including the unneeded gap between them. Gaps take
+ * memory too, so their total size is limited to this share of the needed bytes.
  */
 const WASTE_SHARE = 1 / 4;
 /**
- * Merging runs one parallel GET for each this many bytes a second of its rate limit. A merged object needs a piece of each of hundreds of
- * uploaded objects, so the store's latency limits the speed. More parallel reads take no more memory. The maximum leaves half of the
- * connections to the store for uploads and consumers.
+ * Sets the number of parallel GET requests of a merge: one for each 16 MiB/s of its rate limit, so 10 at 160 MiB/s. A merged object needs a
+ * piece of each of hundreds of uploaded objects, so the store's latency limits the speed. More parallel reads take no more memory.
+ * MAX_PARALLEL_READS leaves half of the connections to the store for uploads and consumers.
  */
 const BYTES_PER_SECOND_PER_READ = 16 * 1024 * 1024;
 const MIN_PARALLEL_READS = 4;

@@ -22,12 +22,18 @@ export interface JoinedBlock {
 
 export type JoinResult =
   | { readonly kind: "joined"; readonly block: JoinedBlock }
-  /** There was only one input block, and all of it is needed. The caller copies it to the new object unchanged. */
+  /**
+   * The blocks to join were a single block, and all its records are needed. So no new block was built, and the caller copies the input
+   * block to the merged object unchanged.
+   */
   | { readonly kind: "copied" }
   | { readonly kind: "damaged"; readonly objectKey: string; readonly message: string };
 
 export interface WrittenSection extends Omit<StreamSection, "blocks"> {
-  /** The partition's blocks in the new object. Each is either a block to copy, or the `number` of a `JoinedBlock` that the job has kept. */
+  /**
+   * The partition's blocks in the merged object. Each is either an input block to copy unchanged, or a number. The number identifies a
+   * block that the merge job has built from several input blocks (`JoinedBlock.number`).
+   */
   readonly blocks: readonly (FinishedBlock | number)[];
 }
 

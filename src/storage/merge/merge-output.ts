@@ -1,4 +1,4 @@
-/** One segment object that a merge writes, and the offset ranges that it replaces in the metadata log. */
+/** Assembles one segment object that a merge writes, and lists the old offset ranges that the object replaces in the metadata log. */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { RunningJob } from "../../base/jobs.ts";
@@ -9,7 +9,8 @@ import type { JoinedBlock, MergeJob, WrittenSection } from "./merge-job.ts";
 import type { MergeRun, PlannedRun } from "./merge-plan.ts";
 
 /**
- * A block of a merged segment object. It is either copied unchanged from an input object, or was built by the merge job and is kept there.
+ * A block of a merged segment object. A `FinishedBlock` is copied unchanged from an input object. A `JoinedBlock` was built from several
+ * input blocks by the background job, which still holds its bytes.
  */
 export type OutputBlock = FinishedBlock | JoinedBlock;
 

@@ -15,8 +15,8 @@ import type { StreamId } from "../types.ts";
 import { isMergedKey } from "../upload/object-keys.ts";
 
 /**
- * The largest time span and size of one stored offset range. Retention deletes a range only as a whole, so these limits keep it precise
- * enough.
+ * The largest time span and size of an offset range that a merge or log compaction creates. Retention deletes a range only as a whole, so a
+ * larger range would keep expired records for too long.
  */
 export interface RangeLimits {
   readonly maxSpanMs: number;
@@ -60,8 +60,8 @@ export interface PlannedRun extends MergeRun {
   readonly joins: readonly PlannedJoin[];
   readonly storedBytes: number;
   /**
-   * True if retention will delete these records within a few merge intervals. They share an object only with other such records, so that
-   * the whole object can be deleted soon.
+   * True if retention will delete the records of this merged range within a few merge intervals. Such ranges are put into an object only
+   * with each other, so that the whole object can be deleted soon.
    */
   readonly isShortLived?: boolean;
   /** True if the merged range gets a segment object of its own, which it shares with no other partition. */
@@ -70,7 +70,10 @@ export interface PlannedRun extends MergeRun {
 
 export interface RunSizes {
   readonly objectBytes: number;
-  /** The stored size at which a merged offset range is ended and a new one begins. It is at most `objectBytes`. */
+  /**
+   * When a merged offset range reaches this size in the bucket, the remaining input goes into a new range. It is at most `objectBytes`, the
+   * target size of a merged object.
+   */
   readonly pieceBytes: number;
   readonly largeBytes: number;
 }
@@ -138,14 +141,16 @@ export function findRuns(
 }
 
 /**
- * The memory that a merge needs, as a multiple of the target object size (`objectBytes`). One share is for the input blocks, and a quarter
- * for unneeded bytes that are downloaded with them. Two shares are for the new objects, which are in memory twice: first with their
- * separate blocks, and later with the object store client's copy.
+ * The memory that a merge needs, as a multiple of the target object size (`objectBytes`). It is the sum of:
+ * - 1 for the downloaded input blocks.
+ * - 0.25 for unneeded bytes that are downloaded with them.
+ * - 2 for the new objects. Each is in memory twice: first together with its separate blocks, and later together with the object store
+ *   client's copy.
  */
 export const OUTPUT_MEMORY_SHARE = 3.25;
 /**
- * The largest merged offset range, as a multiple of the target object size (`objectBytes`). Blocks that are copied unchanged are in memory
- * only twice, so a range of such blocks may use half of the merge's memory.
+ * The largest merged offset range, as a multiple of the target object size (`objectBytes`). A merge holds at least two copies of a range's
+ * blocks in memory, so a range can be at most half as large as the merge's memory.
  */
 export const MAX_RUN_SHARE = OUTPUT_MEMORY_SHARE / 2;
 const MAX_BLOCKS = Math.floor((INDEX_MAX_BYTES - indexBytes(1, 0)) / BLOCK_ENTRY_BYTES);
@@ -222,8 +227,9 @@ function memoryOf({ entry }: SourceBlock): number {
 }
 
 /**
- * An object can hold only one range of each partition. So a merge fills this many groups of ranges (packs) side by side: one with the first
- * range of each partition, one with the second, and so on.
+ * A merge groups its output ranges into *packs*, which are downloaded and written together. A segment object can hold only one offset range
+ * of each partition. So this many packs are filled at the same time: one with the first range of each partition, one with the second, and
+ * so on.
  */
 const PACK_COUNT = 4;
 
@@ -260,8 +266,8 @@ export async function* packRuns(
 }
 
 /**
- * Divides the planned ranges that a merge has downloaded together among new objects. Returns the ranges of each object. Where ranges share
- * an object, a new object begins after `pieceBytes`.
+ * Divides the offset ranges that a merge has downloaded together among new segment objects. Returns the ranges of each object. A range with
+ * `isAlone` gets its own object. The others share objects, and a shared object is full once it has `pieceBytes`.
  */
 export function dividePack(runs: readonly PlannedRun[], pieceBytes: number): PlannedRun[][] {
   const objects: PlannedRun[][] = [];

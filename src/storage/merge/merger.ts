@@ -79,8 +79,9 @@ export interface MergeStream extends MergeLimits {
   /** The partition's records below this offset are not copied, because nobody reads them any more. By default all records are copied. */
   readonly keepFrom?: number;
   /**
-   * The lists of consecutive offset ranges to merge. A list is merged only if that reduces the number of ranges, or gives a range an object
-   * of its own. By default, all of the partition's ranges in the input objects are merged.
+   * The partition's offset ranges to merge. Each inner list has consecutive ranges that become one range. A list is merged only if that
+   * reduces the number of ranges, or moves a range out of an object that it shares with other partitions. By default, all of the
+   * partition's ranges in the input objects are merged.
    */
   readonly runs?: readonly (readonly CommittedRange[])[];
 }
@@ -123,15 +124,16 @@ interface Pass {
  */
 const SMALL_SHARE = 1 / 4;
 /**
- * The memory for index entries that nothing refers to any more, as a share of the target object size (`objectBytes`). A merge keeps the
- * whole index of each input object in memory, and takes no more inputs once this extra allowance is used up.
+ * A merge keeps the whole index of each input object in memory, including the entries for data that is already deleted or merged. This is
+ * the extra memory for such entries, as a share of the target object size (`objectBytes`). Once it is used up, the merge takes no more
+ * input objects.
  */
 const DEAD_INDEX_SHARE = 1 / 4;
 const MAX_INDEXES_AT_ONCE = 16;
 /**
- * The highest rate limit of merging at which merged objects have their full size. S3 accepts about 90 MB/s in one request. So at a higher
- * rate, the data is written as several smaller objects in parallel. Each of them is still at least 1.5 times the size from which an offset
- * range counts as large.
+ * If the rate limit of merging is above this value, merged objects are made proportionally smaller than the target size, and are uploaded
+ * in parallel. The reason is that S3 accepts only about 90 MB/s in one request. MIN_PIECE_SHARE is the smallest share of the target size.
+ * It is 1.5 times the size from which an offset range is too large to be merged again.
  */
 const WHOLE_OBJECTS_BYTES_PER_SECOND = 300 * 1024 * 1024;
 const MIN_PIECE_SHARE = 3 / 16;
@@ -140,16 +142,20 @@ const WHOLE_OBJECT = "*";
 
 export class Merger {
   readonly #options: MergerOptions;
-  /** The damaged parts of segment objects, which merging skips. A part is named by its partition, or by WHOLE_OBJECT. */
+  /**
+   * The damaged parts of segment objects, which merging skips. A part is either one partition's data in an object, or the whole object
+   * (WHOLE_OBJECT).
+   */
   readonly #damaged: DamagedParts;
   /**
-   * Caches, for each partition, the keys of the unmerged objects in which it has small offset ranges. The cache key is a token that changes
-   * with the partition's ranges, so unchanged partitions are not scanned again.
+   * Caches, for each partition, the keys of the unmerged segment objects in which it has small offset ranges. The WeakMap's key comes from
+   * `getRangesToken`, and is replaced whenever the partition's ranges change. So an unchanged partition is not scanned again.
    */
   readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
   /**
-   * Caches, for each partition, the offsets from the start of its first large range to the end of its last one. The cache key is a token
-   * that changes with the partition's ranges.
+   * Caches, for each partition, the offsets from the start of its first large range to the end of its last one. A range is large if it is
+   * too big to be merged again (`isLarge`). The WeakMap's key comes from `getRangesToken`, and is replaced whenever the partition's ranges
+   * change.
    */
   readonly #largeSpans = new WeakMap<object, OffsetSpan>();
   /** Maps an object's key to whether the object holds several partitions. It has only the objects whose index was read. */
@@ -183,20 +189,24 @@ export class Merger {
   }
 
   /**
-   * Returns whether an offset range needs no more merging. That is so if it is large, or if it lies between large ranges and is alone in
-   * its object. A large range that still shares its object is copied once more, to an object of its own.
+   * Returns whether an offset range is never joined with other ranges again. That is so in two cases:
+   * - The range is large (`isLarge`). If it shares its object with other partitions, it is still copied once, to an object of its own.
+   * - The range is small, but the partition has large ranges before and after it, and its object holds no other partition.
    */
   isFinal(stream: StreamId, range: CommittedRange): boolean {
     if (this.isLarge(range)) return true;
     const { objectKey } = range;
     if (!this.isEnclosed(stream, range) || this.isPending(range)) return false;
-    // Whether the object holds several partitions is taken from its index, if that was read. The reference count is only a fallback,
-    // because cloned topics add references too.
+    // The object's index says whether the object holds several partitions. If the index was not read yet, the metadata's count of
+    // references to the object is used instead. That count is less exact, because cloned topics add references too.
     const ownReferences = this.#options.ranges.getCheckpoint(stream)?.objectKey === objectKey ? 2 : 1;
     return !(this.#isShared.get(objectKey) ?? this.#options.replacements.describeObject(objectKey)?.references !== ownReferences);
   }
 
-  /** Returns whether an offset range should have an object of its own, but is known to share its object with other partitions. */
+  /**
+   * Returns whether an offset range must be copied out of an object that is known to hold other partitions too. A large range (`isLarge`)
+   * should have an object of its own, and so should a small range between large ones.
+   */
   isMisplaced(stream: StreamId, range: CommittedRange): boolean {
     if (range.page !== undefined || this.#isShared.get(range.objectKey) !== true) return false;
     return this.isLarge(range) || (this.isEnclosed(stream, range) && !this.isPending(range));
@@ -208,7 +218,10 @@ export class Merger {
     for (const key of this.#isShared.keys()) if ((replacements.describeObject(key)?.references ?? 0) === 0) this.#isShared.delete(key);
   }
 
-  /** Returns whether the partition has a large offset range both before and after the given offsets. */
+  /**
+   * Returns whether the partition has a large offset range both before and after the given offsets. A range is large if it is too big to be
+   * merged again (`isLarge`).
+   */
   isEnclosed(stream: StreamId, { baseOffset, endOffset }: OffsetSpan): boolean {
     const { ranges } = this.#options;
     const token = ranges.getRangesToken?.(stream);
@@ -228,9 +241,9 @@ export class Merger {
   }
 
   /**
-   * Returns the keys of the objects to merge. Those are the objects with small offset ranges that hold small ranges or the producer state
-   * checkpoint of one of these partitions. The search yields to the event loop regularly, because 1,000 partitions have 720,000 ranges
-   * after a month.
+   * Returns the keys of the segment objects to merge. An object qualifies if its offset ranges are small on average, and it holds a small
+   * range or the producer state checkpoint of one of these partitions. The search yields to the event loop regularly, because 1,000
+   * partitions have 720,000 ranges after a month.
    */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
@@ -431,8 +444,8 @@ export class Merger {
       .flatMap((run) => planRun(run, (key) => indexes.get(key)!, sizes, keepFrom))
       .map((run) => ({ ...run, isAlone: isAlone(run.ranges) }));
     if (chosen !== undefined) return planned.filter((run) => run.ranges.length > 1 || run.isAlone);
-    // A merged range spans at most an eighth of what retention keeps. So if the uploads of one merge interval already make several ranges,
-    // the partition has a short retention.
+    // This detects a partition with a short retention. A merged offset range may span at most an eighth of the retention time or size. So
+    // if the new uploads since the last merge already need several ranges (`found`), the records will expire within a few merge intervals.
     const isShortLived =
       found.length > 1 && Number.isFinite(Math.min(limits.maxSpanMs, limits.maxBytes)) && !isMergedKey(found[0]![0]!.objectKey);
     return planned.map((run) => ({ ...run, isShortLived }));
@@ -448,8 +461,8 @@ export class Merger {
   }
 
   /**
-   * Merges the planned ranges, one group (pack) at a time. The input of a pack is downloaded while the objects of the previous pack are
-   * uploaded and recorded in the metadata log.
+   * Carries out a planned merge. The offset ranges come in groups of about one object's size, called packs. The input of a pack is
+   * downloaded while the objects of the previous pack are uploaded and recorded in the metadata log.
    */
   async #mergePacks(packs: AsyncIterable<readonly PlannedRun[]>, pass: Pass): Promise<void> {
     const { clock, limiter } = this.#options;
@@ -574,8 +587,8 @@ export class Merger {
   }
 
   /**
-   * Reads the producer state checkpoint that moves to the new object with a merged range. Returns undefined if none moves, or if it is
-   * missing or damaged.
+   * Reads the partition's producer state checkpoint from an input object, so that the merge can copy it to the new object. Returns
+   * undefined if the plan copies no checkpoint with these ranges, or if the checkpoint is missing or damaged.
    */
   async #readCheckpoint({ stream, checkpoint }: PlannedRun, pass: Pass): Promise<Uint8Array | undefined> {
     const index = checkpoint && pass.indexes.get(checkpoint.objectKey);

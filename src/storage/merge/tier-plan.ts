@@ -14,8 +14,9 @@ import { findRuns, MAX_RUN_SHARE, type MergeLimits, sizeOf } from "./merge-plan.
 type Run = readonly CommittedRange[];
 
 /**
- * A partition may have this many small offset ranges, plus one for each of its large ranges, before more are merged. Ranges that await
- * their first merge, up to 360 uploads, are not counted.
+ * Limits the number of offset ranges of one partition in the metadata. A partition may have this many small ranges, plus one for each large
+ * range: with 100 large ranges, 700 small ones. Above that, small ranges are merged again. Newly uploaded ranges that await their first
+ * merge, up to 360, are not counted.
  */
 export const SPARE_RANGES = 600;
 /**
@@ -32,8 +33,8 @@ export interface TierOptions {
   readonly limits: MergeLimits;
   readonly objectBytes: number;
   /**
-   * True if the cluster has very many partitions and offset ranges. Every range that is not large then counts as tiny, and so is merged
-   * sooner. The default is false.
+   * True if the cluster has very many partitions and offset ranges. Normally only tiny ranges are merged again before a partition has too
+   * many. With this option, every range that is not large is treated as tiny. The default is false.
    */
   readonly isCrowded?: boolean;
   readonly isLarge: (range: CommittedRange) => boolean;
@@ -64,8 +65,8 @@ export function planTiers(ranges: Run, options: TierOptions): readonly Run[] {
 }
 
 /**
- * Selects the parts of a list of consecutive offset ranges that are worth merging. A range that is more than an eighth of the result is
- * left out, because it would be copied again and grow only a little.
+ * Given consecutive offset ranges, returns the sublists that are worth merging into one range each. A sublist needs at least 16 ranges, and
+ * none may be more than an eighth of their total size. A larger range is left out, because it would be copied again and grow only a little.
  */
 function selectSimilar(run: Run): Run[] {
   if (run.length < TIER_RANGES) return [];
@@ -95,9 +96,11 @@ function fill(run: Run, fullBytes: number): Run[] {
 }
 
 /**
- * Chooses the groups of offset ranges whose merging removes `count` ranges while copying the fewest bytes. The result is in offset order.
- * Among groups of about the same cost, the newest are preferred. Retention keeps those the longest, and partitions that share objects then
- * choose the same objects.
+ * Each of `groups` is a list of offset ranges that could be merged into one. This chooses groups that together reduce the number of ranges
+ * by `count`, while copying the fewest bytes. The result is in offset order.
+ *
+ * Among groups of about the same cost, the newest are preferred, because retention keeps them the longest. Partitions that share objects
+ * then also choose the same objects.
  */
 function selectCheapest(groups: readonly Run[], count: number): Run[] {
   const priced = groups.map((run, at) => ({ run, at, price: Math.floor(Math.log2(1 + sizeOf(run) / (run.length - 1)) / 2) }));

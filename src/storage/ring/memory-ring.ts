@@ -34,8 +34,8 @@ export class MemoryRing {
   /** The position of the oldest block in the ring that must not be overwritten yet. */
   #tail = 0;
   /**
-   * The first block of the ring whose memory has not been faulted in by `populate` yet. The first 2 MiB are skipped, so that a broker that
-   * has written little uses little memory.
+   * The position of the first block of the ring buffer whose memory pages have not been faulted in ahead of use. It starts at 2 MiB, so
+   * that nothing is faulted in early on a broker that has written little.
    */
   #populatedEnd = STEP_BLOCKS;
 
@@ -52,7 +52,7 @@ export class MemoryRing {
     return this.#head;
   }
 
-  /** The number of blocks in the ring that must not be overwritten yet. */
+  /** The number of blocks in the ring buffer that must not be overwritten, because their WAL write has not finished. */
   get heldBlocks(): number {
     return this.#head - this.#tail;
   }
@@ -116,7 +116,10 @@ export class MemoryRing {
     this.#tail = block;
   }
 
-  /** Returns whether the ring still has the data that begins `offset` bytes after the start of `block`, so that it was not overwritten. */
+  /**
+   * Returns whether the data that begins `offset` bytes after the ring position `block` is still in the ring buffer. It is false once newer
+   * data has overwritten it.
+   */
   holds(block: number, offset: number): boolean {
     return block + Math.floor(offset / WAL_BLOCK_BYTES) >= this.#head - this.capacityBlocks;
   }

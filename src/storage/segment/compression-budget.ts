@@ -39,18 +39,24 @@ const SAMPLE_MS = 100;
 /** The share of the cores that compression leaves idle for handling requests. The reserve is at most one core. */
 const RESERVE_SHARE = 0.3;
 /**
- * The CPU time, in cores, that compression may always use. A broker with little to compress gains nothing by giving way to other busy
- * processes on its machine.
+ * The CPU time, in cores, that the compression of uploads may always use, however busy the machine is. A broker with little to compress
+ * would gain nothing by giving this time up to other processes.
  */
 const MIN_CORES = 0.1;
 /**
  * The most CPU time, in cores, that compression may use. Uploads compress on four threads, and would fall behind if they needed all four.
  */
 const MAX_CORES = 3;
-/** How much CPU time compression may save up for each byte of an upload. It is about twice what zstd level 1 takes on a slow core. */
+/**
+ * Compression may save up unused CPU time for the next upload. This sets the limit, in milliseconds for each byte of the upload size: 6 ms
+ * per MiB. That is about twice what zstd level 1 takes on a slow core.
+ */
 const SAVED_MS_PER_BYTE = 6 / (1024 * 1024);
 const MIN_SAVED_MS = 200;
-/** The time over which the spare CPU capacity is averaged for `hasRoom`. */
+/**
+ * The period of the moving average of idle cores. That average decides whether merging may compress blocks that uploads left uncompressed
+ * (`hasRoom`).
+ */
 const ROOM_MS = 5_000;
 
 export class CompressionBudget {
@@ -100,8 +106,8 @@ export class CompressionBudget {
     if (last === undefined) return;
     const passedMs = atMs - last.atMs;
     const cores = processor.readCores();
-    // The spare CPU time is the lower of two figures. The process can use up its CPU quota on an idle machine, and other processes can use
-    // up the machine while the quota is not reached.
+    // The spare CPU capacity is the lower of two figures: the unused part of the process's CPU quota, and the machine's idle cores. Either
+    // can run out while the other has not.
     const quotaLeft = cores - (now.usedMs - last.usedMs) / passedMs;
     // The kernel's counter of idle time can go backwards, so a negative difference counts as 0.
     const machineLeft = Math.max(now.idleMs - last.idleMs, 0) / passedMs;

@@ -51,7 +51,7 @@ export class DataBlock {
   readonly bytes: Uint8Array;
   readonly batchCount: number;
   readonly #view: DataView;
-  /** Where each batch begins in `bytes`; one more entry for the end. */
+  /** The byte position in `bytes` at which each record batch begins. One extra entry holds the position at which the last batch ends. */
   readonly #starts: Uint32Array;
 
   private constructor(bytes: Uint8Array, batchCount: number) {
@@ -121,7 +121,10 @@ export class DataBlock {
   maxTimestampMs(i: number): number {
     return getInt64(this.#view, BLOCK_HEADER_BYTES + 8 * (2 * this.batchCount + i));
   }
-  /** Where batch `i` begins in `bytes`; `batchStart(batchCount)` is the end. */
+  /**
+   * Returns the byte position in `bytes` at which batch number `i` begins. For `i` equal to `batchCount`, it returns the end of the last
+   * batch.
+   */
   batchStart(i: number): number {
     return this.#starts[i] ?? 0;
   }

@@ -1,4 +1,7 @@
-/** Computes how many bytes of a segment object the metadata log still refers to. Pure. */
+/**
+ * Computes how many bytes of a segment object are still in use, which means that the metadata log refers to them. The code has no side
+ * effects.
+ */
 import { type StreamId, streamKey } from "../types.ts";
 import { BLOCK_ENTRY_BYTES, STREAM_ENTRY_BYTES } from "./segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "./segment-index.ts";
@@ -12,7 +15,10 @@ export interface UsedPart {
   readonly endOffset: number;
 }
 
-/** The first offset of a partition's first block in the object that is no longer fully in use. */
+/**
+ * Identifies unused data of one partition in a segment object. `offset` is the base offset of the partition's first block that holds
+ * records to which the metadata no longer refers.
+ */
 export interface UnusedRecord {
   readonly stream: StreamId;
   readonly offset: number;

@@ -16,8 +16,8 @@ export interface IndexSource {
   readonly store: ObjectStore;
   readonly crc32c: Crc32c;
   /**
-   * Supplies the sizes of segment objects from the metadata. A known size saves a request if the store cannot read the last bytes of an
-   * object directly (`TailOptions.objectBytes`).
+   * Supplies the sizes of segment objects from the metadata. The index is at the end of an object, and some stores cannot return the last
+   * bytes of an object without being told its size. A known size then saves a request (`TailOptions.objectBytes`).
    */
   readonly ranges?: Pick<CommittedRangesPort, "getObjectBytes" | "isShared">;
 }

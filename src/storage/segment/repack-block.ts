@@ -1,4 +1,7 @@
-/** Packs record batches into new blocks and segment objects, for merging and log compaction. It uses pooled memory, and runs in jobs. */
+/**
+ * Packs record batches into new blocks and segment objects, for merging and log compaction. It takes its memory from a buffer pool, and
+ * runs in background jobs, off the event loop.
+ */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { BlockJobs } from "../../base/jobs.ts";

@@ -146,8 +146,8 @@ export class SegmentIndex {
   }
 
   /**
-   * Returns the index entry of a partition, or undefined if the object has none. The search allocates no views, because one Fetch request
-   * for old records of many partitions calls it hundreds of times.
+   * Returns the index entry of a partition, or undefined if the object has none. The binary search allocates no typed arrays, because a
+   * single Fetch request for old records of many partitions calls it hundreds of times.
    */
   findStream(id: StreamId): StreamEntry | undefined {
     const wanted = toWords(id.topicId);
@@ -221,7 +221,7 @@ export class SegmentIndex {
 
 let lastTopic = { topicId: "", words: [0, 0, 0, 0] };
 
-/** The 16 bytes of a topic id, as four big-endian numbers. */
+/** Converts a topic id to four big-endian 32-bit numbers, which can be compared with the ids in an index. The last result is cached. */
 function toWords(topicId: string): readonly number[] {
   if (topicId !== lastTopic.topicId) {
     const bytes = format.topicIdBytes(topicId);

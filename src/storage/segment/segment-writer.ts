@@ -1,4 +1,7 @@
-/** Puts finished blocks and checkpoints together into one segment object (format: `segment-format.ts`). Pure; does no IO. */
+/**
+ * Assembles a segment object in memory from blocks of record batches and producer state checkpoints. It does no I/O. `segment-format.ts`
+ * describes the format.
+ */
 
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -15,7 +18,7 @@ export interface FinishedBlock {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
-  /** Base offset of the first batch that has `maxTimestampMs`. */
+  /** The base offset of the first record batch in the block whose newest timestamp equals `maxTimestampMs`. */
   readonly maxTimestampBaseOffset: number;
   readonly batchCount: number;
 }
@@ -27,8 +30,8 @@ export interface StreamSection {
 }
 
 /**
- * Returns the size of the index of an object with `streamCount` streams and `blockCount` blocks. The caller must split an object whose
- * index would exceed INDEX_MAX_BYTES.
+ * Returns the size in bytes of the index of a segment object with `streamCount` partitions and `blockCount` blocks. The caller must split
+ * an object whose index would exceed INDEX_MAX_BYTES.
  */
 export function indexBytes(streamCount: number, blockCount: number): number {
   return format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * streamCount + format.BLOCK_ENTRY_BYTES * blockCount;

@@ -45,11 +45,13 @@ export class BatchIndex {
   /** The last offset of the last batch, plus one. */
   #nextOffset = 0;
 
-  /** The sequence of the oldest batch in the index. */
+  /**
+   * The sequence number of the oldest batch in the index. The index numbers a partition's batches from 0, in the order of their appends.
+   */
   get headSequence(): number {
     return this.#head;
   }
-  /** The sequence that the next batch will get. */
+  /** The sequence number that the next appended batch will get in this index. */
   get endSequence(): number {
     return this.#end;
   }
@@ -71,7 +73,10 @@ export class BatchIndex {
     this.#end += 1;
   }
 
-  /** Drops the batches below `sequence`. The buffer shrinks when more than three quarters of its rows are empty. */
+  /**
+   * Drops the index entries of the batches whose sequence number is below `sequence`. The index frees memory when more than three quarters
+   * of its capacity are unused.
+   */
   trimTo(sequence: number): void {
     assert(sequence <= this.#end, "an index is trimmed to what it holds");
     if (sequence <= this.#head) return;
@@ -134,7 +139,10 @@ export class BatchIndex {
   maxTimestampMs(sequence: number): number {
     return this.#get(sequence, MAX_TIMESTAMP);
   }
-  /** Returns the size of a batch. The `| 0`, here and below, makes the JIT compiler treat the number as an integer. */
+  /**
+   * Returns the size of a batch in bytes. The index stores floating-point numbers, and `| 0` makes the JIT compiler treat the result as an
+   * integer. The methods below use it for the same reason.
+   */
   lengthBytes(sequence: number): number {
     return this.#get(sequence, LENGTH) | 0;
   }

@@ -1,6 +1,7 @@
 /**
- * The records of a Fetch response, as references to cached blocks. Nothing is copied until a connection sends them. Until `release`, the
- * blocks are held and charged to the memory budget of catch-up reads.
+ * The records of a Fetch response, as references to blocks in the cache of bucket reads. Nothing is copied until a connection sends them.
+ * Until `release` is called, the blocks stay in memory, and count against the memory budget for lagging consumers
+ * (`catch.up.memory.bytes`).
  */
 import { assert } from "../../base/assert.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";
@@ -14,7 +15,7 @@ export class BlocksSlice implements RecordsSlice {
   #pieces: readonly BlockPiece[] | undefined;
   readonly #lease: MemoryLease;
 
-  /** The slice takes ownership of `pieces` and `lease`, and releases them. */
+  /** The new object takes ownership of the block references in `pieces` and of the memory reservation `lease`. Its `release` frees both. */
   constructor(firstOffset: number, nextOffset: number, pieces: readonly BlockPiece[], lease: MemoryLease) {
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;

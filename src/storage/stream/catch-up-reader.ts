@@ -34,19 +34,22 @@ import type { StreamLog } from "./stream-log.ts";
 import type { TailSource } from "./tail-slice.ts";
 
 /**
- * The most batches that one read takes from the device, and the most separate places in which they may lie. Each place costs one device
- * read.
+ * The most batches that one read for a consumer takes from the WAL device. DEVICE_READ_PLACES is the most separate byte ranges of the
+ * device in which those batches may lie, because each range costs one I/O request.
  */
 const DEVICE_READ_BATCHES = 1_024;
 const DEVICE_READ_PLACES = 128;
 /** The longest time that a read waits for memory before it fails. */
 const BUDGET_WAIT_MS = 5_000;
-/** The usual and the largest read-ahead window of one sequential consumer, in bytes of uncompressed blocks. */
+/**
+ * How many uncompressed bytes are prefetched from the bucket for one sequential consumer: the usual limit, and the limit for a consumer
+ * that still has to wait.
+ */
 const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;
 const WINDOW_MAX_BYTES = 256 * 1024 * 1024;
 /**
- * The most attempts of one read. A read is retried if its batches are overwritten meanwhile in the WAL's memory buffer or on its device,
- * and must be read from the next place.
+ * The most attempts of one read for a consumer. Batches can be overwritten in the WAL while they are being read. The read is then repeated,
+ * from the WAL device instead of memory, or from the bucket instead of the device.
  */
 const MOVE_ATTEMPTS = 8;
 
@@ -57,7 +60,10 @@ export interface TailSelection {
   readonly nextOffset: number;
 }
 
-/** Selects the batches from `firstSequence` on that fit the limits. It only walks the index, and copies nothing. */
+/**
+ * Selects the batches of a partition's WAL that fit the read's `limits`, starting at the batch number `firstSequence` of its in-memory
+ * index. No records are read or copied.
+ */
 export function selectTail(
   log: StreamLog,
   firstSequence: number,
@@ -73,8 +79,8 @@ export function selectTail(
   for (; sequence < end; sequence += 1) {
     const length = index.lengthBytes(sequence);
     if (index.lastOffset(sequence) >= limits.endOffset) break;
-    // The selected batches must be contiguous, and empty batches are not sent. So a selection ends before an empty batch. If it begins with
-    // empty batches, it has no bytes and only skips their offsets.
+    // Batches without records are not sent to consumers, and a selection cannot have a hole. So a selection ends before an empty batch. If
+    // it begins with empty batches, it consists only of those: it has no bytes, and just advances `nextOffset`.
     const isEmpty = length === limits.emptyBatchBytes;
     if (isEmpty ? sizeBytes > 0 : sizeBytes === 0 && sequence > firstSequence) break;
     if (isEmpty) {
@@ -109,8 +115,8 @@ interface ObjectRead {
   readonly objects: ObjectReader;
   readonly readAhead: ReadAhead;
   /**
-   * The offset at which the read-ahead stops. The read-ahead only fills the cache, so it may continue beyond the ranges that this read is
-   * limited to, using this broker's own metadata.
+   * The offset at which prefetching stops. It may lie beyond the offset ranges that this read is allowed to return. That is safe, because
+   * prefetching only fills the cache. It finds the objects in this broker's own copy of the metadata.
    */
   readonly aheadEndOffset?: number;
 }
@@ -222,8 +228,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Reads batches from the WAL. Returns undefined if they were overwritten meanwhile. It also returns undefined if they are damaged and the
-   * first of them is already uploaded. The caller must then look for them again.
+   * Reads a partition's batches from the WAL. Returns undefined if the caller must look for them elsewhere. That is so if they were
+   * overwritten meanwhile, or if they are damaged in the WAL and the first of them is already in the bucket.
    */
   async #readTail(
     log: StreamLog,
@@ -281,8 +287,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * A single batch is sent from the buffer that the device has filled. Several batches have WAL entry headers between them, so they are
-   * copied into one buffer.
+   * Reads the selected batches from the WAL into one contiguous buffer. A single batch on the device needs no copy, and is returned in the
+   * buffer that the device has filled. Several batches have WAL entry headers between them, so they are copied.
    */
   async #readBatches(log: StreamLog, { firstSequence, endSequence, sizeBytes }: TailSelection): Promise<OwnPayload | undefined> {
     const place = endSequence === firstSequence + 1 && log.index.holds(firstSequence) ? placeOf(log, firstSequence) : undefined;
@@ -405,11 +411,12 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Loads exactly the batches [firstOffset, nextOffset) for a response whose records were overwritten in the WAL's memory buffer
-   * (`TailSource`). By now, the first ones may be only in segment objects, and the last ones only in the WAL.
+   * Copies exactly the batches [firstOffset, nextOffset) into `target`. It is called for a Fetch response that referred to the WAL's memory
+   * buffer, if the batches were overwritten there before they were sent. By now, the first ones may be only in segment objects, and the
+   * last ones only in the WAL.
    *
-   * Segment objects are not used below the offset up to which the partition is compacted. They may have different batches there, which
-   * cannot continue a response that is half sent.
+   * Segment objects are not used below the offset up to which the partition is compacted. Compaction may have changed the batches there,
+   * and a response that is half sent cannot continue with different bytes.
    */
   readonly loadTail = async (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array): Promise<void> => {
     let offset = firstOffset;

@@ -1,18 +1,18 @@
 /**
- * Reads the WAL device ahead of sequential consumers, so that the device works while a response is being sent. A consumer counts as
- * sequential if its read begins where an earlier one ended, and has the same size limit. Each time such a consumer still has to wait, its
- * read-ahead grows by one read.
+ * Prefetches records from the WAL device for sequential consumers, so that the device works while a response is being sent. A consumer
+ * counts as sequential if its read begins where an earlier one ended, and has the same size limit. Each time such a consumer still has to
+ * wait for the device, one more read is prefetched for it.
  *
- * Invariant: every slice that was read ahead is handed to one reader, or released. It is released when its consumer has not read for
+ * Invariant: the result of every prefetch is either returned to one reader, or freed. It is freed when its consumer has not read for
  * IDLE_MS, and at once when other reads need the memory.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { RecordsSlice } from "../types.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** The most reads that are kept ahead of one consumer. The device has few threads for reads, and uploads need them too. */
+/** The most reads of the WAL device that are prefetched for one consumer. Few threads read the device, and uploads need them too. */
 const MAX_DEPTH = 4;
-/** The most consumers of one stream for which the device is read ahead. */
+/** The most consumers of one partition for which records are prefetched from the WAL device. */
 const MAX_CONSUMERS_OF_A_STREAM = 16;
 /** The interval at which prefetched data is dropped for consumers that have stopped reading. */
 const IDLE_MS = 2_000;
@@ -31,7 +31,10 @@ interface Consumer {
   nextOffset: number;
   readonly maxBytes: number;
   depth: number;
-  /** The reads that were started ahead. The first begins at `nextOffset`, and each other one where the previous one ends. */
+  /**
+   * The prefetches that were started for this consumer, in offset order. The first begins at `nextOffset`, and each later one where the
+   * previous one ends.
+   */
   readonly ahead: Ahead[];
   isIdle: boolean;
 }
@@ -53,7 +56,10 @@ export interface DeviceRead {
 
 export class DeviceReadAhead {
   readonly #clock: Clock;
-  /** The sequential consumers of each stream, oldest first. A consumer is removed from its list while it reads. */
+  /**
+   * Maps each partition to the consumers that read it sequentially from the WAL device, least recently active first. A consumer is taken
+   * out of the list while one of its reads is running.
+   */
   readonly #consumers = new Map<StreamLog, Consumer[]>();
   #timer: TimerHandle | undefined;
 

@@ -11,8 +11,8 @@ import type { StreamLog } from "./stream-log.ts";
 /** The most batches that one monitoring read takes from the WAL. On the WAL device, each batch may cost a separate read. */
 const TAIL_BATCHES = 64;
 /**
- * A monitoring read copies up to this many bytes from segment objects, even if fewer were requested. The cache keeps a block for longer if
- * it is requested twice, so each block should be read with few calls.
+ * A monitoring read, such as one for consumer lag, copies up to this many bytes from segment objects, even if fewer were requested. So it
+ * seldom needs the same block twice. A second request would make the cache keep that block for longer.
  */
 const BLOCK_COPY_BYTES = 256 * 1024;
 

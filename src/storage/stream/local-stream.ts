@@ -1,8 +1,9 @@
 /**
  * The storage of one partition log at its leader: append, read, look up by time, trim.
  *
- * Append is the hot path: one copy into the ring and one row in the index, without a promise or a closure. Reads that the ring can serve
- * return references synchronously. All other reads use the catch-up reader.
+ * Append is the hot path. It makes one copy into the WAL's memory buffer (the ring) and adds one row in the index of batches, without a
+ * promise or a closure. A read of batches that are still in the ring returns references to them synchronously. All other reads use
+ * `catch-up-reader.ts`.
  */
 import { assert } from "../../base/assert.ts";
 import type { AppendInput, Glance, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId, TimeEstimate } from "../types.ts";

@@ -29,7 +29,10 @@ export interface FoundBlock {
 export interface Selection {
   readonly pieces: readonly BlockPiece[];
   readonly sizeBytes: number;
-  /** `firstOffset` and `nextOffset` both equal the requested offset if nothing was selected and no empty batch was skipped. */
+  /**
+   * The base offset of the first selected batch. If no batch was selected or skipped, it and `nextOffset` both equal the offset that the
+   * read asked for.
+   */
   readonly firstOffset: number;
   readonly nextOffset: number;
 }
@@ -209,9 +212,9 @@ export class ObjectReader {
   }
 
   /**
-   * Prefetches blocks in the background until a consumer's read-ahead window (`cursor`) is full. It stops when other reads need the cache,
-   * or at the first error. The reader that needs the failed block requests it again, and receives the error. The consumer may read on
-   * meanwhile.
+   * Prefetches blocks from the bucket in the background, until a consumer's read-ahead window (`cursor`) is full. The consumer may continue
+   * to read meanwhile. Prefetching stops early when other reads need the memory or the connections, or at the first error. The error is not
+   * reported here: the reader that needs the failed block requests it again.
    */
   topUp(id: StreamId, cursor: Cursor, endOffset: number): void {
     if (cursor.needsTopUp) this.#fillWindow(id, cursor, endOffset).catch(() => cursor.noteFailure());

@@ -38,7 +38,7 @@ export function findCachedRange(source: RangeSource, id: StreamId, offset: numbe
  * needed, so the result always points to a segment object. Rejects with a Trouble if a page cannot be read.
  */
 export async function resolveRange(source: RangeSource, id: StreamId, offset: number): Promise<CommittedRange | undefined> {
-  // The search is repeated only after the metadata has changed, or with a higher offset. So this loop cannot spin.
+  // This loop cannot spin. It repeats the search for the offset range only after the metadata has changed, or with a higher offset.
   for (let at = offset; ; ) {
     const root = source.findRange(id, at);
     if (root === undefined) return undefined;

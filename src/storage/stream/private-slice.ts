@@ -1,4 +1,7 @@
-/** The records of a Fetch response, copied into memory that is charged to the budget of catch-up reads until `release`. */
+/**
+ * The records of a Fetch response, in a buffer of their own. Until `release` is called, the buffer counts against the memory budget for
+ * lagging consumers (`catch.up.memory.bytes`).
+ */
 import { assert } from "../../base/assert.ts";
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";
@@ -12,7 +15,7 @@ export class PrivateSlice implements RecordsSlice {
   readonly #memory: Uint8Array;
   readonly #lease: MemoryLease | undefined;
 
-  /** `bytes` is a view of `memory`. The slice owns `memory`, and frees it. */
+  /** `bytes` has the records, and is a view of the buffer `memory`. The new object owns `memory`, and frees it in `release`. */
   constructor(firstOffset: number, nextOffset: number, bytes: Uint8Array, lease: MemoryLease | undefined, memory = bytes) {
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;

@@ -1,18 +1,19 @@
 /**
- * Divides the block cache among all sequential consumers of a broker. If they prefetched more than the cache holds, it would evict their
- * blocks unread, and each block would be fetched several times.
+ * Divides the block cache's space for prefetched data among all sequential consumers of a broker. If they prefetched more than the cache
+ * holds, it would evict their blocks unread, and each block would be fetched several times.
  *
- * A consumer may use most of the space that the others leave. As a result, the shares of many consumers become equal, and some space stays
- * free for a new one. A consumer never says that it has left. So its bytes stop counting when it has been idle for much longer than its
- * longest earlier pause.
+ * A consumer may use three quarters of the space that the others do not use. As a result, the shares of many consumers become equal, and
+ * some space stays free for a new one. The broker is not told when a consumer stops. So a consumer's bytes stop counting when it has been
+ * idle for much longer than its longest earlier pause.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** A consumer may use this fraction of the space that the other consumers leave. */
+/** A consumer may fill this fraction of the cache's read-ahead space that other consumers do not use. */
 const OWN_PART = 3 / 4;
 /**
- * A Fetch request can have blocks prefetched for partitions that it is about to read (`Stream.announceRead`). Such prefetches leave this
- * fraction of the read-ahead space free. Otherwise they would take all the space that sequential consumers release.
+ * The fraction of the cache's read-ahead space that is reserved for consumers which are already reading a partition. A Fetch request can
+ * also have blocks prefetched for the partitions that it will read next (`Stream.announceRead`). Without the reserve, those prefetches
+ * would take all space that becomes free.
  */
 const UNANNOUNCED_PART = 1 / 8;
 /**
@@ -69,7 +70,7 @@ export class ReadAheadRoom {
     return Math.max(this.#capacityBytes - this.#usedBytes + countedBytes, 0);
   }
 
-  /** Records that `user` now has `bytes` prefetched. */
+  /** Records that the consumer `user` now has `bytes` of prefetched, unread blocks in the cache. */
   noteUse(user: RoomUser, bytes: number): void {
     this.#usedBytes += bytes - user.countedBytes;
     user.countedBytes = bytes;

@@ -14,16 +14,16 @@ import type { ReadAheadRoom, RoomUser } from "./read-ahead-room.ts";
 
 /** The most sequential consumers whose read position is tracked for one partition. */
 const MAX_CURSORS = 16;
-/** The first and smallest read-ahead window. It doubles from there. */
+/** The initial and smallest number of bytes that are prefetched for a sequential consumer. The number doubles with each further read. */
 export const FIRST_WINDOW_BYTES = 256 * 1024;
 /**
- * A read that takes at least this long has waited for the object store. A shorter wait is for the CPU or a local disk, and more parallel
- * requests would not shorten it.
+ * If a consumer's read takes at least this long, it is assumed to have waited for the object store, and more is prefetched. A shorter wait
+ * is for the CPU or a local disk, and more parallel requests would not shorten it.
  */
 const STORE_WAIT_MS = 5;
 /**
- * Above the usual size, a window is at most this multiple of the bytes that its consumer has read. That limits the waste if the consumer
- * leaves.
+ * Limits how far a consumer's read-ahead window grows beyond its usual size: to this multiple of the bytes that the consumer has read so
+ * far. After 10 MiB, at most 40 MiB are prefetched. That limits the waste if the consumer stops.
  */
 const WINDOW_PER_READ_BYTE = 4;
 
@@ -39,13 +39,13 @@ export class Cursor {
    * The size of the consumer's read-ahead window. It is 0 until the consumer has read once, or a prefetch was requested for its next read.
    */
   windowBytes = 0;
-  /** True while the window is being refilled. */
+  /** True while further blocks are being prefetched from the bucket for this consumer. */
   isFetching = false;
   /** The number of partitions that this consumer reads in turn, which share its read-ahead space (`ReadLimits.streamsInRotation`). */
   streamsInRotation = 1;
   readonly #limits: WindowLimits;
   readonly #user: RoomUser;
-  /** The requested blocks that the consumer has not yet read to their end, in offset order. */
+  /** The blocks that were prefetched for this consumer and that it has not yet read to their end, in offset order. */
   readonly #blocks: { readonly endOffset: number; readonly bytes: number }[] = [];
   #aheadOffset: number;
   #aheadBytes = 0;
@@ -65,7 +65,10 @@ export class Cursor {
     return this.#aheadOffset;
   }
 
-  /** The size of the window, limited to the space that the other consumers leave. */
+  /**
+   * How many bytes may be prefetched for this consumer now. It is the size of its read-ahead window, limited to the cache space that other
+   * consumers do not use.
+   */
   get allowedBytes(): number {
     const { room } = this.#limits;
     const shareBytes = room.getShare(this.#user, this.streamsInRotation);
@@ -94,8 +97,8 @@ export class Cursor {
   }
 
   /**
-   * Shrinks and restarts the window, because the block at `offset` was evicted, has moved to another object, or could not be read. The same
-   * may be true of the blocks after it.
+   * Records that the prefetched block at `offset` is not in the cache, because it was evicted, has moved to another object, or could not be
+   * read. The same may be true of the blocks after it. So prefetching restarts at `offset`, with a smaller read-ahead window.
    */
   noteLoss(offset: number): void {
     this.windowBytes = Math.min(Math.max(Math.floor(this.windowBytes / 4), FIRST_WINDOW_BYTES), this.#limits.usualBytes);
@@ -119,7 +122,9 @@ export class Cursor {
     this.#limits.room.noteVisit(this.#user);
   }
 
-  /** Records a read that returned `readBytes` and ended before `nextOffset`. */
+  /**
+   * Records that the consumer has read `readBytes`, up to `nextOffset`, after a wait of `waitedMs`. This may enlarge its read-ahead window.
+   */
   noteRead(nextOffset: number, readBytes: number, waitedMs: number): void {
     this.#readBytes += readBytes;
     this.#lastReadBytes = readBytes;
@@ -173,7 +178,7 @@ export class ReadAhead {
     return this.#cursors.get(offset);
   }
 
-  /** Stores `cursor`, whose next read is expected at `offset`. */
+  /** Stores a consumer's read-ahead state under the offset at which its next read is expected. */
   put(offset: number, cursor: Cursor): void {
     this.#cursors.set(offset, cursor);
   }

@@ -14,10 +14,9 @@ import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * Returns the recovered entries that this WAL has written in the current leader epoch of their partitions. A partition gets another leader
- * or leader epoch only when all its batches are uploaded. So the entries of earlier epochs are in segment objects and are not needed here,
- * even if the partition has moved to another broker. Throws Trouble "bucket-behind" if an entry has a newer leader epoch than the metadata
- * log knows.
+ * Filters the entries that WAL recovery has found. It keeps those of partitions that are still assigned to this WAL, under the same leader
+ * epoch. The other entries are not needed, because a partition gets another leader or leader epoch only when all its batches are uploaded.
+ * Throws the Trouble "bucket-behind" if an entry has a newer leader epoch than the metadata log knows.
  */
 export function findOwnEntries(
   recovered: readonly RecoveredEntry[],

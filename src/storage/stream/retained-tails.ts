@@ -1,6 +1,7 @@
 /**
- * Limits the index entries of batches that are uploaded, but can still be read from the WAL or its memory buffer. The oldest are dropped
- * first, which is also the order in which the WAL reuses its space. The entries of a partition that is gone are dropped with it.
+ * Limits the memory that partitions use to remember where their already uploaded batches lie in the WAL. Those index entries let consumers
+ * read recent batches without the bucket. The oldest entries are dropped first, which is also the order in which the WAL reuses its space.
+ * A closed partition's entries are dropped with it.
  */
 import type { Lsn } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
@@ -8,7 +9,10 @@ import type { StreamLog } from "./stream-log.ts";
 
 /** Counts the uploaded batches of one partition that still have index entries. A run is a group of batches that were uploaded together. */
 interface RetainedLog {
-  /** The partition's log. It is undefined once the partition is closed and forgotten, and `#sweep` then removes its remaining entries. */
+  /**
+   * The partition's log. It is undefined once the partition is closed and completely uploaded. `#sweep` later removes the items of `#runs`
+   * that still point here.
+   */
   log: StreamLog | undefined;
   batchCount: number;
   runCount: number;
@@ -32,7 +36,9 @@ export class RetainedTails {
   #runs: RetainedRun[] = [];
   /** The position in `#runs` of the oldest group of uploaded batches whose index entries have not been dropped yet. */
   #first = 0;
-  /** The number of entries in `#runs`, from `#first` on, whose partition has been closed and forgotten. */
+  /**
+   * How many of the groups of uploaded batches in `#runs`, from the index `#first` on, belong to a closed partition. `#sweep` removes them.
+   */
   #goneCount = 0;
   #count = 0;
 
@@ -76,7 +82,10 @@ export class RetainedTails {
     this.#sweep();
   }
 
-  /** Forgets a stream that is closed and completely uploaded, because nobody reads through its log any more. */
+  /**
+   * Stops tracking the uploaded batches of a partition that is closed and completely uploaded. No consumer can read them from the WAL any
+   * more.
+   */
   forget(log: StreamLog): void {
     const of = this.#logs.get(log);
     if (of === undefined) return;
@@ -100,8 +109,8 @@ export class RetainedTails {
   }
 
   /**
-   * Removes the obsolete entries from `#runs` once they are the majority. An entry is obsolete if its batches were dropped from the index,
-   * or if its partition was closed and forgotten.
+   * `#runs` has one item for each group of batches that were uploaded together. This removes the obsolete items once they are the majority.
+   * An item is obsolete if its batches were dropped from the partition's index, or if the partition was closed.
    */
   #sweep(): void {
     const useless = this.#first + this.#goneCount;

@@ -1,8 +1,8 @@
 /**
- * The offsets and WAL index of one partition log. They outlive the leader's handle (`LocalStream`), because the records of a closed
- * partition are still uploaded. The uploader and the release tracker work on them directly.
+ * The state of one partition log at its leader: its offsets, and the index of where its recent batches lie in the WAL. The state remains
+ * after the partition is closed, until its last records are uploaded. `Uploader` and `ReleaseTracker` change its fields directly.
  *
- * Invariant: committedEndOffset <= cutOffset <= nextOffset, durableEndOffset <= nextOffset; none of them ever decreases.
+ * Invariant: committedEndOffset <= cutOffset <= nextOffset, and durableEndOffset <= nextOffset. None of them ever decreases.
  */
 import { assert } from "../../base/assert.ts";
 import type { CheckpointSource, StreamId, StreamKey } from "../types.ts";
@@ -21,15 +21,15 @@ export class StreamLog {
   committedEndOffset: number;
   logStartOffset: number;
   /**
-   * Log compaction may have removed records below this offset. Segment objects may then have fewer records than the WAL, so new reads use
-   * the objects. Responses that were built earlier still take their bytes from the WAL or its memory buffer.
+   * The offset below which log compaction may have removed records from the segment objects. The WAL may still have the removed records, so
+   * new reads below this offset use the objects. Fetch responses that were built earlier still take their bytes from the WAL.
    */
   get compactedEndOffset(): number {
     return Math.min(this.#notedCompactedEnd, this.committedEndOffset);
   }
   /**
-   * The offset up to which the partition is compacted, as last reported. It can exceed `committedEndOffset`, because the metadata log
-   * records an upload before this log is notified of it.
+   * The offset up to which the partition is compacted, as last passed to `noteCompacted`. It can exceed `committedEndOffset`, the end of
+   * the uploaded records, because that field is raised only some time after the metadata log has recorded an upload.
    */
   #notedCompactedEnd = 0;
 
@@ -56,8 +56,8 @@ export class StreamLog {
   trackedLsn = -1;
   trackedSlot = 0;
   /**
-   * The number of the last call of `ReleaseTracker.release` that returned this partition. It keeps one call from returning the partition
-   * twice.
+   * `ReleaseTracker.release` lists the partitions whose appends have become durable, and its calls are numbered. This is the number of the
+   * last call that listed this partition. It keeps a call from listing the partition twice.
    */
   listedRelease = 0;
 
@@ -116,10 +116,7 @@ export class StreamLog {
     this.durableEndOffset = endOffset;
   }
 
-  /**
-   * Raises the offset up to which the partition's records are uploaded. A lower value is ignored, because that offset never decreases (rule
-   * M3).
-   */
+  /** Raises the offset up to which the partition's records are uploaded. A lower value is ignored, because that offset never decreases. */
   advanceCommitted(endOffset: number): void {
     assert(endOffset <= this.durableEndOffset, "what is committed is durable", this.key);
     if (endOffset > this.committedEndOffset) this.committedEndOffset = endOffset;

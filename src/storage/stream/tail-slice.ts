@@ -1,7 +1,7 @@
 /**
- * The records of a Fetch response, as a reference to recent batches in the WAL's ring buffer. It holds no memory, so no client can block
- * the ring. `tryCopy` and `tryView` resolve it when the socket is ready. If the ring was overwritten by then, `load` reads the bytes from
- * the device or the bucket.
+ * The records of a Fetch response, as a reference to recent batches in the WAL's ring buffer. The reference does not keep the batches from
+ * being overwritten, so a slow client cannot block appends. `tryCopy` and `tryView` look the bytes up when the socket is ready. If they
+ * were overwritten by then, `load` reads them from the WAL device or the bucket.
  */
 import { assert } from "../../base/assert.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";
@@ -26,8 +26,8 @@ export class TailSlice implements RecordsSlice {
   readonly #log: StreamLog;
   readonly #firstSequence: number;
   /**
-   * The sequence number of the batch in which the last copy ended. `#cursorStart` is the byte at which that batch begins in this slice. The
-   * next copy continues there.
+   * A response is copied to its socket in several steps. This is the sequence number of the batch in which the last step ended, where the
+   * next one continues. `#cursorStart` is the byte position of that batch within these records.
    */
   #cursorSequence: number;
   #cursorStart = 0;

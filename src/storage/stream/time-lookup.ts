@@ -1,10 +1,10 @@
 /**
  * Finds the batch for a ListOffsets request by timestamp. The metadata has the maximum timestamp of each stored offset range, and an
- * object's index has that of each block. So a lookup usually needs two ranged reads, for one object's index and for one block. It needs
- * more only if an offset bound of the search lies inside a block, and the result is in another block.
+ * object's index has that of each block. So a lookup usually needs two ranged GETs, for one object's index and for one block. It needs more
+ * only if the searched offsets begin or end inside a block, and the result is in another block.
  *
- * The maximum timestamp of an index object that lists old ranges (a page) is known too, so a page is read only if it can contain the
- * result.
+ * Old ranges are listed in index objects in the bucket (pages). The maximum timestamp of a page is known too, so a page is read only if it
+ * can contain the result.
  */
 import type { CommittedRange } from "../ports.ts";
 import type { DataBlock } from "../segment/data-block.ts";
@@ -143,9 +143,11 @@ const greatestMatch: MatchBatch = (block, first, end) => {
 };
 
 /**
- * Searches the range's blocks in order, and skips those whose maximum timestamp fails `isCandidate`. The index names each block's batch
- * with the maximum timestamp. So a search for the maximum does not fetch a block that lies wholly within the bounds. In all other cases the
- * block is fetched.
+ * Searches the blocks of one offset range in order, and returns the first batch that `match` finds and `isCandidate` accepts. A block is
+ * skipped if its maximum timestamp fails `isCandidate`.
+ *
+ * The object's index already names the batch with the maximum timestamp in each block. So a search for the maximum needs no GET for a block
+ * that lies wholly within [fromOffset, endOffset). In all other cases the block is fetched.
  */
 async function findInRange(
   log: StreamLog,

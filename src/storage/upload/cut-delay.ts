@@ -27,8 +27,8 @@ export interface Crowding {
    */
   readonly maxBytes: number;
   /**
-   * Returns how long an upload waits for each partition that has new records. It is 0 unless the cluster has very many partitions and
-   * stored offset ranges.
+   * Returns how many milliseconds an upload waits for each partition that has new records. For example, with 10 ms and 500 such partitions,
+   * the upload waits until its oldest record is 5 s old. It is 0 unless the cluster has very many partitions and stored offset ranges.
    */
   getMsPerRange(): number;
 }
@@ -50,13 +50,13 @@ export interface CutLimits {
 /** About how long an upload takes. The WAL's memory buffer must also have space for the records that arrive during that time. */
 const UPLOAD_MS = 1_000;
 /**
- * An upload keeps waiting for a partition until it has this many times the size from which it gets an object of its own. Twice that size
- * halves the number of PUT requests.
+ * A partition's records in an upload get an object of their own from a certain size on (`largeBytes`). The upload keeps waiting for a
+ * partition until it has this multiple of that size. Objects of twice the size need half as many PUT requests.
  */
 const GOAL_SHARE = 2;
 /**
- * An upload is delayed only if the partitions that benefit have more than this share of its bytes. A smaller gain is not worth keeping
- * records only in the WAL for longer.
+ * Delaying an upload helps a partition if it then has enough bytes for an object of its own. The upload is delayed only if such partitions
+ * have more than this share of its bytes. A smaller gain is not worth keeping records only in the WAL for longer.
  */
 const MIN_GAIN_SHARE = 1 / 16;
 

@@ -1,4 +1,7 @@
-/** Gathers one block of a partition's batches for an upload: copies them from the WAL's memory or device, and indexes the block. */
+/**
+ * Builds one block of a segment object during an upload. It copies a partition's batches from the WAL's memory or device, and adds the
+ * block to the object's index.
+ */
 import { assert } from "../../base/assert.ts";
 import { SPAN_FIELDS } from "../../base/jobs.ts";
 import { type IsBatchCompressed, rawBlockBytes, writeBatchCount, writeBatchEntry } from "../segment/data-block.ts";
@@ -22,7 +25,10 @@ export class GatheredBlock {
   storedBytes: number;
   /** The block's position in the buffer of the new object, until the block is moved to its final place there. */
   start = 0;
-  /** The start positions of the sampled batches. They are the batches that contain SAMPLES evenly spaced bytes of the block. */
+  /**
+   * The positions in the new object of a few sample batches, which are checked for compression by their producer. They are the batches that
+   * contain SAMPLES evenly spaced bytes of the block.
+   */
   readonly #samples: number[] = [];
   #newestSequence: number;
   /**
@@ -75,8 +81,9 @@ export class GatheredBlock {
   }
 
   /**
-   * Writes the block's directory of batches. Call it after the batches were copied from the WAL's memory buffer. A batch that is no longer
-   * in that buffer may have been overwritten before it was copied, so it is noted to be read from the device.
+   * Writes the block's directory, which lists the offsets, timestamp and length of each batch. Call it after the batches were copied from
+   * the WAL's memory buffer. If a batch is no longer in that buffer, it may have been overwritten before or during the copy. So it is added
+   * to the batches that `readRest` reads from the device.
    */
   writeDirectory(view: DataView, wal: Wal): void {
     const { batchCount, start } = this;

@@ -38,13 +38,13 @@ export function isYieldedKey(key: string): boolean {
 }
 
 /**
- * Says how complete the bucket's data is once an uploaded object is recorded in the metadata log. It is encoded in the object's key, where
- * a backup reads it (decision 0052).
+ * Says which acknowledged records are certain to be in the bucket once an uploaded object is recorded in the metadata log. It is encoded in
+ * the object's key. A backup reads it there, to find out up to which moment its copy is complete (decision 0052).
  */
 export interface UploadProof {
   /**
-   * The number of a metadata log entry. Every record that this broker had acknowledged when that entry was written is uploaded and
-   * recorded, once this object is.
+   * The number of a metadata log entry, which stands for a moment in time. Once this object is recorded in the metadata log, all records
+   * that this broker had acknowledged at that moment are uploaded and recorded.
    */
   readonly slot: number;
   /** True if all other objects of the same upload are recorded in the metadata log before this one, so that it completes the upload. */

@@ -40,10 +40,10 @@ export interface PartBuilderOptions {
   readonly poisonReleased?: boolean;
 }
 
-/** An object ready to be written. */
+/** A finished segment object in memory, which is ready to be uploaded. */
 export interface BuiltObject {
   readonly bytes: Uint8Array;
-  /** Some blocks were left uncompressed for lack of processor time. */
+  /** True if some blocks of the object were left uncompressed for lack of CPU time. */
   readonly hasYielded: boolean;
   /**
    * Returns the object's memory to the pool. `bytes` must not be read afterwards. If this is never called, the memory is garbage-collected
@@ -52,14 +52,20 @@ export interface BuiltObject {
   reuse(): void;
 }
 
-/** The limits on how much work the building of an uploaded object does at once. */
+/**
+ * An upload builds a segment object in steps, one group of blocks at a time. These are the limits on the size and the parallelism of each
+ * step.
+ */
 interface Effort {
   /**
-   * The size at which a group of blocks, which are copied and compressed together, is complete. It keeps each job short enough not to delay
-   * a consumer's read from the bucket.
+   * An upload copies and compresses blocks in groups, and a group is complete at this many bytes. The limit keeps each background job
+   * short, so that it does not delay the decompression for a consumer.
    */
   readonly groupBytes: number;
-  /** The number of batches at which a group of blocks is complete. The event loop lists all batches of a group in one iteration. */
+  /**
+   * An upload copies and compresses blocks in groups, and a group is complete at this many batches. The limit bounds the time of the event
+   * loop, which lists all batches of a group in one iteration.
+   */
   readonly groupBatches: number;
   /** How many blocks are read from the WAL device in parallel. */
   readonly reads: number;
@@ -67,7 +73,10 @@ interface Effort {
 }
 
 const USUAL: Effort = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, reads: 2, jobs: 1 };
-/** The higher limits that apply while somebody waits for the upload. */
+/**
+ * The limits for building an object while a caller waits for the upload, as during a leader change. They allow larger steps and more
+ * parallel work than USUAL.
+ */
 const URGENT: Effort = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
 const MAX_GROUP_BATCHES = 32 * 1024;
@@ -93,15 +102,19 @@ const MEMORY_IDLE_MS = 12_000;
  */
 const RETAINED_OBJECTS = 2.5;
 /**
- * The times for logging that uploads skip compression for lack of CPU time. A skip counts for `countsMs`, which lasts until the next upload
- * at the default interval. It is logged only after `loggedAfterMs`, so a single upload that skips compression is not logged.
+ * The times for the log message that uploads skip compression for lack of CPU time. After a skip, the condition counts as present for
+ * `countsMs`, which is just over the default upload interval. It is logged once it has been present for `loggedAfterMs`. So a single upload
+ * without compression is not logged.
  */
 const YIELDING = { countsMs: 12_000, loggedAfterMs: 15_000 };
 
 export class PartBuilder {
   readonly #options: PartBuilderOptions;
   readonly #buffers: BufferPool;
-  /** How many of a stream's next blocks are stored without trying to compress them. */
+  /**
+   * Maps a partition whose records have compressed poorly to the number of its next blocks that are stored without an attempt to compress
+   * them.
+   */
   readonly #untriedBlocks = new WeakMap<StreamLog, number>();
   readonly #yieldedBytes: Counter;
   readonly #yielding: LastingCondition;
@@ -153,8 +166,8 @@ export class PartBuilder {
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
       const effort = isUrgent() ? URGENT : USUAL;
-      // A busy event loop has few iterations, and each group of blocks needs several. So a group is made twice as large as what producers
-      // have appended during the previous one, which keeps the upload ahead of them.
+      // Blocks are processed in groups, and each group takes several event-loop iterations, which are slow on a busy broker. To stay ahead
+      // of producers, each group is made twice as large as what they appended to the WAL during the previous group.
       const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
       seenLsn = wal.headLsn;
       const groupBytes = Math.min(Math.max(effort.groupBytes, wantedBytes), MAX_GROUP_BYTES);

@@ -13,7 +13,10 @@ export interface UploadedObject {
 
 export interface Part {
   readonly plan: PlannedPart;
-  /** The WAL position up to which this object's upload takes records. `durable` resolves when the WAL is durable up to there. */
+  /**
+   * The WAL's end position at the moment when this object's upload was planned. The upload has no records beyond it. `durable` resolves
+   * when the WAL is durable up to there.
+   */
   readonly cutLsn: Lsn;
   readonly durable: Promise<WalPosition>;
   /** True if the WAL is completely uploaded up to `cutLsn` once this object is recorded in the metadata log. */

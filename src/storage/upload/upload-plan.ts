@@ -57,8 +57,8 @@ export interface PlannedPart {
  * Plans the objects of an upload so that each partition with at least `largeBytes` gets objects of its own. The smaller partitions share
  * objects, which come last.
  *
- * If `pieceBytes` is given, the objects have about that size. Each shared object then holds partitions that are adjacent in sort order, so
- * that a later merge needs no additional reads.
+ * If `pieceBytes` is given, the objects have about that size. Each shared object then holds partitions that are adjacent in sort order. A
+ * later merge works through the partitions in that order, and so needs no additional GET requests.
  */
 export function planDividedParts(runs: readonly CutRun[], objectBytes: number, largeBytes: number, pieceBytes?: number): PlannedPart[] {
   const large = runs.filter(({ sizeBytes }) => sizeBytes >= largeBytes);

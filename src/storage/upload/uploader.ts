@@ -39,8 +39,8 @@ import { type Part, takeRun, toCommit, type UploadedObject, type UploadedPart } 
 import { planDividedParts, planParts } from "./upload-plan.ts";
 
 /**
- * How many times an upload tries to read the WAL device before a WAL with a remote replica treats that device as failed. The attempts take
- * about five seconds.
+ * If an upload has failed this many times to read the WAL device, the device is treated as failed. That applies only if the WAL has a
+ * remote replica, from which a failover can recover the records. The attempts take about five seconds.
  */
 const MIRROR_READ_ATTEMPTS = 8;
 
@@ -65,8 +65,8 @@ export interface UploaderOptions {
   readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
   /**
-   * If true, an upload begins before `uploadSizeBytes` have accumulated, as long as that costs little. `LocalStorageOptions` describes this
-   * and the next two options.
+   * If true, an upload begins before `uploadSizeBytes` have accumulated, as long as that costs little. A failover then has less to upload.
+   * `LocalStorageOptions` describes `cutRoom` and `isUrgent`.
    */
   readonly keepsTailShort?: boolean;
   readonly cutRoom?: CutRoom | undefined;
@@ -105,9 +105,9 @@ interface FlushWaiter {
 }
 
 /**
- * The conditions for starting an upload early, to shorten a possible failover. They are its minimum size in total and for each partition,
- * and the minimum time since the last upload. The limits exist because each upload costs two requests, and one offset range in the metadata
- * for each partition.
+ * An upload may start before `uploadSizeBytes` have accumulated, so that a failover would have less to upload. It then needs at least
+ * `bytes` in total, `streamBytes` for each partition on average, and `everyMs` since the last upload. These minimums limit the cost: each
+ * upload takes two requests, and adds an offset range to the metadata for each partition.
  */
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 const WINDOW_CUT_SHARE = 1 / 3;
@@ -122,8 +122,9 @@ const GROUP_SHARE = 8;
  */
 const DIVIDED_WEIGHT = 1 / 2;
 /**
- * The size of each object in an upload that somebody waits for. S3 takes 0.2 s to receive that much in one request. From twice this size
- * on, several parallel requests are faster, although they need a second metadata log entry.
+ * The size of the objects into which an upload is split if a caller waits for it, as during a leader change. S3 takes 0.2 s to receive that
+ * much in one request. An upload is split only from twice this size on. Parallel requests are then faster, even though recording them needs
+ * a second metadata log entry.
  */
 const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
@@ -155,28 +156,31 @@ export class Uploader {
   #committedCuts = 0;
   #lastCutLsn: number;
   #lastCutMs: number;
-  /** The number of the newest metadata log entry that this broker knew when it last began an upload of all partitions. */
+  /**
+   * The number of the newest metadata log entry that this broker knew when it last began an upload of all partitions. It is encoded in the
+   * keys of uploaded objects (`UploadProof`).
+   */
   #lastCutSlot = 0;
   readonly #queue: Part[] = [];
   /** The objects whose upload has begun, in the order in which they will be recorded in the metadata log. */
   readonly #started: Part[] = [];
   #uploadingWeight = 0;
   /**
-   * Objects are recorded in the metadata log in groups. This counts the groups that are not recorded yet. `#startedGroupCount` counts those
-   * of them whose last object has begun to upload.
+   * The objects of an upload are recorded in the metadata log in groups. This is the number of groups that are planned but not recorded
+   * yet. `#startedGroupCount` counts only those groups in which every object has begun to upload.
    */
   #groupCount = 0;
   #startedGroupCount = 0;
   #isCommitting = false;
   #committedPosition: WalPosition;
   /**
-   * The WAL position below which all records are uploaded. If it is ahead of `#committedPosition`, the next recorded object reports it to
-   * the metadata log.
+   * The WAL position below which all records are uploaded. `#committedPosition` is the position that the metadata log has stored, and may
+   * lag behind. The next object that is recorded there then reports this newer one.
    */
   #reachedPosition: WalPosition;
   /**
-   * True if the last upload does not report its WAL position to the metadata log. The next upload must then do so, and it runs even if
-   * nothing was appended.
+   * True if the last upload does not tell the metadata log how far the WAL is now uploaded. Another upload must then follow to report that
+   * position, even if nothing more is appended.
    */
   #isPositionOwed = false;
   #flushWaiters: FlushWaiter[] = [];
@@ -255,8 +259,8 @@ export class Uploader {
     const { cutRoom: room, clock, uploadIntervalMs: intervalMs, uploadSizeBytes } = this.#options;
     if (room === undefined) return false;
     const largeBytes = findLargeBytes(uploadSizeBytes);
-    // Batches that were recovered at start-up lie below `#lastCutLsn` in the WAL. So the size of the waiting batches is used if it is
-    // larger.
+    // The amount of waiting data is normally the WAL's growth since the last upload began. That misses batches which were recovered at
+    // start-up. So the total size of the waiting batches is used if it is larger.
     const walBytes = Math.max((this.#wal.headLsn - this.#lastCutLsn) * WAL_BLOCK_BYTES, this.#dirtyBytes);
     const cut = { logs: this.#dirty, walBytes, ageMs: clock.monotonicMs() - this.#dirtySinceMs };
     if (!shouldDelayCut(cut, { room, intervalMs, largeBytes })) return false;
@@ -320,8 +324,9 @@ export class Uploader {
   }
 
   /**
-   * Begins an upload of the batches that are waiting. With `partial`, only some partitions are uploaded. With `movesPosition`, the WAL's
-   * position is reported to the metadata log even if there is nothing to upload.
+   * Begins an upload of the batches that are not part of one yet. `isForced` says that a caller waits for it. With `partial`, only some
+   * partitions are uploaded. With `movesPosition`, an object is written even if there are no batches, to tell the metadata log how far the
+   * WAL is uploaded.
    */
   #cut(isForced: boolean, partial?: PartialFlush, movesPosition = false): void {
     noteWork("an upload");
@@ -352,8 +357,9 @@ export class Uploader {
       ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), pieceBytes)
       : planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
-    // The WAL's position can be reported at once only with an object that is recorded alone, after the others. That takes one more metadata
-    // log entry. A small upload saves that entry, and leaves the report to the next upload.
+    // To tell the metadata log that the WAL is uploaded up to this upload's end, the last object must be recorded separately, after the
+    // others. That costs an extra metadata log entry. A small upload avoids the cost: it records all its objects together, and the next
+    // upload reports the position.
     const isSmall = !isUrgent && totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
     const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
     this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
@@ -370,8 +376,8 @@ export class Uploader {
         groupBytes = 0;
         this.#groupCount += 1;
       }
-      // An object's key may say that it completes the upload only if the object is recorded alone. If it is recorded together with others,
-      // the controller could accept it and reject one of them.
+      // `endsCut` goes into the object's key, and tells a backup that the whole upload is recorded once this object is. That holds only if
+      // the object is recorded on its own, after the others. Within a group, the controller could accept this object and reject another.
       const endsCut = advances && isLastOfCut && (i === 0 || i >= groupedCount);
       const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
       this.#queue.push({
@@ -455,8 +461,8 @@ export class Uploader {
       while (this.#started.length > 0) {
         const group: UploadedPart[] = [];
         while (group.at(-1)?.part.isLastOfGroup !== true) {
-          // The next object's upload has normally begun, because each finished upload starts the next one. It is missing only if uploads
-          // have stopped.
+          // The next object's upload has normally begun, because each finished upload starts the next one. It has not begun only if the
+          // uploader was stopped.
           const part = this.#started[group.length];
           if (part === undefined) this.#stopped.signal.throwIfAborted();
           assert(part?.uploaded !== undefined, "the next part of a group has begun");
@@ -480,8 +486,9 @@ export class Uploader {
     const last = group.at(-1)!.part;
     const reached = last.advances ? await last.durable : this.#reachedPosition;
     assert(reached.lsn >= this.#reachedPosition.lsn, "the WAL's committed position only rises");
-    // The controller may reject one object of a group and accept the others. So an object that is recorded together with others must not
-    // report the WAL position that the whole group reaches.
+    // `walCommitted` tells the metadata log how far the WAL is uploaded. If several objects are submitted together, the controller may
+    // reject one and accept the others. So they all report the position from before this group, and only a single object reports the new
+    // one.
     const walCommitted = group.length === 1 ? reached : this.#reachedPosition;
     this.#assertMayCommit(group, walCommitted);
     const uploadedMs = options.clock.latestWallMs();
@@ -592,8 +599,8 @@ export class Uploader {
   }
 
   /**
-   * Uploads everything, and reports to the metadata log that the WAL is uploaded up to its end. That position lags behind after uploads of
-   * only some partitions.
+   * Uploads everything, and tells the metadata log that the WAL is uploaded up to its end. A plain `flush` may not do so: if all records
+   * were already uploaded partition by partition, it writes nothing.
    */
   async commitPosition(): Promise<void> {
     await this.flush();

@@ -7,13 +7,16 @@ export interface Commit {
   readonly lsn: Lsn;
   readonly ringBlock: number;
   /**
-   * The most 4 KiB blocks that this commit may grow to. This limit also keeps the commit from wrapping around the end of the ring buffer or
-   * of the device.
+   * The most 4 KiB blocks that this WAL write may grow to. The limit also keeps the write from wrapping around the end of the WAL's memory
+   * buffer or of its device.
    */
   readonly maxBlocks: number;
   /** When this WAL commit began to collect appends, by the monotonic clock. */
   readonly openedMs: number;
-  /** How many bytes the WAL had acknowledged in total when this write began to collect appends. */
+  /**
+   * The WAL's running total of acknowledged bytes at the moment when this write began to collect appends. The growth of that total until
+   * this write is acknowledged gives a sample of the throughput.
+   */
   readonly releasedBeforeBytes: number;
   blockCount: number;
   usedBytes: number;

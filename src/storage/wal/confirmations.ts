@@ -20,9 +20,9 @@ import type { Lsn } from "../types.ts";
 import type { Wal } from "./wal.ts";
 
 /**
- * Marks the moment at which a request arrived, by how many fencing checks and WAL writes this broker had begun by then. Only the success of
- * a later check or write proves that no failover had fenced the broker at that moment. Taking the mark some time after the arrival is safe
- * too.
+ * Identifies the moment at which a request arrived, by counters instead of a time. `callCount` counts the checks that the broker had begun
+ * to find out whether a failover has fenced it. `submittedLsn` is the end of the WAL writes that it had begun. Only the success of a later
+ * check or write proves that the broker was not fenced at that moment. It is safe to read the counters some time after the arrival.
  */
 export interface Arrival {
   /**
@@ -104,8 +104,9 @@ export class Confirmations {
     this.#calls = calls;
     this.#timeouts = timeouts;
     wal.onReleased((releasedLsn) => {
-      // The acknowledged WAL position must not be ahead of the writes that were started. Otherwise requests that arrive later would wrongly
-      // count as confirmed, without a write that began after them.
+      // A request counts as confirmed once the acknowledged end of the WAL passes the writes that had begun at its arrival. So that end
+      // must never be ahead of the begun writes. Otherwise a new request would count as confirmed at once, without any proof that the
+      // broker is not fenced.
       assert(releasedLsn <= wal.submittedLsn, "a release passes the submitted position", releasedLsn, wal.submittedLsn);
       this.#releasedLsn = releasedLsn;
       if (this.#waiters.size > 0) this.#settleConfirmed();

@@ -5,7 +5,10 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 
 export interface DeviceQueue {
-  /** "write back": the device has a volatile cache, which a durable write must get through. "write through": it has none. */
+  /**
+   * The kind of the device's write cache, as sysfs names it. With "write back", the device has a volatile cache, which a durable write must
+   * flush or bypass. With "write through", it has none.
+   */
   readonly writeCache: string;
   /** True if the device supports forced unit access (FUA), which makes a single write durable without flushing the whole cache. */
   readonly hasFua: boolean;

@@ -25,7 +25,10 @@ export class DurableWriter {
   readonly #clock: Clock;
   readonly #failAfterMs: number;
   readonly #events: WriteEvents;
-  /** The device offsets of the writes that are not durable yet, in any order. There are at most as many as the write depth. */
+  /**
+   * The device offsets of the writes that are not durable yet, in any order. The list is short, because the WAL limits its concurrent
+   * writes (`writeDepth`).
+   */
   readonly #offsets: number[] = [];
   #failing = 0;
   #repeats = 0;

@@ -11,13 +11,13 @@ type PassedOn = "device" | "crc32c" | "clock" | "logger" | "metrics" | "volume" 
 export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   readonly ring: MemoryRing;
   /**
-   * The WAL's header as it is stored on the device. It already names this broker as the owner, and has the WAL epoch that this opening has
-   * begun.
+   * The WAL's header as it is stored on the device. It already names this broker as the owner. It also has the new WAL epoch, which rises
+   * each time that the WAL is opened.
    */
   readonly header: WalHeader;
   /** All records below this position in the WAL are already uploaded to the bucket. */
   readonly trimmed: WalPosition;
-  /** The position at which the next commit is appended. */
+  /** The end of the WAL after recovery. The next write goes to this position. */
   readonly head: WalPosition;
   readonly writeDepth: number;
   /** The largest size, in blocks, of a WAL write (a commit) that groups several record batches. */
@@ -28,8 +28,9 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
 }
 
 /**
- * Returns the most bytes of WAL writes that can be unconfirmed at once. That is `writeDepth + 1` writes of the ordinary maximum size, plus
- * one oversized write of `largest` blocks. Writes finish in any order, so crash recovery looks this far past a broken one for intact ones.
+ * Returns the most bytes of WAL writes that can be unacknowledged at once. That is `writeDepth + 1` writes of the ordinary maximum size,
+ * plus one oversized write of `largest` blocks. Writes finish in any order. So when crash recovery finds an incomplete write, it searches
+ * this many bytes further for complete ones.
  */
 export function inFlightBytesOf(
   { writeDepth, maxCommitBlocks }: Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks">,

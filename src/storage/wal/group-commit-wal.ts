@@ -80,8 +80,9 @@ export class GroupCommitWal implements Wal {
   readonly maxCommitBytes: number;
   readonly maxPayloadBytes: number;
   /**
-   * How many of the WAL's newest blocks can still be read back. With a disk, that is the device's capacity. Without one, it is at most the
-   * size of the ring buffer minus the largest commit, because up to that much is wasted where the buffer wraps around.
+   * How many of the WAL's newest blocks can still be read back. For a WAL on a disk, that is the device's capacity. A WAL without a disk
+   * can read back only from its memory buffer. For it, this is at most the buffer's size minus the largest write, because up to that much
+   * is unused where the buffer wraps around.
    */
   readonly #keptBlocks: number;
 
@@ -97,8 +98,8 @@ export class GroupCommitWal implements Wal {
   #allowedInFlightBytes: number;
   #allowing: Promise<void> | undefined;
   /**
-   * An upper bound for the length of any commit in this WAL, in blocks. At least that many blocks of the device stay free. That keeps the
-   * last uploaded commit from being overwritten, because recovery needs to find it.
+   * An upper bound for the length of any write in this WAL, in blocks. At least that many blocks of the device stay free, so that the last
+   * write whose records are uploaded is not overwritten. Recovery compares that write with the metadata log.
    */
   #longestBlocks: number;
   /**
@@ -111,7 +112,10 @@ export class GroupCommitWal implements Wal {
   #trimLsn: Lsn;
   /** The WAL position after the last commit that is durable and may be acknowledged to producers. */
   #released: WalPosition;
-  /** The checksum of the last commit whose write has begun. The next commit stores it, which chains the commits together. */
+  /**
+   * The checksum of the last WAL write that has begun. The next write stores it in its header, so that recovery can verify that the two
+   * belong together.
+   */
   #chainChecksum: number;
   /** The log sequence number up to which writes to the WAL's device have been started. They may not have finished yet. */
   #submittedLsn: Lsn;
@@ -120,7 +124,10 @@ export class GroupCommitWal implements Wal {
   #delayTimer: TimerHandle | undefined;
   #onCommitTime: ((tookMs: number) => void) | undefined;
   #onDelivered: Parameters<Wal["onDelivered"]>[0] | undefined;
-  /** The bytes that were appended since the WAL was opened. Neither this counter nor `#releasedBytes` includes padding. */
+  /**
+   * The total size of the appends since the WAL was opened. `#releasedBytes` is the part that is durable and may be acknowledged. Neither
+   * counts the padding that fills a write up to whole blocks.
+   */
   #appendedBytes = 0;
   #releasedBytes = 0;
   #failure: Trouble | undefined;
@@ -193,8 +200,9 @@ export class GroupCommitWal implements Wal {
       // Appends may reserve all of the WAL's in-memory ring buffer except a margin. A commit must be contiguous, so up to one commit's size
       // is wasted at the buffer's end. The margin also has room for the one-block marker that is written when the WAL wraps around on disk.
       ringBlocks: () => options.ring.capacityBlocks - Math.min(this.#allowedBlocks, options.largestCommitBlocks) - 2,
-      // Space for two commits stays free on the device. One covers the blocks that are skipped because a commit cannot wrap around the
-      // device's end. The other protects the last uploaded commit, which the next recovery compares with the metadata log.
+      // Appends may use all of the WAL device except the space for two writes of the maximum size. One is for the blocks that are skipped
+      // because a write cannot wrap around the device's end. The other protects the last write whose records are uploaded, which the next
+      // recovery compares with the metadata log.
       deviceBlocks: () => Math.min(options.header.capacityBlocks - 2 * this.#allowedBlocks, this.#keptBlocks),
       maxPayloadBytes: this.maxPayloadBytes,
       heldRingBlocks: () => this.#ring.heldBlocks,
@@ -393,7 +401,10 @@ export class GroupCommitWal implements Wal {
     return last;
   }
 
-  /** Whether a payload of this size needs a longer commit than the WAL's header allows now. The header must then be updated first. */
+  /**
+   * Returns whether a batch of `bytes` needs a larger WAL write than the limit in the WAL's header allows. That limit must then be raised
+   * first, because crash recovery relies on it.
+   */
   #needsLongerCommits(bytes: number): boolean {
     const blocks = blocksFor(COMMIT_HEADER_BYTES + ENTRY_HEADER_BYTES + bytes);
     return this.#allowedBlocks < this.#options.largestCommitBlocks && blocks > this.#allowedBlocks;
@@ -480,8 +491,8 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Starts the writes of waiting commits in a microtask, and not at the end of the event-loop iteration. The device then writes while the
-   * event loop reads the remaining sockets.
+   * Starts the waiting WAL writes in a microtask, instead of at the end of the event-loop iteration. The device then writes while the event
+   * loop reads the remaining sockets.
    */
   #pumpAfterEvent(): void {
     if (this.#isPumpQueued) return;
@@ -501,7 +512,7 @@ export class GroupCommitWal implements Wal {
     });
   }
 
-  /** Starts the writes of the waiting commits in LSN order, and stops at the first commit that must still wait. */
+  /** Starts the WAL writes that are ready, in log order. It stops at the first one that must still wait. */
   #pump(): void {
     for (const commit of this.#commits) {
       if (this.#failure !== undefined || this.#writer.inFlight >= this.#options.writeDepth) return;
@@ -531,11 +542,11 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Whether the commit must wait because too many bytes would be in flight. Recovery searches only `maxInFlightBytes` beyond a broken
-   * commit, so it would miss a commit that was written further ahead.
+   * Returns whether this WAL write must wait because it would end too far beyond the acknowledged end of the WAL. After a crash, recovery
+   * searches only `maxInFlightBytes` beyond an incomplete write, and would miss a write that lies further ahead.
    *
-   * Without a remote replica, only large commits need this check, because the limit on concurrent writes bounds the ordinary ones. With a
-   * remote replica every commit needs it, because the replica can lag behind the device by any number of writes.
+   * Without a remote replica, only oversized writes need this check, because the limit on concurrent writes bounds the ordinary ones. With
+   * a remote replica every write needs it, because the replica can lag behind the device by any number of writes.
    */
   #isTooFarAhead(commit: Commit): boolean {
     const isBoundByDepth = this.sides === undefined && commit.blockCount <= this.#options.maxCommitBlocks;
@@ -547,8 +558,8 @@ export class GroupCommitWal implements Wal {
     assert(!commit.isOpen && !commit.isSubmitted, "a commit is submitted once, after it was closed", commit.lsn);
     assert(commit.blockCount > 0 && (commit.kind === "skip" || commit.entryCount > 0), "a commit is empty", commit.lsn);
     assert(commit.lsn === this.#submittedLsn, "a commit does not follow the last one", commit.lsn, this.#submittedLsn);
-    // Recovery would not find a WAL write that breaks one of the next two assertions. It would either reject the write, or not search far
-    // enough for it.
+    // The next two assertions check the position and the length of the write against the limits in the WAL's header. Crash recovery would
+    // lose a write that breaks them, because it would either reject the write or not search far enough for it.
     assert(fitsAt(commit, commit.lsn % this.capacityBlocks, this.#options.header), "a commit does not fit at its place", commit.lsn);
     assert(commit.blockCount <= this.#allowedBlocks, "a commit is longer than the header allows", commit.blockCount, this.#allowedBlocks);
     assert(endOf(commit) <= this.#trimLsn + this.capacityBlocks, "a commit overwrites what is not uploaded", commit.lsn, this.#trimLsn);

@@ -1,6 +1,6 @@
 /**
- * Updates the header of an open WAL with the newest known metadata log entry and the largest size of a commit. One header write is in
- * flight at a time. Changes that arrive meanwhile are written together.
+ * Updates the header of an open WAL. The header stores the newest metadata log entry that this broker has seen, and the size limits for WAL
+ * writes. One header write is in flight at a time. Changes that arrive meanwhile are written together.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,6 +1,7 @@
 /**
- * A stand-in for the disk of a WAL that is stored only in a bucket. It keeps the header and drops the records. Readers find those in
- * memory, which keeps every byte until it is uploaded (`OpenWalOptions.isRingOnly`).
+ * A stand-in for the local disk of a WAL that is stored only in a bucket. It keeps the WAL's header in memory, and discards all other
+ * writes. The records are never read from it, because the WAL's memory buffer keeps them until they are uploaded
+ * (`OpenWalOptions.isRingOnly`).
  */
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { HEADER_COPIES } from "./wal-format.ts";

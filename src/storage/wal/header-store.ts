@@ -94,8 +94,8 @@ export async function writeNextHeader(device: WalDevice, crc32c: Crc32c, header:
 }
 
 /**
- * Writes both header copies, one after the other. Use it for changes that must survive the loss of one copy, such as the owner and the
- * epoch.
+ * Writes both copies of the WAL's header, one after the other. Use it for changes that must survive the loss of one copy, such as which
+ * broker owns the WAL, and the WAL's epoch.
  */
 export async function writeBothHeaders(device: WalDevice, crc32c: Crc32c, header: WalHeader): Promise<WalHeader> {
   return writeNextHeader(device, crc32c, await writeNextHeader(device, crc32c, header));

@@ -50,7 +50,7 @@ export async function awaitWalDevice(addon: Pick<Addon, "mapRing">, path: string
     await file.read(addon.mapRing(WAL_BLOCK_BYTES), 0, WAL_BLOCK_BYTES, 0);
   } catch {
     // This function only waits until the device responds, so it ignores errors. The code that opens the device next gets the same error,
-    // and reports it with a remedy.
+    // and reports it with advice for the operator.
   }
 }
 

@@ -3,8 +3,8 @@
  *
  * 1. Read the newest valid copy of the header. Reject a WAL that belongs to another broker, has a newer format, has no intact header, or
  *    contradicts the metadata log.
- * 2. Scan the commits from the committed position on, below which all records are in the bucket.
- * 3. Flush the device, because the scan may have read commits that were only in its volatile cache.
+ * 2. Recover the records. The scan begins at the position up to which the metadata log says that the WAL is uploaded.
+ * 3. Flush the device, because the scan may have read data that was only in the device's volatile cache.
  * 4. Write this broker as the owner, and the WAL epoch plus 1, to both header copies. Appends are allowed only once both are durable.
  */
 import { assert } from "../../base/assert.ts";
@@ -64,8 +64,8 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
     const message = `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`;
     throw mistake("wal-device-too-small", message);
   }
-  // The reserved blocks between the header and the data area are zeroed too. One is set aside for a marker that fences the WAL's writer,
-  // and old data there must never be mistaken for such a marker.
+  // The reserved blocks between the header and the data area are zeroed too. The format sets one of them aside for a marker that would
+  // block the WAL's writer. Old data on the device must never be mistaken for such a marker.
   await device.write(new Uint8Array((DATA_START_BLOCK - 2) * WAL_BLOCK_BYTES), 2 * WAL_BLOCK_BYTES);
   return writeBothHeaders(device, crc32c, {
     walId: randomUuid(random),
@@ -161,8 +161,9 @@ function refuseUsed(device: WalDevice, header: WalHeader): void {
 }
 
 /**
- * Rejects a bucket that is an older copy, or the wrong one. For example, the WAL's header has seen metadata log entry 500, but the log in
- * the bucket ends at entry 480, or has another entry 500.
+ * Throws if the bucket is an older copy, or the wrong one. The WAL's header stores the number and hash of the newest metadata log entry
+ * that the broker has seen. For example, it names entry 500, but the log in the bucket ends at entry 480, or its entry 500 has another
+ * hash.
  */
 function assertSlotNotBehind(options: OpenWalOptions, header: WalHeader): void {
   const seen = header.metadataSlot;

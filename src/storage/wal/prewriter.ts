@@ -1,12 +1,13 @@
 /**
- * Writes zeros ahead of the WAL's head during the first pass over a WAL file (docs/decisions/0003). The first durable write into an
- * allocated block also changes the file system's metadata, which doubles the device operations of a small commit. One large write of zeros
- * pays that cost once for many commits.
+ * Fills the unused blocks of a new WAL file with zeros, shortly before records are written there (docs/decisions/0003). The first durable
+ * write into an allocated block also changes the file system's metadata, which doubles the device operations of a small WAL write. One
+ * large write of zeros pays that cost once for many WAL writes.
  *
  * Two rules keep the zeros from destroying records:
- * - Zeros are written only ahead of the head, and only in the first pass, where no acknowledged record can be.
- * - A commit waits while zeros are being written to one of its blocks (`isInTheWay`). For example, zeros are in flight to blocks 200 to
- *   327. A commit for blocks 198 to 201 waits, because the zeros could reach the disk after it.
+ * - Zeros are written only ahead of the append position, and only until the WAL wraps around for the first time. No acknowledged record can
+ *   be there.
+ * - A WAL write waits while zeros are being written to one of its blocks (`isInTheWay`). For example, zeros are in flight to blocks 200 to
+ *   327. A write to blocks 198 to 201 waits, because the zeros could reach the disk after it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
@@ -14,12 +15,15 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { deviceOffsetOf, type WalHeader } from "./wal-format.ts";
 
 const PIECE_BLOCKS = 128;
-/** Zeros are written at least this many blocks ahead of the WAL's head, so that they usually finish before a commit needs those blocks. */
+/**
+ * Unused blocks of a new WAL file are filled with zeros in advance. The zeros begin at least this many blocks ahead of the append position,
+ * so that they are usually written before records need those blocks.
+ */
 const DISTANCE_BLOCKS = 64;
 const AHEAD_BLOCKS = 512;
 /**
- * Unused blocks of a new WAL file are filled with zeros in advance only while commits have at most this many blocks. That speeds up later
- * writes to those blocks but doubles the bytes written, which pays only for small commits.
+ * Unused blocks of a new WAL file are filled with zeros in advance only while the WAL's writes have at most this many blocks. The zeros
+ * speed up later writes to those blocks, but double the bytes written. That pays off only for small writes.
  */
 const SMALL_COMMIT_BLOCKS = 8;
 /**
@@ -31,7 +35,10 @@ const SMALL_COMMITS_IN_A_ROW = 16;
 export interface PrewriterOptions {
   readonly device: Pick<WalDevice, "write">;
   readonly header: WalHeader;
-  /** The LSN of the first block that is ever written to this WAL file. The default is 0, but a WAL replica may begin later. */
+  /**
+   * The WAL position (LSN) of the first block that is ever written to this file. The default is 0. A replica of a WAL may be created later
+   * in the WAL's life, and then begins at a higher position.
+   */
   readonly firstLsn?: Lsn;
   readonly onBegun: (bytes: number) => void;
   readonly onSettled: () => void;

@@ -18,8 +18,8 @@ import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 import { COMMIT_HEADER_BYTES, ENTRY_HEADER_BYTES } from "./wal-format.ts";
 
 /**
- * The most large record batches that may be in flight to the WAL at once. With two, the next batch is ready when the device finishes the
- * first.
+ * The most large record batches that may be in flight to the WAL at once. A batch is large if it needs a WAL write of its own. With two,
+ * the next batch is ready when the device finishes the first.
  */
 const MAX_LARGE_BATCHES = 2;
 
@@ -36,7 +36,7 @@ export interface RoomLimits {
   /** How many blocks of the WAL's in-memory ring buffer hold appended data now. Space reserved for future appends is not counted. */
   heldRingBlocks(): number;
   heldDeviceBlocks(): number;
-  /** How many large batches are appended and not yet durable. */
+  /** Returns how many large record batches, which each need a WAL write of their own, are appended and not yet durable. */
   heldLargeBatches(): number;
 }
 

@@ -66,30 +66,30 @@ export interface ScanOptions {
 
 export interface ScanResult {
   readonly entries: readonly RecoveredEntry[];
-  /** The position after the last valid commit. The next commit is appended there. */
+  /** The position after the last valid write that the scan has found in the WAL. New records are appended there. */
   readonly end: WalPosition;
   /**
-   * The LSN up to which the recovery scan saw traces of commits. It is above the end of the valid log if torn writes or damage follow that
-   * end.
+   * The WAL position up to which the recovery scan has seen any data of this WAL, even incomplete data. It is above `end` if torn writes or
+   * damage follow the last valid write.
    */
   readonly remainsEndLsn: number;
   /**
-   * The WAL position below which everything was durable when the last valid commit was written, as that commit's header states. Records
-   * below it may have been acknowledged to producers.
+   * The WAL position up to which records may have been acknowledged to producers before the last valid write began. That write's header
+   * states the position. Everything below it was durable.
    */
   readonly releasedLsn: number;
   readonly commitCount: number;
   readonly damage: DamageReport | undefined;
 }
 
-/** The result of reading at one LSN: a valid commit, or the reason why there is none. */
+/** The result of reading the WAL at one position during recovery: a valid write (commit), or the reason why there is none. */
 type CommitAt = { readonly header: CommitHeader; readonly bytes: Buffer } | { readonly reason: string };
 
 export class WalScanner {
   readonly #options: ScanOptions;
   /**
    * A cache of the WAL blocks that were last read from the disk. The first block has the log sequence number `#windowLsn`. The next read of
-   * the disk frees this buffer, so no subarray of it may be kept until then.
+   * the disk frees this buffer, so no subarray of it may be used after that.
    */
   #window: Buffer = Buffer.alloc(0);
   #windowLsn = 0;
@@ -144,9 +144,9 @@ export class WalScanner {
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // To check that a WAL is the one that the metadata log describes, the last uploaded write (commit) is normally looked up in it. A
-    // remote replica that begins directly after that write lacks it, but has its checksum in the header. So that checksum is compared with
-    // the one in the metadata log instead.
+    // This method checks that the disk holds the WAL that the metadata log describes, by looking for the last WAL write that was uploaded.
+    // A remote replica that was created directly after that write does not contain it. Its header has the write's checksum, so that is
+    // compared with the checksum in the metadata log instead.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
@@ -169,8 +169,8 @@ export class WalScanner {
   }
 
   /**
-   * Whether anything was ever appended to this WAL. The first data block tells, because every pass over the device begins with a commit
-   * there.
+   * Returns whether anything was ever appended to this WAL. It is enough to look at the first data block. The first write goes there, and a
+   * write begins there again each time that the WAL wraps around.
    */
   async wasEverWritten(): Promise<boolean> {
     const { header, crc32c } = this.#options;
@@ -194,7 +194,10 @@ export class WalScanner {
     return resemblesCommit(await this.#blocks(position.lsn, 1), this.#options.header.walId, position);
   }
 
-  /** Reads the commit at `position`, and verifies both its own checksum and that it follows the previous commit. */
+  /**
+   * Reads the WAL write (commit) at `position`, and verifies its checksum. It also verifies that the write names the previous write's
+   * checksum, and has no lower WAL epoch.
+   */
   async #readCommit(position: WalPosition, lastLsn: number): Promise<CommitAt> {
     const found = await this.#readCommitAt(position.lsn, lastLsn);
     if ("reason" in found) return found;
@@ -203,7 +206,9 @@ export class WalScanner {
     return found;
   }
 
-  /** Reads and verifies the commit at `lsn`, without checking which commit it follows. */
+  /**
+   * Reads the WAL write (commit) at `lsn`, and verifies its header and checksum. It does not check that the write follows the previous one.
+   */
   async #readCommitAt(lsn: number, lastLsn: number): Promise<CommitAt> {
     const { header: wal, crc32c } = this.#options;
     if (lsn >= lastLsn) return { reason: "the whole WAL was scanned" };
@@ -222,8 +227,8 @@ export class WalScanner {
   }
 
   /**
-   * Decodes a commit header. Throws Trouble "wal-newer-format" if a later release wrote this commit in a format that this build cannot
-   * read.
+   * Decodes the header of a WAL write (commit), or returns undefined if the block has none. Throws the Trouble "wal-newer-format" if a
+   * later release wrote it in a format that this build cannot read.
    */
   #decodeHeader(block: Buffer, lsn: number): CommitHeader | undefined {
     const header = decodeCommitHeader(block);
@@ -271,8 +276,9 @@ export class WalScanner {
   }
 
   /**
-   * Returns the position of the first WAL block, from `lsn` on, that may begin a commit or is not cached. It tests one byte of each cached
-   * block, which rules out nearly all blocks after the end of the log.
+   * Skips the cached WAL blocks, from `lsn` on, that cannot be the start of a WAL write. Returns the position of the first block that may
+   * be one, or that is not cached. The test looks at only the first byte of each block, and rules out nearly all blocks after the end of
+   * the log.
    */
   #skipBlank(lsn: number): number {
     const windowEnd = this.#windowLsn + this.#window.length / WAL_BLOCK_BYTES;
@@ -309,8 +315,8 @@ export class WalScanner {
   }
 
   /**
-   * Adds the entries of a commit to `into`. The commit's checksum has matched, so an invalid entry is no torn write, and must not be taken
-   * for the end of the log. It throws Trouble "wal-damaged".
+   * Adds the record batches of one WAL write (commit) to `into`. Throws the Trouble "wal-damaged" if the header of a batch is invalid. The
+   * write's checksum has already matched, so this cannot be a torn write, and must not be taken for the end of the log.
    */
   #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredEntry[]): void {
     const { device, crc32c, ring } = this.#options;

@@ -18,7 +18,10 @@ export interface WalDevice {
    * Reads a range into a new buffer that belongs to the caller. The range need not be aligned. Rejects with a Trouble if the read fails.
    */
   read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array>;
-  /** Flushes the device's cache. Recovery needs this, because it may have read commits that were only in that cache and not yet durable. */
+  /**
+   * Flushes the device's write cache. Crash recovery needs this, because it may have read records that were only in that cache and not yet
+   * durable.
+   */
   flush(): Promise<void>;
   close(): Promise<void>;
 }

@@ -88,7 +88,7 @@ import { writeUuidBytes } from "../../base/uuid-bytes.ts";
 import type { Lsn, StreamId, WalPosition } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 
-/** The format version of all commits, and of the header of a WAL that has no remote replica. */
+/** The format version of all WAL writes (commits), and of the header of a WAL that has no remote replica. */
 export const WAL_FORMAT_VERSION = 1;
 /** The header version of a WAL that has a remote replica. It is the newest version that this build can read. */
 export const SIDES_HEADER_VERSION = 2;
@@ -327,8 +327,9 @@ export function mayBeginCommit(bytes: Uint8Array, at: number): boolean {
 }
 
 /**
- * Whether the block looks like the remains of the commit that is expected at `position`, after a torn write or damage. At least two of its
- * WAL id, LSN and predecessor checksum must match. An old commit from an earlier pass over the device does not match.
+ * Returns whether a block that is not a valid WAL write (commit) looks like a torn or damaged copy of the write that is expected at
+ * `position`. At least two of three header fields must match: the WAL id, the LSN and the previous write's checksum. Old data from before
+ * the WAL wrapped around does not match.
  */
 export function resemblesCommit(bytes: Uint8Array, walId: string, position: WalPosition): boolean {
   const block = asBuffer(bytes);
@@ -390,14 +391,17 @@ export function decodeNewerCommit(bytes: Uint8Array, crc32c: Crc32c): NewerCommi
 }
 
 /**
- * Returns how many bytes of a commit are written to the device. A skip commit, which only marks the rest of the data area as unused, writes
- * one block however many it covers.
+ * Returns how many bytes of a WAL commit (a group of appends) are written to the device. A commit of the kind "skip" is a filler before the
+ * WAL wraps around. It takes up all blocks to the end of the device, but only its first block is written.
  */
 export function writtenBytesOf(header: { readonly kind: CommitKind; readonly blockCount: number }): number {
   return header.kind === "skip" ? WAL_BLOCK_BYTES : header.blockCount * WAL_BLOCK_BYTES;
 }
 
-/** The size of the commit that `bytes` begins with: its header and entries, without the padding. */
+/**
+ * Returns the size of the WAL write (commit) at the start of `bytes`. The size includes its header and entries, but not the padding to
+ * whole blocks.
+ */
 export function usedBytesOf(bytes: Uint8Array): number {
   return asBuffer(bytes).readUInt32LE(52);
 }

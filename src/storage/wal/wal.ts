@@ -26,8 +26,8 @@ import type { EntryFields } from "./wal-format.ts";
 export const BATCH_ENTRY_KIND = 0;
 
 /**
- * A mirrored WAL gives up its local device when that has failed or hung for this long. A failover then recovers the records from the WAL's
- * remote replica.
+ * How long the local device of a WAL with a remote replica (a mirrored WAL) may fail or hang. After that, the WAL stops for good, and a
+ * failover recovers its records from the remote replica.
  */
 export const MIRROR_DEVICE_LIMIT_MS = 2_000;
 
@@ -40,14 +40,20 @@ export interface WalEntryInput extends EntryFields {
 
 /** Where the payload of a WAL entry is stored, on the device and in the memory ring. */
 export interface WalLocation {
-  /** The LSN (block number in the WAL) at which the entry's commit begins. */
+  /**
+   * The block number in the WAL (LSN) at which the write that contains this entry begins. One write, called a commit, holds a group of
+   * entries.
+   */
   readonly lsn: Lsn;
   /**
    * The position, in blocks, of the write (commit) that holds this WAL entry in the WAL's in-memory ring buffer. Positions keep rising when
    * the buffer wraps. -1 means that the entry is only on disk.
    */
   readonly ringBlock: number;
-  /** The payload's byte offset within its commit. The entry's header lies directly before the payload. */
+  /**
+   * The byte offset of the record batch from the start of the WAL write that contains it. The batch's WAL entry header lies directly before
+   * it.
+   */
   readonly offset: number;
   /** The length of the payload in bytes. */
   readonly length: number;
@@ -91,7 +97,9 @@ export interface DamageReport {
 }
 
 export interface WalCut {
-  /** The LSN that divides the WAL at the moment of the call of `Wal.cut`: all earlier appends lie below it, and no later one does. */
+  /**
+   * The WAL's end position at the moment when `Wal.cut` was called. All earlier appends lie below it, and all later ones at or above it.
+   */
   readonly lsn: Lsn;
   /**
    * Resolves once everything that was appended before the call of `Wal.cut` is durable, with the WAL position directly after that data.
@@ -124,7 +132,7 @@ export interface Wal {
   /** The largest payload that one WAL entry may have. */
   readonly maxPayloadBytes: number;
   readonly state: WalState;
-  /** The size of the WAL's data area, in blocks of 4 KiB. `usedBlocks` is the part that was appended and is not trimmed yet. */
+  /** The size of the WAL's data area, in blocks of 4 KiB. `usedBlocks` is the part that holds records which `trimTo` has not freed yet. */
   readonly capacityBlocks: number;
   readonly usedBlocks: number;
   /** The LSN directly after everything that was appended so far. The next commit begins there. */
@@ -133,7 +141,10 @@ export interface Wal {
   readonly submittedLsn: Lsn;
   /** How full the WAL is, as a share of the space that appends may use. At 1 the WAL is full. */
   readonly usedShare: number;
-  /** The bytes that are reserved or appended, and cannot be acknowledged yet. */
+  /**
+   * The bytes that are on their way through the WAL. They are the appends that are not durable yet, plus the space that is reserved for
+   * coming appends.
+   */
   readonly pendingBytes: number;
   /** Manages the WAL's remote replica, which is in a bucket or on another broker. It is undefined if the WAL has only its local device. */
   readonly sides: RemoteSides | undefined;
@@ -152,7 +163,10 @@ export interface Wal {
   /** Appends an entry by copying its payload into the memory ring. The call never waits, so `reservation` must have enough space left. */
   append(entry: WalEntryInput, reservation: Reservation): WalLocation;
 
-  /** Closes the open commit, so that later appends go into a new one. The returned position covers all earlier appends and no later one. */
+  /**
+   * Ends the group of appends that the WAL is collecting for its next write, so that later appends go into a new write. Returns the WAL
+   * position between the two. An upload uses it as the end of the records that it takes.
+   */
   cut(): WalCut;
 
   /**
@@ -217,7 +231,10 @@ export interface Wal {
    */
   readOne(place: PayloadPlace): Promise<OwnPayload>;
 
-  /** Whether the data at `lsn` can still be read. Trimmed data stays readable until new commits overwrite it. */
+  /**
+   * Returns whether the WAL's data at the position `lsn` can still be read. Data that `trimTo` has freed stays readable until new writes
+   * overwrite it.
+   */
   isOnDevice(lsn: Lsn): boolean;
 
   /**
@@ -283,13 +300,13 @@ export interface OpenWalOptions {
   /** The most writes that may be in flight to the device at once. The default is 4. */
   readonly writeDepth?: number;
   /**
-   * Record batches are grouped into one commit up to this size. The default is 4 MiB (LARGE_BATCH_BYTES). The size is capped at a quarter
-   * of the WAL's memory buffer and a quarter of the device.
+   * The size limit of an ordinary WAL write (commit), which groups several record batches. The default is 4 MiB (LARGE_BATCH_BYTES). The
+   * limit is capped at a quarter of the WAL's memory buffer and a quarter of the device.
    */
   readonly maxCommitBytes?: number;
   /**
-   * A record batch that is too large to share a commit gets a commit of its own, up to this size. The size is capped at a third of the
-   * WAL's memory buffer and a quarter of the device. By default such batches are rejected.
+   * The size limit for a single record batch that exceeds `maxCommitBytes`. Such a batch gets a WAL write of its own. The limit is capped
+   * at a third of the WAL's memory buffer and a quarter of the device. By default such batches are rejected.
    */
   readonly largestCommitBytes?: number;
   /**
@@ -297,8 +314,8 @@ export interface OpenWalOptions {
    */
   readonly volume?: StatedVolumeLimits | undefined;
   /**
-   * Set this if the device is a file whose blocks were allocated but never written. The WAL then writes zeros ahead of its commits
-   * (`prewriter.ts`).
+   * Set this if the device is a file whose blocks were allocated but never written. The WAL then fills those blocks with zeros shortly
+   * before it needs them, which speeds up small writes (`prewriter.ts`).
    */
   readonly prewrites?: boolean | undefined;
   /** The first remote replica of a new, empty WAL. The metadata log must list this replica already. Closing the WAL closes it too. */
@@ -306,8 +323,8 @@ export interface OpenWalOptions {
   /** True if the caller replaces a remote replica that fails. Otherwise the failure of the replica fails the whole WAL. */
   readonly changesSides?: boolean | undefined;
   /**
-   * True if the WAL has no local disk that keeps commits. The memory ring then keeps them until they are uploaded, so its size limits the
-   * WAL.
+   * True if the WAL has no local disk. Its memory buffer (the ring) then keeps all records until they are uploaded, so the buffer's size
+   * limits the WAL's capacity.
    */
   readonly isRingOnly?: boolean;
   /** How long failing writes are retried before the WAL fails. The default is 30 s, or MIRROR_DEVICE_LIMIT_MS for a mirrored WAL. */

@@ -69,7 +69,7 @@ export function refuseOverwrittenWal(place: string, content: DeviceContent): voi
   throw mistake(NOT_BLANK, `${place} has the header of a WAL, but it also holds ${content.name}`, remedy);
 }
 
-/** Throws Trouble NOT_BLANK unless the content is a WAL or blank. */
+/** Throws the Trouble NOT_BLANK unless the device holds a WAL or only zeros. `place` names the device in the message. */
 export function refuseOtherContent(place: string, content: DeviceContent): void {
   refuseOverwrittenWal(place, content);
   if (content.kind === "wal" || content.kind === "blank") return;
@@ -133,7 +133,10 @@ async function isZeroFrom(device: Readable, offset: number): Promise<boolean> {
   return true;
 }
 
-/** If the first byte is zero and each byte equals the next, all are zero. */
+/**
+ * Returns whether all bytes are zero. That is so if the first byte is zero and each byte equals the next, which one native comparison
+ * checks.
+ */
 function isZero(bytes: Buffer): boolean {
   return bytes[0] === 0 && bytes.subarray(1).equals(bytes.subarray(0, -1));
 }

@@ -4,7 +4,7 @@
  * offsets.
  *
  * Code that changes the size of the regions (`regionBlocks`) must call `eraseReplicas` first. Otherwise a replica's header could survive
- * while its commits are overwritten. A failover would then take that incomplete replica for the one that the metadata log lists.
+ * while its data is overwritten. A failover would then take that incomplete replica for the one that the metadata log lists.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";

@@ -42,11 +42,14 @@ export interface ReplicaWriterOptions {
    * position (see `../prewriter.ts`).
    */
   readonly prewrites: boolean;
-  /** Is called after a device write has finished, when more commits may be durable and the buffer may have more room. */
+  /**
+   * Is called after each write to the device has finished. More of the replicated WAL may then be durable (`durableLsn`), and the receive
+   * buffer may have room for more data (`roomBytes`).
+   */
   readonly onProgress: () => void;
   /**
-   * Is called when a device write has failed. The write is not retried, because the WAL's broker can switch to another replica faster than
-   * a device recovers.
+   * Is called when a write of the replica to the device has failed. The write is not retried. The broker whose WAL is replicated here can
+   * switch to another replica faster than a device recovers.
    */
   readonly onFailed: (reason: string) => void;
 }
@@ -56,7 +59,10 @@ interface Piece {
   readonly lsn: number;
   readonly memoryAt: number;
   blocks: number;
-  /** The WAL position up to which the device holds only complete commits, once this device write and all earlier ones have finished. */
+  /**
+   * The position up to which the replica is durable once this device write and all earlier ones have finished. It is always the end of a
+   * complete WAL commit (a group of appends), which may span several device writes.
+   */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
   /** A promise that is set when this device write begins, and resolves when the write has succeeded or failed. */
@@ -135,7 +141,7 @@ export class ReplicaWriter {
     assert(!this.#isStopped, "a closed replica receives a commit", header.lsn);
     const fault = this.#findFault(header);
     if (fault !== undefined) return fault;
-    // An empty buffer starts again at offset 0, so that a light load keeps reusing the same few memory pages.
+    // If the receive buffer is empty, it is filled from offset 0 again. So a light load keeps reusing the same few memory pages.
     if (this.#usedBytes === 0) this.#headAt = 0;
     const checksum = checksumOfCommitHeader(bytes, this.#options.crc32c);
     this.#arriving = { header, missingBytes: header.usedBytes, checksum, lsn: header.lsn };
@@ -143,8 +149,8 @@ export class ReplicaWriter {
   }
 
   /**
-   * Adds the next bytes of the commit that is being received, without padding. If the commit turns out to be invalid, the reason is
-   * returned.
+   * Adds the next received bytes of the WAL commit (a group of appends) that `begin` has started. The sender leaves out the commit's
+   * padding. If the commit turns out to be invalid, the reason is returned.
    */
   add(bytes: Uint8Array): string | undefined {
     const commit = this.#arriving;

@@ -31,7 +31,7 @@ export interface BucketReaderOptions {
   readonly cacheBytes?: number;
 }
 
-/** Describes an object of a WAL replica that contains commits: its LSN range and its size. */
+/** Describes one object with WAL data of a replica in a bucket: the range of WAL positions (LSNs) that it holds, and its size. */
 export interface SideObject extends ObjectHead {
   readonly sizeBytes: number;
 }
@@ -58,7 +58,10 @@ export class BucketReader {
   readonly #cacheBytes: number;
   readonly #closed = new AbortController();
   readonly #permits = new Semaphore(PARALLEL_REQUESTS);
-  /** The cached objects by their first LSN, oldest first. `bytes` resolves to undefined if the object is missing from the bucket. */
+  /**
+   * The cached objects of the WAL replica, oldest first. The key is the WAL position (LSN) at which an object begins. `bytes` resolves to
+   * undefined if the object is missing from the bucket.
+   */
   readonly #cache = new Map<number, { readonly bytes: Promise<Uint8Array | undefined>; readonly sizeBytes: number }>();
   /**
    * The positions of the WAL writes (commits) inside each WAL object that has been downloaded before. The key is the object's first log
@@ -113,8 +116,8 @@ export class BucketReader {
   }
 
   /**
-   * Reads a byte range of the WAL from `objects`, which must be in LSN order and must not overlap. LSN n begins at `address` n * 4096.
-   * Bytes that no commit covers are returned as zeros.
+   * Reads `lengthBytes` of the WAL from the bucket, beginning at `address`. An address counts bytes since the start of the WAL, so block
+   * (LSN) 10 begins at 40,960. `objects` must be in WAL order and must not overlap. Bytes that no object contains are returned as zeros.
    */
   async read(objects: readonly SideObject[], address: number, lengthBytes: number): Promise<Uint8Array> {
     const target = new Uint8Array(lengthBytes);

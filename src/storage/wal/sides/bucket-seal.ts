@@ -32,8 +32,8 @@ import {
 import { SealedSide } from "./sealed-side.ts";
 
 /**
- * The most attempts to create the empty object that fences a failed broker. An attempt is repeated if the conditional PUT reports that the
- * key exists, but a GET then finds no object there.
+ * A failover fences a failed broker by creating an empty object at the key of its next WAL object. This is the most attempts to do so. An
+ * attempt is repeated if the conditional PUT reports that the key exists, but a GET then finds no object there.
  */
 const MAX_FENCE_ATTEMPTS = 20;
 

@@ -26,11 +26,11 @@ import { checkUnsealed } from "./seal-check.ts";
 import { describeSide, isInOtherBucket, SIDE_SEALED, type SideCommit, type SideListing, type WalSide } from "./wal-side.ts";
 
 export interface SideTiming {
-  /** The usual time between the PUTs of two WAL objects. */
+  /** The usual time between two PUTs that write the WAL to a bucket. Appends that arrive in between share one object. */
   readonly intervalMs: number;
   /**
-   * When this many bytes of commits wait, they are sent to the bucket before the next PUT is due. The default is the size of a full object,
-   * 4 MiB.
+   * If this many bytes of WAL data are waiting, they are sent to the bucket at once, before `intervalMs` has passed. The default is the
+   * size of a full object, 4 MiB.
    */
   readonly sendBytes?: number;
   /**
@@ -44,8 +44,9 @@ export interface BucketSideOptions extends BucketWriterOptions, SideTiming {
   readonly walId: string;
   readonly listing: SideListing;
   /**
-   * Checks that no other broker has taken over this broker's WAL, by reading the metadata log to its end. Rejects if one has. A replica in
-   * the cluster's bucket is confirmed in this way, because a failover is recorded in the log before it blocks writes to the replica.
+   * Checks that no failover has taken over this broker's WAL, by reading the metadata log to its end. Rejects if one has. This is
+   * sufficient because a failover is recorded in the log before it blocks writes to the WAL's replica. It is the check that is used if the
+   * replica is in the cluster's main bucket.
    */
   readonly confirmByLog: () => Promise<void>;
   /** True if the WAL switches to another replica when this one fails. */
@@ -68,8 +69,8 @@ const OBJECT_BYTES = 4 * 1024 * 1024;
 const DOUBTED_TIMING = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
 /**
- * A PUT of WAL data to the bucket is sent this long after it is due. The WAL collects appends into one write until the due time, and the
- * delay lets that write still get into the PUT.
+ * How long the timer for a PUT of WAL data fires after the PUT is due. The WAL keeps collecting appends until the due time, and only then
+ * passes them to this replica. The delay lets those last appends get into the same PUT.
  */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
 /**
@@ -108,7 +109,7 @@ export class BucketSide implements WalSide {
   #nextLsn: number | undefined;
   #waitingBytes = 0;
   #openObjects = 0;
-  /** Once this many bytes of commits wait, they are sent to the bucket without waiting until the next PUT is due. */
+  /** If this many bytes of WAL data are waiting, they are sent to the bucket at once, even if the next PUT is not due yet. */
   #sendBytes: number;
   #intervalEndMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;
@@ -205,8 +206,8 @@ export class BucketSide implements WalSide {
       if (error instanceof Trouble && error.code === SIDE_SEALED && !this.#hasEnded) this.#noteSealed(error, []);
       throw error;
     }
-    // A PUT may have found that a failover has fenced this broker just before the check began. That PUT was no longer pending, so the check
-    // did not wait for it.
+    // The stored error is tested again. One of the WAL's PUTs may have discovered a failover's fence just before `checkUnsealed` began.
+    // That PUT was no longer pending, so `checkUnsealed` did not see its failure.
     if (this.#seal !== undefined) throw this.#seal;
   }
 

@@ -49,7 +49,7 @@ export class BucketTrimmer {
    */
   #repeated: readonly string[] = [];
   #trimmedLsn = 0;
-  /** How long to wait before failed deletions of WAL objects are retried. It is undefined if no retry is needed. */
+  /** The time to wait before the deletion of unneeded WAL objects is retried. It is undefined if no deletion has failed. */
   #retryPauseMs: number | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
 

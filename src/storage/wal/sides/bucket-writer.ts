@@ -69,15 +69,22 @@ interface Creation extends NewObject, PromiseWithResolvers<CreatedObject> {
   retryTimer: Pick<TimerHandle, "cancel"> | undefined;
 }
 
-/** The delay before a duplicate (hedged) PUT applies to objects up to this size. An object of twice the size waits twice as long. */
+/**
+ * A slow PUT of WAL data is duplicated (hedged) after a delay that follows the recent p95 latency. That delay applies to objects up to this
+ * size. An object of twice the size waits twice as long.
+ */
 const TIMED_BYTES = 4 * 1024 * 1024;
 const OBJECTS_PER_HEDGE = 10;
-/** The most duplicate (hedged) PUTs that can be saved up while the bucket is fast, to be spent on a burst of slow requests. */
+/**
+ * A slow PUT of WAL data may be duplicated (hedged), for one in ten objects on average. Unused duplicates are saved up for a burst of slow
+ * requests, and this is the most that can be saved.
+ */
 const MAX_SAVED_HEDGES = 5;
 const NO_HEDGE_AFTER_503_MS = 2_000;
 const SILENCE = { firstMs: 1_000, maxMs: 15_000 };
 /**
- * A PUT counts as stuck only after this multiple of the usual PUT time. If the whole bucket is slow, earlier retries would only add load.
+ * A PUT of WAL data is sent again if it makes no progress for this multiple of the average PUT time, but for at least 1 s. If the whole
+ * bucket is slow, earlier retries would only add load.
  */
 const SILENCE_IN_USUAL_TIMES = 3;
 const MAX_OPEN_REQUESTS = 2;
@@ -110,7 +117,7 @@ export class BucketWriter {
     this.#letStoreCool = options.store.keepWarm?.();
   }
 
-  /** For how long no byte of the oldest unfinished PUT has moved. It is Infinity if no PUT is unfinished. */
+  /** The time since the oldest unfinished PUT of WAL data last sent or received a byte. It is Infinity if no PUT is unfinished. */
   get silentMs(): number {
     return this.#unsettled.values().next().value?.progress.silentMs ?? Number.POSITIVE_INFINITY;
   }

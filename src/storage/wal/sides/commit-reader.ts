@@ -1,4 +1,7 @@
-/** Reads durable WAL commits back from the local device, to fill a new WAL replica. A damaged commit is never copied. */
+/**
+ * Reads durable WAL writes (commits) back from the local device, to copy them to a new WAL replica. Their checksums are verified, so
+ * damaged data is never copied.
+ */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { nonRetryable, type Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
@@ -15,8 +18,9 @@ export interface CommitSource {
 const READ_BLOCKS = (4 * 1024 * 1024) / WAL_BLOCK_BYTES;
 
 /**
- * Reads the first commits of the range [fromLsn, toLsn) into a new buffer. Both LSNs must be boundaries between commits. It returns up to 4
- * MiB, or a single commit if that is larger. Rejects with a Trouble if the device fails, and with "wal-damaged" if a commit is invalid.
+ * Reads WAL writes (commits) from the device, from the position `fromLsn` on and at most up to `toLsn`. Both positions must be boundaries
+ * between writes. It returns up to 4 MiB, or a single write if that is larger. Rejects with a Trouble if the device fails, and with
+ * "wal-damaged" if a write is invalid.
  */
 export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn): Promise<readonly SideCommit[]> {
   const { device, header, crc32c } = source;

@@ -17,7 +17,7 @@ export interface HeaderWatchOptions extends PeriodicOptions {
   /** The key of the object that holds the WAL replica's header. The object must exist already, and `bytes` is its content. */
   readonly key: string;
   readonly bytes: Uint8Array;
-  /** The LSN of the WAL replica's first commit. */
+  /** The WAL position (LSN) at which the replica's data begins. */
   readonly firstLsn: number;
   /** The name of the WAL replica in log and error messages. */
   readonly description: string;
@@ -72,7 +72,10 @@ export class HeaderWatch {
     );
   }
 
-  /** Records how far the replica has been written. Call it before the PUT of the object that ends at `endLsn`. */
+  /**
+   * Records that the WAL's replica in the bucket is written up to the position `endLsn`. Call it before the PUT of the object that ends
+   * there.
+   */
   noteSent(endLsn: number): void {
     this.#writtenLsn = endLsn;
   }

@@ -1,8 +1,8 @@
 /**
  * Decides when a slow PUT of the WAL is sent a second time (hedged). That is after the p95 latency of recent objects of a similar size.
  *
- * The latency of a hedged object is the time until its first successful response. That time is still above the p95, so hedging does not
- * move the p95. Consecutive objects that are slower than LONGEST_MS count as one sample. Otherwise one slow second of the bucket would
+ * For an object that was sent twice, the measured latency ends at the first successful response. It is still above the p95, so hedging does
+ * not lower the p95. Consecutive objects that are slower than LONGEST_MS count as one sample. Otherwise one slow second of the bucket would
  * delay the hedges of the next 200 objects.
  */
 

@@ -31,7 +31,7 @@ import { SIDE_SEALED, type SideCommit, type WalSide } from "./wal-side.ts";
 export interface RemoteSidesOptions extends CommitSource {
   /** The WAL's first remote replica. Its header must be durable, and the metadata log must list it. */
   readonly first: WalSide;
-  /** The position at which the WAL's first commit will be appended. The WAL must still be empty. */
+  /** The WAL position at which the first records will be appended. The WAL must still be empty. */
   readonly head: WalPosition;
   /** True if a remote replica that fails is replaced by another one. Otherwise its failure fails the whole WAL. */
   readonly changesSides: boolean;
@@ -55,15 +55,15 @@ export interface ChangeStatus {
 }
 
 /**
- * Asks the metadata log to list the new WAL replica (the change `set-side`), and resolves when the outcome is certain. The result is the
- * reason for a rejection, or undefined on success.
+ * Asks the metadata log to name a new replica as this WAL's current one, with the metadata change `set-side`. Resolves when the outcome is
+ * certain, with the reason for a rejection, or with undefined on success.
  */
 export type ProposeSide = () => Promise<string | undefined>;
 
 interface Change extends ChangeStatus {
   readonly to: SideFeed;
   step: ChangeStep;
-  /** True once the new replica has been sent all earlier commits, and receives each new commit directly. */
+  /** True once all existing WAL data has been sent to the new replica. From then on, each new WAL write is sent to it directly. */
   isLive: boolean;
 }
 
@@ -79,7 +79,10 @@ const CONFIRM_WITHIN_MS = 10_000;
 export class RemoteSides {
   readonly #options: RemoteSidesOptions;
   readonly #writeSeconds: Histogram;
-  /** The commits that were sent and are not acknowledged yet, in LSN order. Their bytes are views of the memory ring. */
+  /**
+   * The WAL writes that were sent to the remote replica and may not be acknowledged to producers yet, in log order. Their bytes are not
+   * copies, but views of the WAL's memory buffer.
+   */
   readonly #unreleased: SideCommit[] = [];
   /**
    * The acknowledged commits that are still in memory. A WAL without a local disk copies them to its new remote replica when it switches
@@ -87,8 +90,8 @@ export class RemoteSides {
    */
   readonly #inRing: RingCommits | undefined;
   /**
-   * The end positions in the WAL of the uploads to the bucket that are not yet committed to the metadata log, in rising order. These
-   * positions are passed to each new WAL replica, because a recovery from that replica may start at any of them.
+   * The WAL positions at which the running uploads of records to segment objects end, in rising order. Once such an upload is recorded in
+   * the metadata log, crash recovery starts at its end. So each new WAL replica is told these positions.
    */
   readonly #cuts = new Set<Lsn>();
   /**
@@ -143,8 +146,8 @@ export class RemoteSides {
   }
 
   /**
-   * For how long a remote replica has held up acknowledgements without making progress. During a switch it is the longer time of the two
-   * replicas.
+   * Returns for how long the WAL's remote replica has delayed acknowledgements without making progress. During a switch to a new replica,
+   * acknowledgements can wait for both replicas, and the longer time is returned.
    */
   getStallMs(): number {
     return Math.max(this.#listed.stallMs, this.#joined?.stallMs ?? 0);
@@ -255,17 +258,19 @@ export class RemoteSides {
   }
 
   /**
-   * Cancels the running switch of replicas. It does nothing once the switch was proposed to the metadata log, because the log may have
-   * accepted it.
+   * Cancels a running switch of the WAL to a new remote replica. It does nothing once the metadata log was asked to name the new replica,
+   * because the log may already have accepted that.
    */
   abandonChange(reason: Trouble): void {
     if (this.#change !== undefined && this.#change.step !== "proposed") this.#change.to.fail(reason);
   }
 
   /**
-   * Checks that this broker is not fenced. It resolves only if, when the call began, no failover had fenced any replica that the metadata
-   * log may list. If the broker that stores the replica rejects the check or does not respond, the replacement replica is asked. Otherwise
-   * it rejects with a Trouble, after CONFIRM_WITHIN_MS at the latest.
+   * Checks that this broker is not fenced. A failover fences a broker by blocking its writes to the WAL's remote replica. The call resolves
+   * only if, when it began, that had not happened to any replica that the metadata log may list.
+   *
+   * If the replica is on another broker, which rejects the check or does not respond, the check is repeated with the replica that replaces
+   * it. Without a proof, the call rejects with a Trouble, after CONFIRM_WITHIN_MS at the latest.
    */
   confirm(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -312,7 +317,10 @@ export class RemoteSides {
     return new SideFeed({ side, firstLsn: this.#committed.lsn, clock, writeSeconds: this.#writeSeconds, onProgress, onFailed });
   }
 
-  /** Copies the WAL to the new replica. Resolves when that replica has every acknowledged commit, and new acknowledgements wait for it. */
+  /**
+   * Copies the WAL's existing data to its new remote replica. Resolves when that replica has all acknowledged records, and new records are
+   * acknowledged only after it has them too.
+   */
   async #fill(change: Change, longestPauseMs: number): Promise<void> {
     const { to } = change;
     const { clock } = this.#options;

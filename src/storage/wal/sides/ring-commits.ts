@@ -1,4 +1,7 @@
-/** Reads the durable commits of a WAL without a disk back from memory, to fill a new WAL replica. See also `commit-reader.ts`. */
+/**
+ * Keeps track of the acknowledged writes (commits) of a WAL that has no local disk, so that they can be copied from memory to a new WAL
+ * replica. `commit-reader.ts` does the same for a WAL with a disk.
+ */
 import { assert } from "../../../base/assert.ts";
 import { findFirstIndex } from "../../../base/collections/lists.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";

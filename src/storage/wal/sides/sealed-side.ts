@@ -1,6 +1,7 @@
 /**
- * Presents a failed broker's fenced WAL replica as a read-only WAL device, so that one recovery serves every kind of replica. The header
- * that recovery writes stays in memory.
+ * Presents a failed broker's WAL replica as a WAL device, after a failover has blocked further writes to the replica. So the same recovery
+ * code works for every kind of replica. The replica is only read. Recovery also rewrites the WAL's header, and that write is kept in
+ * memory.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";

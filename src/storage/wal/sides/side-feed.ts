@@ -19,7 +19,7 @@ export interface SideStatus {
 
 export interface SideFeedOptions {
   readonly side: WalSide;
-  /** The LSN of the first commit that the replica will receive. */
+  /** The WAL position (LSN) of the first data that the replica will receive. */
   readonly firstLsn: Lsn;
   readonly clock: Clock;
   readonly writeSeconds: Histogram;
@@ -31,7 +31,10 @@ export interface SideFeedOptions {
 export class SideFeed implements SideStatus {
   readonly side: WalSide;
   readonly #options: SideFeedOptions;
-  /** The commits that became durable on the replica before an earlier one did. It maps each commit's LSN to its end LSN. */
+  /**
+   * The WAL writes that are durable on the replica while an earlier write is not yet. It maps the start position (LSN) of each write to its
+   * end.
+   */
   readonly #ahead = new Map<Lsn, Lsn>();
   #sentLsn: Lsn;
   #durableLsn: Lsn;
@@ -49,7 +52,7 @@ export class SideFeed implements SideStatus {
     this.side.onFailed?.((trouble) => this.fail(trouble));
   }
 
-  /** The end LSN of the last commit that was sent to the replica. */
+  /** The WAL position (LSN) up to which data was sent to the replica. The replica may not have stored it yet. */
   get sentLsn(): Lsn {
     return this.#sentLsn;
   }

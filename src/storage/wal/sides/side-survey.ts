@@ -33,7 +33,7 @@ export interface SurveyTools {
 export interface SideSurvey {
   readonly side: ReadableSide;
   readonly scan: ScanResult;
-  /** The LSN ranges in which this replica has intact commits, in order. */
+  /** The ranges of WAL positions (LSNs) in which this replica has intact data, in ascending order. */
   readonly whole: readonly Stretch[];
   /** True if this WAL replica ends before the position from which recovery must read. The replica is then an outdated copy. */
   readonly isBehind: boolean;
@@ -81,8 +81,8 @@ export function getToldEndLsn({ side, scan }: SideSurvey): number {
 export async function combineSides(surveys: readonly SideSurvey[], from: WalPosition, tools: SurveyTools): Promise<SealedSide> {
   const all = [...surveys];
   let end = findLongest(all).scan.end;
-  // The scan of replica A may have stopped at a broken commit that replica B has intact. A may still have later commits that B lacks, so A
-  // is scanned again from the furthest LSN that any scan has reached.
+  // The scan of one replica may have stopped at a damaged write that another replica has intact. The first replica may still have later
+  // writes that the other lacks. So it is scanned again, from the furthest position that any scan has reached.
   for (let isGrowing = true; isGrowing; isGrowing = end !== findLongest(all).scan.end) {
     end = findLongest(all).scan.end;
     for (const { side, scan } of surveys) {

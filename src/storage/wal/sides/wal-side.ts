@@ -6,10 +6,7 @@ import { Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
 import type { WalHeader } from "../wal-format.ts";
 
-/**
- * A WAL replica can be stored in a bucket. As the name of that bucket, the empty string means the cluster's main bucket and key prefix,
- * which the setting `object.store` names.
- */
+/** The value of `SidePlace.store` for a WAL replica in the cluster's main bucket, which the setting `object.store` names. */
 export const CLUSTER_STORE = "";
 
 export type SidePlace =
@@ -21,7 +18,10 @@ export type SidePlace =
   /** The replica is on the disk of another broker, whose id is `nodeId`. */
   | { readonly kind: "peer"; readonly nodeId: number };
 
-/** A WAL's remote replica as the metadata log lists it. Each new replica of a WAL gets a higher number, so no number is used twice. */
+/**
+ * Identifies a WAL's remote replica (side) in the metadata log, by a number and the place where it is stored. A WAL's replica can be
+ * replaced. Each new one gets a higher number, so no number is used twice.
+ */
 export interface SideListing {
   readonly number: number;
   readonly place: SidePlace;
@@ -34,7 +34,7 @@ export interface SideCommit {
    * wraps around, a filler commit writes only one block but takes up all the space up to the wrap.
    */
   readonly endLsn: Lsn;
-  /** The encoded commit. These bytes stay unchanged until the write has finished or the replica is closed. */
+  /** The bytes of this WAL write, as they go to the device. They stay unchanged until the replica has stored them, or is closed. */
   readonly bytes: Uint8Array;
 }
 
@@ -51,8 +51,8 @@ export function sealedTrouble(description: string, key: string): Trouble {
 }
 
 /**
- * The longest pause in the sending of a write to a remote WAL replica. If the network has taken bytes of the write within this time, the
- * write counts as still being sent. After a longer pause it counts as waiting for the replica.
+ * The time that tells a slow network from a slow WAL replica. If the network has taken bytes of a write to the replica within this time,
+ * the write counts as still being sent. After a longer pause, it counts as waiting for the replica.
  */
 export const SENDING_PAUSE_MS = 100;
 
@@ -76,8 +76,8 @@ export interface WalSide {
    */
   isSendingSince?(ageMs: number): boolean;
   /**
-   * Writes the replica's header durably. It is called once, before any commit is written. `header.side` names the position of the first
-   * commit.
+   * Writes the WAL replica's header durably. It is called once, before any records are written. `header.side.first` is the WAL position at
+   * which the replica's data begins.
    */
   begin(header: WalHeader): Promise<void>;
   /**
