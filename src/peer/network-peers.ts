@@ -15,7 +15,6 @@ import type { HostAndPort } from "../config/config.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { InboundConnection } from "./inbound-connection.ts";
 import { LoopWatch } from "./loop-watch.ts";
-import { Newcomers } from "./newcomers.ts";
 import { PeerArrival } from "./peer-arrival.ts";
 import { type PeerCall, type PeerCallKind, type PeerHandler, PING } from "./peer-call.ts";
 import { PeerChannel } from "./peer-channel.ts";
@@ -26,6 +25,8 @@ import { PeerStreams } from "./peer-streams.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 import { isPingDue, orderPeers } from "./ping-plan.ts";
 
+/** The pause between two reads of the metadata log that unknown processes cause. */
+const NEWCOMERS_PAUSE_MS = 250;
 /** The maximum number of connections whose certificate is not known yet. Further ones are rejected. */
 const STRANGERS_MAX = 64;
 /** The maximum time for which a connection with an unknown certificate waits for the metadata log to be read. */
@@ -316,4 +317,41 @@ export class NetworkPeers implements PeerNetwork {
 
 function isSame(left: PeerPlace, right: PeerPlace): boolean {
   return left.host === right.host && left.port === right.port && left.fingerprint === right.fingerprint;
+}
+
+/**
+ * Triggers a read of the metadata log when a process with an unknown certificate connects to the inter-broker listener. Reads run one at a
+ * time with a pause between them, so that unknown processes cannot cause constant reads.
+ */
+class Newcomers {
+  private readonly clock: Clock;
+  private readonly learn: () => Promise<void>;
+  private running: Promise<void> = Promise.resolve();
+  /** The next read. It has not begun, so it will see everything that is in the log now. */
+  private next: Promise<void> | undefined;
+  private lastEndMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, learn: () => Promise<void>) {
+    this.clock = clock;
+    this.learn = learn;
+  }
+
+  /** Resolves when a read that began after this call has ended. Rejects with the error of that read. */
+  checkAgain(): Promise<void> {
+    this.next ??= this.checkAfter(this.running);
+    return this.next;
+  }
+
+  private async checkAfter(previous: Promise<void>): Promise<void> {
+    await previous.catch(() => {});
+    const pauseMs = this.lastEndMs + NEWCOMERS_PAUSE_MS - this.clock.monotonicMs();
+    if (pauseMs > 0) await this.clock.sleep(pauseMs);
+    this.running = this.next ?? Promise.resolve();
+    this.next = undefined;
+    try {
+      await this.learn();
+    } finally {
+      this.lastEndMs = this.clock.monotonicMs();
+    }
+  }
 }

@@ -10,17 +10,17 @@
  * - `Bun.connect` resolves before the handshake.
  */
 
+import { createHash, X509Certificate } from "node:crypto";
 import type { Socket } from "bun";
 import type { Clock, TimerHandle } from "../base/clock.ts";
+import { hostOf } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
 import { SocketConnection } from "../base/socket-connection.ts";
 import type { ConnectionEvents, TransportConnection, TransportListener } from "../base/transport.ts";
 import { codeOf, messageOf } from "../base/trouble.ts";
 import type { Certificate } from "../native/addon.ts";
-import { fingerprintOf } from "./fingerprint.ts";
 import type { PeerPlace } from "./peer-network.ts";
 import type { PeerAcceptEvents, PeerTransport } from "./peer-transport.ts";
-import { PendingHandshakes } from "./pending-handshakes.ts";
 
 const HANDSHAKE_MS = 5000;
 /** The maximum number of concurrent inbound handshakes. A further one replaces an old one, so idle connections cannot keep a broker out. */
@@ -160,4 +160,35 @@ export class TlsTransport implements PeerTransport {
 function readPeer(socket: Socket<never> | Socket<Accepted> | Socket<undefined>): string | undefined {
   const certificate = (socket as Socket<unknown>).getPeerX509Certificate() as { readonly raw: Uint8Array } | undefined;
   return certificate === undefined ? undefined : fingerprintOf(certificate.raw);
+}
+
+/** Returns the SHA-256 by which the metadata log identifies a certificate (PEM or DER), as 64 hexadecimal digits in lower case. */
+function fingerprintOf(certificate: string | Uint8Array): string {
+  const der = typeof certificate === "string" ? new X509Certificate(certificate).raw : certificate;
+  return createHash("sha256").update(der).digest("hex");
+}
+
+/** Limits the unfinished TLS handshakes of other brokers. At the limit, the host with the most handshakes loses its oldest. */
+export class PendingHandshakes<Connection> {
+  readonly #limit: number;
+  /** The pending connections with their hosts, oldest first. */
+  readonly #hosts = new Map<Connection, string>();
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  /** Adds a connection whose handshake has begun. If that exceeds the limit, it returns the connection that must be closed to make room. */
+  add(connection: Connection, remoteAddress: string): Connection | undefined {
+    this.#hosts.set(connection, hostOf(remoteAddress));
+    if (this.#hosts.size <= this.#limit) return undefined;
+    const byHost = Map.groupBy(this.#hosts, ([, host]) => host);
+    const [oldest] = byHost.values().reduce((most, each) => (each.length > most.length ? each : most))[0]!;
+    this.#hosts.delete(oldest);
+    return oldest;
+  }
+
+  delete(connection: Connection): void {
+    this.#hosts.delete(connection);
+  }
 }

@@ -5,27 +5,34 @@
 
 import { filterInSlices } from "../../base/collections/in-slices.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
+import type { Config } from "../../config/config.ts";
+import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
+import { readConsoleAccess } from "../../config/security/console-access.ts";
+import type { OutsideCatalogConfig } from "../../config/tables/table-config.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
+  type CatalogLogin,
   DROP_TABLE_CALL,
   type DropAnswer,
   type DropRequest,
   RESUME_TABLE_CALL,
   type ResumeAnswer,
   TABLES_CALL,
+  type TableReading,
   type TablesAnswer,
   type TablesRequest,
 } from "../../protocol/tables/table-calls.ts";
 import { RESUMABLE_CODES, type TableFields, type TableProblem } from "../../protocol/tables/table-report.ts";
+import { CREDENTIALS } from "../../security/credential-store.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
 import { DESCRIBE_UNSHARED, isAllowed, isAllowedOnCluster, PERMISSIONS, READ_TABLE, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
-import { describeReading } from "./table-reading.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "tables">;
 
@@ -130,4 +137,37 @@ function audit(
 ): void {
   if (!authorizer.isEnabled && config.get("audit.log") === "") return;
   logAction(logger, connection, topic, { api, count: 1, result });
+}
+
+/** Describes how query engines reach the Iceberg tables of this cluster. */
+export function describeReading(config: Config, image: ConfigSource, principal: string): TableReading {
+  const { catalog, store, credentialsRole } = config.table;
+  if (catalog !== undefined) {
+    return { outside: { uri: catalog.uri, warehouse: catalog.warehouse }, login: toOutsideLogin(catalog), files: "vended" };
+  }
+  const isBucket = store.keptIn === "region";
+  return {
+    outside: null,
+    login: chooseLogin(config, image, principal),
+    files: credentialsRole ? "vended" : isBucket ? store.access : "folder",
+    ...(isBucket ? { scheme: store.uri.slice(0, store.uri.indexOf(":")) } : {}),
+  };
+}
+
+function toOutsideLogin({ auth, oauth2Uri, oauth2Scope, signingName }: OutsideCatalogConfig): CatalogLogin {
+  if (auth === "oauth2") return { kind: auth, uri: oauth2Uri, scope: oauth2Scope };
+  return auth === "sigv4" ? { kind: auth, signingName } : { kind: auth === "bearer" ? "token" : "none" };
+}
+
+/**
+ * Returns how a query engine should log in to the built-in Iceberg catalog. An HTTP listener that needs no login accepts one only if the
+ * cluster has an authorizer.
+ */
+function chooseLogin(config: Config, image: ConfigSource, principal: string): CatalogLogin {
+  const user = principal.replace(/^User:/, "");
+  const isOpen = readConsoleAccess(config).mode === "open";
+  if (isOpen && (user === "ANONYMOUS" || readAuthorizerSettings(config) === undefined)) return { kind: "none" };
+  if (!config.getBoolean("http.passwords.enable")) return { kind: "token" };
+  if (CREDENTIALS.getTexts(image, user).size > 0) return { kind: "password", user };
+  return { kind: config.listeners.some(({ security }) => security?.sasl?.oauth !== undefined) ? "token" : "password" };
 }

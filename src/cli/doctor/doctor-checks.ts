@@ -28,7 +28,6 @@ import { countFlushes, describeQueue, readDeviceQueue } from "../../storage/wal/
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { awaitWalDevice, openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
-import { checkChecksum } from "./doctor-checksum.ts";
 import { checkBucketKey } from "./doctor-encryption.ts";
 import { type Check, failed, failedBy, ok, unknown, warning } from "./doctor-rows.ts";
 import { openScratchFile } from "./doctor-scratch.ts";
@@ -47,6 +46,8 @@ const MAX_SKEW_MS = 60_000;
 const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
 const AFTER_WRITE = { ...STORE_DEADLINE, waitsForKey: true } as const;
+const SINGLE_ATTEMPT = { ...AFTER_WRITE, isSingleAttempt: true } as const;
+const CHECKSUMS = "checksums";
 
 /**
  * Checks the WAL device and measures its latency. `clusterId` is the id of the cluster in the bucket, if that can be read. In the result,
@@ -347,4 +348,31 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
     rows.push(failedBy("bulk delete", error, remedy));
   }
   return rows;
+}
+
+/**
+ * Writes an object with a wrong checksum, and expects a rejection. Some S3-compatible stores accept the header and ignore it. The caller
+ * must have shown that a correct write succeeds. Returns no row for a vendor's own service.
+ */
+export async function checkChecksum(
+  { server, checksum }: Pick<StorePlace, "server" | "checksum">,
+  store: ObjectStore,
+  nonce: string,
+): Promise<readonly Check[]> {
+  if (server === undefined || checksum === undefined) return [];
+  const [key, name] = [`probe/doctor-${nonce}-checksum`, checksum.toUpperCase()];
+  try {
+    await store.put(key, Buffer.from(nonce), { ...SINGLE_ATTEMPT, hasWrongChecksum: true });
+    const remedy = checksum === "md5" ? "try checksum=crc32c in the store's URL, or use https://" : "add checksum=md5 to the store's URL";
+    return [
+      warning(CHECKSUMS, `the store accepts an object with a wrong ${name}, so it would keep one that was damaged on its way`, remedy),
+    ];
+  } catch (error) {
+    if (!(error instanceof Trouble)) throw error;
+    const isRefused = error.code === "store-checksum-mismatch" || error.code === "store-refused";
+    if (isRefused) return [ok(CHECKSUMS, `an object with a wrong ${name} is rejected`)];
+    return [unknown(CHECKSUMS, error.message, error.remedy ?? null)];
+  } finally {
+    await store.delete([key], SINGLE_ATTEMPT).catch(() => {});
+  }
 }

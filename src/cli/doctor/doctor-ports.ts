@@ -1,10 +1,16 @@
-/** `weir doctor`: whether a broker that does not run yet could listen on its ports. */
+/** `weir doctor`: whether a broker that does not run yet could listen on its ports, and which HTTP port a running one has taken. */
 import type { Transport, TransportListener } from "../../base/transport.ts";
 import { FIXED_PORT_REMEDY, NOBODY, openUnlessTaken } from "../../broker/start/choose-http-port.ts";
-import type { Config } from "../../config/config.ts";
+import type { World } from "../../broker/world.ts";
+import { ClientConnection } from "../../client/client-connection.ts";
+import { askBroker } from "../../client/own-calls.ts";
+import type { Config, HttpListenerConfig } from "../../config/config.ts";
 import { mayChooseHttpPort } from "../../config/http-fallback.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
+import { TABLES_CALL } from "../../protocol/tables/table-calls.ts";
 import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
+
+const TIMEOUTS = { connectTimeoutMs: 3000, requestTimeoutMs: 3000 };
 
 /** Returns one passing row, or one row for each port that cannot be used. */
 export function checkPorts(config: Config, transport: Transport): readonly Check[] {
@@ -39,4 +45,25 @@ export function listPlaces(config: Config) {
     ...listHttpListeners(config).map(({ setting, host, port }) => ({ setting, host, port })),
     { setting: "peer.listener", ...config.peerListener },
   ];
+}
+
+/**
+ * A broker takes another HTTP port if the default is in use (`config/http-fallback.ts`). Returns undefined if the broker has no HTTP
+ * listener, or has not reported which port it took. Never rejects.
+ */
+export async function findRunningHttpListener(config: Config, world: World): Promise<HttpListenerConfig | undefined> {
+  const [listener, kafka] = [config.httpListener, config.listeners[0]];
+  if (listener === undefined || kafka === undefined || !mayChooseHttpPort(config)) return listener;
+  let connection: ClientConnection | undefined;
+  try {
+    connection = await ClientConnection.open(kafka, { ...world, ...TIMEOUTS, clientId: "weir-doctor", softwareVersion: world.version });
+    // The response that lists Iceberg tables has the port of their catalog, which is the port of the HTTP listener.
+    const door = (await askBroker(connection, TABLES_CALL, { topics: [], hasDetail: false }))?.door;
+    return door ? { ...listener, port: door.listener.port } : undefined;
+  } catch {
+    // The check of the advertised listeners reports a broker that does not answer.
+    return undefined;
+  } finally {
+    connection?.close();
+  }
 }

@@ -1,7 +1,7 @@
 /** The process of a broker that loads the snapshot in FOLDER, and then receives the slots in FILE as a peer sends them. Prints one JSON line. */
 import { heapStats } from "bun:jsc";
 import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
-import { FrameReader } from "../../../src/peer/frame-reader.ts";
+import { FrameReader } from "../../../src/peer/framed-stream.ts";
 import { decodeMessage, MESSAGE_BYTES_MAX } from "../../../src/peer/messages.ts";
 import { CLUSTER_ID } from "../../unit/metadata/metadata-harness.ts";
 import { readPeakResidentBytes, readResidentBytes } from "../process-usage.ts";

@@ -1,7 +1,7 @@
 /** `checksum=md5` on a real server, which verifies signatures and checksums. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
-import { checkChecksum } from "../../../src/cli/doctor/doctor-checksum.ts";
+import { checkChecksum } from "../../../src/cli/doctor/doctor-checks.ts";
 import { S3Store, type S3StoreOptions } from "../../../src/objectstore/s3/s3-store.ts";
 import { type FaultProxy, type S3Server, startFaultProxy, startS3Server, whyNoS3Server } from "../../support/s3-servers.ts";
 import { describeStore } from "../../support/store-suite.ts";

@@ -4,8 +4,7 @@ import tls from "node:tls";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { TransportConnection, TransportListener } from "../../../src/base/transport.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
-import { PendingHandshakes } from "../../../src/peer/pending-handshakes.ts";
-import { TlsTransport } from "../../../src/peer/tls-transport.ts";
+import { PendingHandshakes, TlsTransport } from "../../../src/peer/tls-transport.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 const LOOPBACK = { host: "127.0.0.1", port: 0 };

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { describeReading } from "../../../../src/api/own/table-reading.ts";
+import { describeReading } from "../../../../src/api/own/table-request.ts";
 import { writeReaderLines } from "../../../../src/client/admin/table-lines.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";

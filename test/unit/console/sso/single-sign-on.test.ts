@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import type { SendHttp } from "../../../../src/base/web.ts";
-import { checkSingleSignOn } from "../../../../src/cli/doctor/doctor-sso.ts";
+import { checkSingleSignOn } from "../../../../src/cli/doctor/doctor-console.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import { readConsoleAccess } from "../../../../src/config/security/console-access.ts";

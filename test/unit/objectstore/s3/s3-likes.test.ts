@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
-import { checkChecksum } from "../../../../src/cli/doctor/doctor-checksum.ts";
+import { checkChecksum } from "../../../../src/cli/doctor/doctor-checks.ts";
 import { S3_KIND, toS3Place } from "../../../../src/objectstore/kinds/s3-kind.ts";
 import { locateFolder } from "../../../../src/objectstore/kinds/uri-kinds.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";

@@ -1,7 +1,7 @@
 /** The settings for Kafka Connect, the choice of a worker, and the rows of `weir doctor`. */
 import { expect, test } from "bun:test";
 import { describeLongAnswer, type HttpRequest, type SendHttp } from "../../../../../src/base/web.ts";
-import { checkConnect } from "../../../../../src/cli/doctor/doctor-connect.ts";
+import { checkConnect } from "../../../../../src/cli/doctor/doctor-console.ts";
 import type { Config } from "../../../../../src/config/config.ts";
 import { readConnectSettings } from "../../../../../src/config/security/connect-settings.ts";
 import { splitList } from "../../../../../src/config/values.ts";

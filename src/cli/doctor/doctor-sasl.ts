@@ -1,10 +1,14 @@
-/** `weir doctor`: the library, the keytab and the principal of each listener with GSSAPI. The KDC is not asked, because a broker never does. */
+/** `weir doctor`: what the SASL mechanisms GSSAPI and OAUTHBEARER need from outside the broker. */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { openKerberosService } from "../../security/sasl/gssapi-exchange.ts";
+import { readKeySet } from "../../security/sasl/signing-keys.ts";
 import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
 
-/** Returns one row for each listener with GSSAPI. */
+const KEYS_REMEDY =
+  "check sasl.oauthbearer.jwks.endpoint.url; for a private authority, set ssl.truststore.location in listener.name.NAME.oauthbearer.sasl.jaas.config";
+
+/** Checks the library, the keytab and the principal of each listener with GSSAPI. The KDC is not asked, because a broker never does. */
 export async function checkKerberos(
   config: Pick<Config, "listeners" | "advertisedListeners">,
   { getGssapi }: Pick<World, "getGssapi">,
@@ -28,6 +32,23 @@ export async function checkKerberos(
       );
     } catch (error) {
       rows.push(failedBy(name, error, "check the JAAS entry for GSSAPI"));
+    }
+  }
+  return rows;
+}
+
+/** Checks for each listener with OAUTHBEARER that the key set (JWKS) that verifies its tokens can be read. */
+export async function checkTokenKeys(config: Pick<Config, "listeners">, { askWeb }: Pick<World, "askWeb">): Promise<readonly Check[]> {
+  const rows: Check[] = [];
+  for (const { name: listener, security } of config.listeners) {
+    const oauth = security?.sasl?.oauth;
+    if (oauth === undefined) continue;
+    const name = `token keys ${listener}`;
+    try {
+      const { keys } = (await readKeySet(oauth, askWeb)).jwks();
+      rows.push(ok(name, `${keys.length} from ${oauth.shownKeysUrl}`));
+    } catch (error) {
+      rows.push(failedBy(name, error, KEYS_REMEDY));
     }
   }
   return rows;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { checkTokenKeys } from "../../../../src/cli/doctor/doctor-tokens.ts";
+import { checkTokenKeys } from "../../../../src/cli/doctor/doctor-sasl.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
 import { TokenMint } from "../../../support/token-issuer.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { FrameReader } from "../../../src/peer/frame-reader.ts";
+import { FrameReader } from "../../../src/peer/framed-stream.ts";
 import { decodeMessage, encodeFrame, type PeerMessage } from "../../../src/peer/messages.ts";
 
 const messages: readonly PeerMessage[] = [
