@@ -1,6 +1,7 @@
 /**
- * Runs a long loop over a coordinator's state in short slices, so that requests are served in between. It is for work that clients wait
- * for, such as a load. Background work uses `TimeSlices`, which gives it a smaller share of a busy event loop.
+ * Runs a long loop over a coordinator's state in short time slices, so that the event loop serves requests in between. Use it for work that
+ * clients wait for, such as loading a partition of an internal topic. Background work uses `TimeSlices` instead, which takes a smaller
+ * share of a busy event loop.
  */
 import type { Clock } from "../base/clock.ts";
 

@@ -13,13 +13,13 @@ import { inStretches } from "./in-stretches.ts";
 import type { ShardLog } from "./shard-log.ts";
 
 /**
- * Small batches are replayed together in pieces of about this size, because each call of `replay` has a fixed cost. That cost is as high as
- * the cost of replaying a small batch.
+ * While a coordinator loads its log, consecutive small record batches are collected up to about this many bytes, and passed to `replay` in
+ * one call. The fixed cost of a call is as high as the cost of replaying one small batch.
  */
 const PIECE_BYTES = 16 * 1024;
 /**
- * The backoff for repeating a read of the log. A read that returned nothing is repeated after `firstPauseMs`. After errors the pause grows,
- * because damaged records stay damaged.
+ * The backoff for retrying a read of the coordinator's log. A read that returned nothing is retried after `firstPauseMs`. The pause grows
+ * with each read that fails, because a quick retry does not help if the records are damaged.
  */
 const RETRIES = { firstPauseMs: 100, maxPauseMs: 5000 } as const;
 

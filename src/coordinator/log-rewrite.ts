@@ -1,15 +1,18 @@
 /**
- * Compacts a coordinator's internal topic, in place of Kafka's log cleaner (decision 0008). When a log has grown to a multiple of its
- * state, the whole state is appended again, and the log start moves there. The last record wins, so a crash at any step leaves the same
+ * Compacts a coordinator's internal topic, in place of Kafka's log cleaner (decision 0008). When a partition's log is several times as
+ * large as the coordinator's current state, the whole state is appended to the log again. This is called a rewrite. Then the log start
+ * offset advances, which deletes the older records. On a load the last record of each key wins, so a crash at any step leaves the same
  * state.
  *
  * Invariants
- * - A slice of records is built from memory and appended in one synchronous step. So the log has the changes in the same order as memory.
- * - The log start never passes the last stable offset from the beginning of the rewrite. So all records stay of a transaction that was open
- *   then, or began later.
- * - The log start advances only when all rewritten records are durable and in segment objects. It advances durably, as for DeleteRecords.
+ * - The state is written in small slices. Each slice is built from memory and appended in one synchronous step. So the log has the changes
+ *   in the same order as memory.
+ * - The log start offset never passes the last stable offset that the log had when the rewrite began. So a transaction that was open then,
+ *   or began later, keeps all its records.
+ * - The log start offset advances only when all rewritten records are durable and uploaded to the bucket. It advances durably, as for
+ *   DeleteRecords.
  * - Only one slice is in flight at a time, and a coordinator rewrites only one log at a time.
- * - If the shard is closed, its rewrite stops, and nothing is lost.
+ * - If the coordinator unloads the partition, the rewrite stops, and nothing is lost.
  *
  * Neighbours: `shard-log.ts` has the log. `group/group-state-records.ts` and `transaction/transaction-state-records.ts` supply the records.
  */
@@ -32,8 +35,8 @@ export interface StateRecords<Item extends StateRecord> {
   /** Estimates the total size of the records. It must be cheap. */
   estimateBytes(): number;
   /**
-   * Builds each record only when it is requested. State that is created meanwhile may be left out, because its own records come later in
-   * the log.
+   * Iterates over the records that describe the current state, and builds each one only when it is requested. State that is created during
+   * the iteration may be left out, because its creation appends its own records to the log.
    */
   records(): Iterator<Item, void>;
   /** Packs the records into batches. Returns undefined if a record is larger than the topic's `max.message.bytes`. */
@@ -49,11 +52,14 @@ export interface LogRewritesOptions {
   /** The log size from which a log may be rewritten. The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   /**
-   * Lists the ranges of segment objects that hold a log. It is set if other brokers may have to load the logs. A short log is then
-   * rewritten too if it is spread over many objects, because that makes a load slow.
+   * Tells which segment objects in the bucket hold a log's records. It is set only if a partition can move to another broker, which must
+   * then load the log. With it, even a small log is rewritten if it is spread over many objects, because each object slows the load.
    */
   readonly movingRanges?: Pick<CommittedRangesPort, "getRanges"> | undefined;
-  /** While this returns true, a log is rewritten only because of its size, and not because of its number of objects. */
+  /**
+   * Returns true while the coordinator still needs the old records of its log. A log is then compacted only if it is too large, and not
+   * merely because it is spread over many segment objects.
+   */
   readonly keepsHistory?: (() => boolean) | undefined;
 }
 
@@ -70,20 +76,23 @@ const REWRITE_FROM_OBJECTS = 12;
  */
 const MOST_TIMES_STATE = 3;
 /**
- * The size of a slice, the records that a rewrite appends in one synchronous step. Such a step takes about a millisecond. A slice is also
- * at most 1 / SLICES_PER_LOG of the log size from which logs are rewritten.
+ * A rewrite appends the coordinator's state in slices of at most about this many bytes. Each slice is one synchronous step of about a
+ * millisecond. A slice is also limited to the size threshold for rewrites divided by SLICES_PER_LOG.
  */
 const SLICE_BYTES = 64 * 1024;
 const SLICES_PER_LOG = 8;
-/** The pause after a slice, as a multiple of the time that the slice took. */
+/** After a rewrite has appended a slice of records, it pauses for this many times as long as the slice took. */
 const PAUSE_TIMES = 3;
-/** The shortest pause after a slice, so that other work also runs after a slice that took no measurable time. */
+/** The shortest pause of a rewrite between two slices of records. It lets other work run even if a slice took no measurable time. */
 const MIN_PAUSE_MS = 1;
 /** The interval for polling whether the rewritten records are in segment objects, and for retrying to advance the log start. */
 const CHECK_INTERVAL_MS = 1_000;
 /** The deadline of one request to the controller to advance the log start. */
 const ADVANCE_DEADLINE_MS = 60_000;
-/** How often the need for a rewrite is checked while a log grows by the size threshold. With a threshold of 16 MiB, that is every 2 MiB. */
+/**
+ * A log is checked for whether it needs a rewrite each time it has grown by the size threshold for rewrites divided by this number. With a
+ * threshold of 16 MiB, that is every 2 MiB.
+ */
 const CHECKS_PER_GROWTH = 8;
 
 /** The settings, metrics and lock that all rewrites of one coordinator share. */
@@ -138,7 +147,10 @@ export class LogRewrite<Item extends StateRecord> {
   #isLoaded = false;
   /** The log size at which the need for a rewrite is checked again. */
   #nextCheckBytes: number;
-  /** The offset up to which the log was in segment objects when `#findScatteredBytes` last counted those objects. */
+  /**
+   * The offset below which the log's records were uploaded to the bucket when `#findScatteredBytes` last counted the log's segment objects.
+   * They are counted again only after a further upload.
+   */
   #countedEnd = 0;
   /** The factor that corrects `estimateBytes`. It is the bytes that the last rewrite wrote, divided by the estimate for that rewrite. */
   #correction = 1;
@@ -173,8 +185,8 @@ export class LogRewrite<Item extends StateRecord> {
   }
 
   /**
-   * Returns the bytes that a rewrite would free if they are spread over many objects, and otherwise 0. It checks only once after each
-   * upload.
+   * Returns how many bytes a rewrite would delete from the log, if those bytes are spread over at least REWRITE_FROM_OBJECTS segment
+   * objects. Otherwise returns 0. It also returns 0 if no records of the log were uploaded since the last call.
    */
   #findScatteredBytes(): number {
     const { movingRanges, keepsHistory } = this.#shared.options;
@@ -213,7 +225,7 @@ export class LogRewrite<Item extends StateRecord> {
     const written = await this.#write();
     if (written === "too-large") {
       this.#nextCheckBytes = log.sizes.bytes * 2;
-      // This keeps the failed rewrite from being retried after each upload.
+      // Stop counting the log's segment objects. Otherwise each upload would trigger the rewrite again, and it would fail again.
       this.#countedEnd = Number.POSITIVE_INFINITY;
       logger.warn(
         "coordinator.rewrite-failed",
@@ -275,7 +287,8 @@ export class LogRewrite<Item extends StateRecord> {
     const { clock, metadata } = this.#shared.options;
     const { log } = this.#log;
     const { topicId, partition, leaderEpoch } = log;
-    // Records in segment objects are not deleted while their replacements are only in the WAL.
+    // Wait until the rewritten records are uploaded. The old records in the bucket must not be deleted while their replacements are only in
+    // the WAL.
     while (!this.#log.isClosed && log.stream.committedEndOffset < writtenEnd) await clock.sleep(CHECK_INTERVAL_MS);
     while (!this.#log.isClosed) {
       try {

@@ -11,7 +11,7 @@ interface Step {
 
 export class LogSizes {
   readonly #stepBytes: number;
-  /** The samples, in offset order. */
+  /** Samples of the log's total size at some of its offsets, in offset order. They are at least `#stepBytes` apart. */
   #steps: Step[] = [];
   #end: Step = { endOffset: 0, totalBytes: 0 };
   #trimmedBytes = 0;
@@ -30,7 +30,7 @@ export class LogSizes {
     return this.#end.totalBytes - this.#trimmedBytes;
   }
 
-  /** Records the batch that ends at `endOffset`. A batch that was already recorded is ignored. */
+  /** Adds the size of a batch that ends at `endOffset` to the log's size. A batch that was already counted is ignored. */
   note(endOffset: number, sizeBytes: number): void {
     if (endOffset <= this.#end.endOffset) return;
     this.#end = { endOffset, totalBytes: this.#end.totalBytes + sizeBytes };

@@ -1,6 +1,6 @@
 /**
- * The current `max.message.bytes` of an internal topic. It is looked up for each batch, because it may change, and a cached topic would
- * keep old metadata in memory.
+ * Looks up the current `max.message.bytes` of an internal topic. Coordinators do that for each batch, because the setting may change, and
+ * because holding on to the topic object would keep an old metadata image in memory.
  */
 import type { Config } from "../config/config.ts";
 import { getMaxBatchBytes } from "../config/topics/batch-limit.ts";

@@ -36,7 +36,10 @@ export interface ShardLogOptions {
 
 /** The default number of appended bytes between two samples of the log's size. */
 const SIZE_STEP_BYTES = 64 * 1024;
-/** The log counts as overdue once this many batches have waited too long for room in the WAL. See `isOverdue`. */
+/**
+ * The number of batches that must have waited past a timeout for room in the WAL before `isOverdue` returns true. Callers then stop
+ * appending, which bounds the queue of waiting batches.
+ */
 export const MAX_OVERDUE_BATCHES = 100;
 
 export class ShardLog {
@@ -46,7 +49,7 @@ export class ShardLog {
   readonly #options: ShardLogOptions;
   readonly #waiting: WaitingBatch[] = [];
   readonly #closing = new AbortController();
-  /** Each callback waits until `count` batches are durable. The lowest count comes first. */
+  /** The callbacks of `whenDurable`, lowest `count` first. Each runs when the number of durable batches has reached its `count`. */
   readonly #durableWaiters: { readonly count: number; readonly callback: () => void }[] = [];
   /** A copy of `#closing.signal.aborted`. Reading that property takes two calls into the runtime, so this field is cheaper. */
   #isClosed = false;
@@ -89,8 +92,9 @@ export class ShardLog {
   }
 
   /**
-   * Makes an append that the partition log may reject, and whose outcome the caller needs synchronously. `write` performs the append. It
-   * runs when no earlier batch waits for room in the WAL, and there is room for this one.
+   * Appends a batch that the partition log may reject, for a caller that must handle the rejection in the same synchronous step. The
+   * caller's `write` performs the append, and its result is returned. `write` runs when no earlier batch waits for room in the WAL, and
+   * there is room for this one.
    * Returns undefined if the log is closed first. Rejects with a Trouble if there will never be room, or if storage has failed.
    */
   async appendInTurn<Outcome>(sizeBytes: number, write: (reservation: Reservation) => Outcome): Promise<Outcome | undefined> {
@@ -108,8 +112,9 @@ export class ShardLog {
           reservation.release();
         }
       }
-      // If an earlier batch waits for room, wait for that batch. Storage may grant this small reservation at once while the larger one
-      // still waits, so asking for it in a loop would block the event loop.
+      // If an earlier batch is waiting for room in the WAL, wait until it has got that room. Reserving room for this batch instead could
+      // succeed at once, if this batch is smaller. The loop would then spin and block the event loop, because the earlier batch must go
+      // first.
       if (this.#isReserving) await this.#reserved;
       else (await storage.reserve(sizeBytes, 1, this.#closing.signal)).release();
     }

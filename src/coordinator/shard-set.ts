@@ -33,11 +33,15 @@ export type ShardError =
 export interface LogShard {
   readonly partition: number;
   readonly state: ShardState;
-  /** False if the shard's partition log has been closed. */
+  /**
+   * False if the log of this partition of the internal topic has been closed. The coordinator must then no longer answer from its state.
+   */
   readonly isServing: boolean;
-  /** Rebuilds the shard's state from its log. Resolves when the shard is active or closed. It never rejects. */
+  /**
+   * Rebuilds the coordinator's in-memory state from this partition's log. Resolves when `state` is "active" or "closed". It never rejects.
+   */
   load(): Promise<void>;
-  /** Stops serving the partition. Requests that still wait receive "not-coordinator". */
+  /** Stops serving this partition of the internal topic. Requests that still wait get the error "not-coordinator". */
   close(): void;
 }
 
@@ -53,17 +57,23 @@ export interface ShardSetOptions<Shard extends LogShard> {
   describeTopic(): NewTopic;
   createShard(log: ShardLog, topicId: string): Shard;
   onLoaded(shard: Shard): void;
-  /** `level` is "info" if this broker is handing the partition over, and "warn" if it has lost the partition or cannot write it. */
+  /**
+   * Is called when the coordinator drops its state for a partition of the internal topic. `level` is the log level for the event. It is
+   * "info" for a planned move to another broker, and "warn" if this broker has lost the partition or cannot write to it.
+   */
   onUnloaded(shard: Shard, reason: string, level: "info" | "warn"): void;
   onOpenFailed(partition: number, message: string): void;
   onTopicNotCreated(message: string): void;
-  /** The size above which a shard's log may be compacted (`log-rewrite.ts`). The default is REWRITE_ABOVE_BYTES. */
+  /** The size above which a partition of the internal topic may be compacted (`log-rewrite.ts`). The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
 }
 
 /** The most partitions that are loaded at the same time. Each of them holds a load buffer. */
 const MAX_PARALLEL_LOADS = 4;
-/** The number of samples that `LogSizes` keeps for a log of `rewriteAboveBytes`. It sets the precision of the size estimates. */
+/**
+ * The number of size samples that are kept for a log that is just large enough to be compacted (`rewriteAboveBytes`). More samples give a
+ * better estimate of how many bytes lie below an offset.
+ */
 const SIZE_STEPS = 16;
 
 export class ShardSet<Shard extends LogShard> {
@@ -86,7 +96,7 @@ export class ShardSet<Shard extends LogShard> {
     return this.#isClosed;
   }
 
-  /** The number of partitions that are being opened. `all` does not include their shards yet. */
+  /** The number of partitions of the internal topic whose logs are being opened. `all` does not return those partitions yet. */
   get openingCount(): number {
     return this.#opening.size;
   }
@@ -127,7 +137,10 @@ export class ShardSet<Shard extends LogShard> {
     return metadata.image.getTopic(topicName);
   }
 
-  /** Returns the active shard for a group id, transactional id or other key, or the reason why there is none. */
+  /**
+   * Returns the shard for a group id, transactional id or other key. A shard is the coordinator's loaded state of one partition of its
+   * internal topic. Returns an error if this broker cannot serve the key's partition now.
+   */
   shardOf(key: string): Promise<Shard | ShardError> {
     const partition = this.partitionOf(key);
     if (partition === undefined) return Promise.resolve(this.#isClosed ? "not-available" : "not-coordinator");
@@ -148,7 +161,7 @@ export class ShardSet<Shard extends LogShard> {
     return isActive && ownership.leaderEpochOf(topic.topicId, partition) !== undefined ? shard : undefined;
   }
 
-  /** The active shard of a partition, or why there is none. */
+  /** Returns the coordinator's loaded state for a partition of the internal topic, or the reason why this broker cannot serve it now. */
   async shardAt(partition: number): Promise<Shard | ShardError> {
     const { metadata, ownership, topicName } = this.#options;
     if (this.#isClosed) return "not-available";
@@ -164,8 +177,9 @@ export class ShardSet<Shard extends LogShard> {
   }
 
   /**
-   * Opens a partition's shard, or joins the attempt that is under way. It takes a topic id and not a `TopicView`, because a shard that held
-   * on to the view would keep the metadata of all the topic's segment objects in memory.
+   * Opens a partition of the internal topic and creates its shard, the coordinator's state for it. Concurrent calls share one attempt. The
+   * parameter is a topic id and not a `TopicView`, because a view that stayed referenced would keep the metadata of all the topic's segment
+   * objects in memory.
    */
   #open(topicId: string, partition: number): Promise<Shard | ShardError> {
     return this.#opening.getOrInsertComputed(partition, () =>
@@ -173,7 +187,10 @@ export class ShardSet<Shard extends LogShard> {
     );
   }
 
-  /** Resolves when the log is open. The shard of an empty log is active by then. Any other shard is still loading. */
+  /**
+   * Opens the log of a partition of the internal topic, and returns the coordinator's state for it. If the log is empty, that state is
+   * ready for requests. Otherwise it is still being loaded in the background.
+   */
   async #openLog(topicId: string, partition: number): Promise<Shard | ShardError> {
     const { partitions, storage, clock, createShard, onOpenFailed, rewriteAboveBytes } = this.#options;
     try {
@@ -240,8 +257,8 @@ export class ShardSet<Shard extends LogShard> {
   }
 
   /**
-   * Unloads the shards of partitions that this broker no longer leads, and loads those that it has gained. The partition registry receives
-   * the change before this listener, so the logs of lost partitions are already closed.
+   * Handles a change of partition leadership. It unloads the partitions of the internal topic that this broker no longer leads, and loads
+   * those that it now leads. The partition registry is notified before this listener, so the logs of lost partitions are already closed.
    */
   #onOwnershipChange({ gained, newLeaderEpoch }: OwnershipChange): void {
     if (this.#isClosed) return;
@@ -250,7 +267,7 @@ export class ShardSet<Shard extends LogShard> {
     if (this.#isServing && [...gained, ...newLeaderEpoch].some((id) => id.topicId === topicId)) this.loadOwned();
   }
 
-  /** Closes all shards. Later requests are rejected. */
+  /** Unloads all partitions of the internal topic. Later requests are rejected. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

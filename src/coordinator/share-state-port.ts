@@ -44,7 +44,10 @@ export interface WindowHolder {
   readonly brokerEpoch: number;
 }
 
-/** A change is merged into the stored state, so changes may be reordered or repeated. The start offset never decreases. */
+/**
+ * An update of a share-partition's stored delivery state. It is merged into that state, so updates may be reordered or repeated. The stored
+ * start offset never decreases.
+ */
 export interface StateChange {
   readonly startOffset: number;
   /** The ranges do not overlap, and are in ascending order. */
@@ -93,18 +96,21 @@ export interface ShareStatePort {
   summarize(key: SharePartitionKey): Promise<ShareSummary | ShareStateRefusal>;
 }
 
-/** The group coordinator's calls to the leaders of partitions, which may be on any broker. No call rejects. */
+/**
+ * The calls that the group coordinator makes for a share group to the leaders of its partitions, which may be on any broker. The returned
+ * promises never reject.
+ */
 export interface ShareOwnersPort {
   /**
-   * Makes the partition leader drop its in-flight records, after the share-partition's state was replaced or deleted. Returns false if the
-   * leader was not reached. That leader's next write of the state is then rejected.
+   * Makes the partition leader drop its in-flight records of a share-partition whose stored state was replaced or deleted. Returns false if
+   * the leader was not reached. That leader learns of the change when its next write of the state is rejected.
    */
   dropWindow(key: SharePartitionKey): Promise<boolean>;
   /** Returns the high watermark, from which the lag is computed. It is undefined if the leader was not reached. */
   readEnd(topicId: string, partition: number): Promise<number | undefined>;
   /**
-   * Makes the leader measure the age of the group's unfinished records, even if no member fetches. The call is repeated while there are
-   * such records.
+   * Makes the partition leader measure the age of the records that the share group has not finished, even if no member fetches. The group
+   * coordinator repeats the call for as long as there are such records.
    */
   watch(key: SharePartitionKey): Promise<void>;
 }

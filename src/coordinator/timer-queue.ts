@@ -9,12 +9,12 @@ import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
 /**
- * Says how a coordinator has learned a timer's due time.
+ * Where the due time of a group member's timer comes from. It matters after the group has moved to another coordinator.
  *
- * - "own": from an event at this coordinator.
+ * - "own": this coordinator started the timer because of an event that it saw itself.
  * - "load": the timer restarted with its full timeout after a load, because the log does not say how much time was left.
  * - "move": the previous coordinator reported the time that was left.
- * - "hearsay": from a request that no coordinator has answered.
+ * - "hearsay": the timer restarted because of a member's request that was rejected during the move, and was reported here later.
  */
 export type TimerOrigin = "own" | "load" | "move" | "hearsay";
 
@@ -114,8 +114,8 @@ export class TimerQueue {
     if (this.#isRunning) return;
     const first = this.#heap[0];
     const dueMs = first === undefined ? Number.POSITIVE_INFINITY : first.heapDueMs;
-    // Keep the clock's timer if it fires no later than needed. If it fires too early, it finds nothing due. That is cheaper than setting a
-    // new timer for each offset commit.
+    // If the wake-up that is already scheduled on the clock comes early enough, keep it. A wake-up that comes too early just finds no timer
+    // due. That is cheaper than scheduling a new one for each offset commit.
     if (dueMs >= this.#wakeMs) return;
     this.#wake?.cancel();
     this.#wakeMs = dueMs;

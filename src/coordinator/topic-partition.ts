@@ -1,4 +1,4 @@
-/** A partition by its topic's name, as requests of groups and transactions name it. */
+/** Identifies a partition by topic name and not by topic id, as the requests for groups and transactions do. */
 export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;

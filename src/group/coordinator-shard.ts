@@ -94,7 +94,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
   loaded: { readonly endOffset: number; readonly atMs: number } | undefined;
   readonly #transactional: TransactionalCommits;
   readonly #groups = new Map<string, AnyGroup>();
-  /** The classic groups whose record names no leader. It is used only during the load. */
+  /**
+   * The classic groups whose stored record names no leader. They must rebalance when the load ends. The set is used only during the load.
+   */
   readonly #leaderless = new Set<string>();
   readonly #stored = new StoredGroups();
   readonly #options: ShardOptions;
@@ -149,7 +151,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.#state;
   }
 
-  /** False if the shard's partition log has been closed. */
+  /** False if the log of this partition of __consumer_offsets has been closed. */
   get isServing(): boolean {
     return this.#log.log.isServing;
   }
@@ -179,7 +181,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- load ---
 
-  /** Resolves when the shard is active or closed. It never rejects. */
+  /**
+   * Rebuilds the groups and their offsets from this partition of __consumer_offsets. Resolves when `state` is "active" or "closed". It
+   * never rejects.
+   */
   async load(): Promise<void> {
     const { clock, logger, settings, decompress, partition } = this.#options;
     const startedMs = clock.monotonicMs();
@@ -199,14 +204,15 @@ export class CoordinatorShard implements GroupHost, LogShard {
     });
     if (this.#isClosed()) return;
     this.#state = "active";
-    // The replay has collected offset commits that moved an offset backwards. They are old, so the group's history must not report them.
+    // Replaying the log has collected the old offset commits that moved an offset backwards. Discard them, so that the group's history does
+    // not report them as new events.
     this.offsets.rewinds = [];
     for (const group of this.#groups.values()) {
       this.memory.update(group.groupId);
       if (group.kind !== "classic") continue;
       group.startSessions();
-      // An oversized group rebalances, so that all its members can still commit their offsets. The last members to rejoin are then
-      // rejected.
+      // A group with more members than `group.max.size` is made to rebalance. That way all its members can still commit their offsets
+      // before the last ones to rejoin are rejected.
       if (group.roster.size > this.maxSize) group.rebalance("the group has more members than group.max.size");
       else if (this.#leaderless.has(group.groupId))
         group.rebalance("its partitions have not been assigned since it became a classic group");
@@ -358,8 +364,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const error = known === undefined ? undefined : this.#findCommitError(known, request, { isTransactional: false, isNewClient });
     if (error !== undefined) return Promise.resolve(error);
     if (known?.kind === "classic" && (known.state === "Stable" || known.state === "PreparingRebalance")) known.keepAlive(request.memberId);
-    // An earlier append has waited longer than the commit timeout, as when the WAL stays full. This offset commit is left to time out too.
-    // It is not appended, so that batches do not pile up in memory.
+    // Earlier batches have waited for room in the WAL for longer than `offsets.commit.timeout.ms`. This offset commit is not appended, so
+    // that batches do not pile up in memory. Its response is left to time out.
     if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
     const full = this.memory.admitOffsets(request);
     if (full !== undefined) return Promise.resolve(full);
@@ -367,7 +373,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.putOffsets(groupId, request.offsets, request.retentionMs, request.memberId);
   }
 
-  /** Stores offsets without checking the group's membership. A cluster link calls it too. */
+  /**
+   * Stores committed offsets without checking that the committer is a member of the group. OffsetCommit uses it after its checks. A cluster
+   * link uses it to store the offsets that it mirrors from its source cluster.
+   */
   putOffsets(
     groupId: string,
     offsets: CommitRequest["offsets"],
@@ -399,8 +408,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
           maxBatchBytes(),
         );
     if (batches === undefined) return Promise.resolve("record-too-large");
-    // The offsets are looked up by `group.groupId`, and not by the request's copy of the id. The map's key is that very string, so the
-    // lookup need not compare characters.
+    // An optimization: the loop uses `group.groupId`, and not the equal string from the request. `group.groupId` is the same string
+    // instance as the key of the offsets map, so the lookups need not compare characters.
     const group = this.#getOrCreate(groupId);
     for (const at of accepted) applyOffset(this, group.groupId, at, toCommitted(at, nowMs, expireTimestampMs), undefined, false);
     if (this.offsets.rewinds?.length) this.history.noteRewinds(this.offsets.rewinds.splice(0), findMember(group, memberId) ?? "other");
@@ -410,7 +419,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return promise;
   }
 
-  /** Returns an error for the whole request. It checks the committer, and those offsets that are not rejected individually. */
+  /**
+   * Checks whether the client may commit these offsets for the group, and returns the error for the whole request if not. Offsets whose
+   * metadata is too long are left out of the check, because they get their own error.
+   */
   #findCommitError(group: AnyGroup, request: CommitRequest | TransactionalCommitRequest, kind: CommitKind): GroupError | undefined {
     if (group.kind === "classic") return group.findCommitError(request, request.generation, kind.isTransactional);
     const { offsetMetadataMaxBytes } = this.#options.settings;
@@ -423,8 +435,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   /** Stores offsets that take effect when the producer's transaction commits. The result for an offset is undefined once it is durable. */
   commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const answer = this.#answers.create<TransactionalCommitResult>();
-    // The promise of `commit` rejects if the log is closed or storage has failed. The shard closes in both cases, so the client must find
-    // the new coordinator.
+    // `commit` rejects if the log is closed or storage has failed. In both cases this broker unloads the partition of __consumer_offsets,
+    // so the client must look for the new coordinator.
     this.#transactional
       .commit(request, answer, onApplied)
       .catch(() => answer.resolve("not-coordinator"))
@@ -524,7 +536,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   #expire(group: AnyGroup): void {
     const { groupId } = group;
-    // A share group's acknowledgements are stored in another topic, and do not expire.
+    // Share groups are skipped. Their acknowledgements are stored in __share_group_state, and do not expire.
     if (this.#groups.get(groupId) !== group || group.kind === "share") return;
     const { settings, metrics, image } = this.#options;
     const [nowMs, retentionMs] = [this.#options.clock.earliestWallMs(), settings.offsetsRetentionMs];
@@ -532,9 +544,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const isPending = (at: TopicPartition): boolean => {
       if (this.pending.has(groupId, at)) return true;
       if (linked === undefined) return false;
-      // The group is mirrored by a cluster link, which does not commit an offset again while it is unchanged. So an offset does not expire
-      // while the link copies the group's offsets for its topic. The link commits all offsets of a topic when the group switches over for
-      // that topic. The retention counts from that commit, because the group may have been empty here for much longer.
+      // A cluster link mirrors this group's offsets, and does not commit an offset again while it is unchanged. So an offset must not
+      // expire while the link still mirrors the offsets of its topic. When the group's consumers of that topic move to this cluster, the
+      // link commits all the topic's offsets once more. The retention counts from that commit, because the group may have had no members
+      // here for much longer.
       const { topicId, commitTimestampMs } = this.offsets.get(groupId, at)!;
       return isFollowed(getGroupState(image(), linked, topicId)) || nowMs - commitTimestampMs < retentionMs;
     };
@@ -576,7 +589,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     void this.#removeOffsets(gone);
   }
 
-  /** After this call, every request gets "not-coordinator". */
+  /** Unloads this partition of __consumer_offsets. Waiting and later requests get the error "not-coordinator". */
   close(): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
@@ -591,8 +604,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- appends ---
 
   /**
-   * Applies and appends the records in one step, so that memory and log have the same order. Resolves when they are durable, or with an
-   * error.
+   * Calls `apply` to change the state in memory, and appends the records in the same synchronous step, so that memory and log have the
+   * changes in the same order. Resolves with undefined when the records are durable, or with an error.
    */
   #write(records: readonly GroupRecord[], apply: () => void): Promise<GroupError | undefined> {
     const { promise, resolve } = this.#answers.create<GroupError | undefined>();
@@ -620,11 +633,12 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return buildBatches(records, this.wallMs(), this.#options.maxBatchBytes(), this.#options.crc32c, maxSingleBytes);
   }
 
-  // --- what groups ask of their host ---
+  // --- the GroupHost interface, which classic groups call ---
 
   /**
-   * Returns how long an empty group waits for more members before its first rebalance. The delay is shorter for a group that a cluster link
-   * has just moved to this cluster. Its members' joins were held back until now, and all retry within HELD_JOIN_MS.
+   * Returns how long an empty group waits for more members before its first rebalance. The delay is at most HELD_JOIN_MS for a group that a
+   * cluster link has just moved to this cluster. Its members' JoinGroup requests were rejected until the move, each after HELD_JOIN_MS, so
+   * all of them retry within that time.
    */
   getInitialDelayMs({ groupId, generation }: GroupView): number {
     const { settings, image } = this.#options;

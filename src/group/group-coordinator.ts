@@ -1,9 +1,9 @@
 /**
- * The group coordinator of this broker. It has a shard for each partition of __consumer_offsets that it leads and that is in use. A shard
- * is opened on first use, or at startup if it has data.
+ * The group coordinator of this broker. It has a shard, which is the in-memory state of one partition of __consumer_offsets, for each such
+ * partition that it leads and that is in use. A shard is opened on first use, or at startup if its partition has data.
  *
- * Neighbours: `coordinator-shard.ts` (the groups), the api module (Kafka's requests), the metadata module (who owns a partition; the topic
- * is created there).
+ * Neighbours: `coordinator-shard.ts` (the groups), the api module (Kafka's requests), the metadata module (partition leaders, and the
+ * creation of the topic).
  */
 
 import { PeriodicTasks } from "../base/periodic.ts";
@@ -77,7 +77,7 @@ export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
 }
 
 const MINUTE_MS = 60_000;
-/** The number of offsets that are processed between two chances to yield to the event loop. */
+/** The number of offsets that OffsetFetch looks up before it checks whether to yield to the event loop. */
 const OFFSETS_IN_STEP = 256;
 
 export interface TopicOffsetsWanted {
@@ -103,24 +103,27 @@ interface Entry {
   readonly use: GroupUse;
   readonly topics: UsedTopics;
   /**
-   * The member that the request may add, and the application that is charged for its memory. `isShared` is true for a share group, which
-   * also needs state for each partition of `topics`.
+   * It is set if the request may make the group use more memory. It names the member that would be added, and the application whose memory
+   * budget is charged (`owner`). `isShared` is true for a share group, which also needs state for each partition of `topics`.
    */
   readonly adds?: Pick<Joiner, "memberId" | "instanceId"> & { readonly owner: StateOwner | undefined; readonly isShared: boolean };
 }
 
-/** The shard that serves a request. It is a promise if the request must wait, or may be rejected. */
+/**
+ * The coordinator's state for the group's partition of __consumer_offsets, which serves a request. It is a promise if the request must wait
+ * first, and then it may resolve to an error.
+ */
 type Admission = CoordinatorShard | Promise<CoordinatorShard | GroupError>;
 
 export class GroupCoordinator {
   /**
-   * Holds back requests for groups that may still be active on the source of a cluster link. It is set once, when the broker is
-   * constructed.
+   * Delays or rejects requests for a group that a cluster link mirrors, while the group may still be active on the source cluster. It is
+   * set once, when the broker is constructed.
    */
   gate: GroupGate | undefined;
   /**
-   * Returns the start and end offsets that the lag sampler last read for a partition on another broker. It is set once, when the broker is
-   * constructed.
+   * Returns the start and end offsets of a partition on another broker, as they were last polled to compute consumer lag. It is set once,
+   * when the broker is constructed.
    */
   getSampled: GetSampled | undefined;
   /** Is called after a group was deleted. It is set once, when the broker is constructed. */
@@ -214,8 +217,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Returns the shard for a request that changes the group. If a cluster link mirrors the group, `gate` may first delay or reject the
-   * request.
+   * Returns the coordinator's state for the group's partition of __consumer_offsets, for a request that changes the group. If a cluster
+   * link mirrors the group, `gate` may first delay or reject the request.
    */
   #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Admission {
     const held = this.gate?.tryHold(groupId, use, listTopics);
@@ -225,8 +228,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Runs `work` on the group's shard, without the check for cluster links (`gate`). That check uses this method for its own reads and
-   * writes.
+   * Runs `work` on the coordinator's state for the group's partition of __consumer_offsets. It bypasses `gate`, which holds back requests
+   * for groups that a cluster link mirrors. The gate itself uses this method to read and write such groups.
    */
   async withShard<Answer>(groupId: string, work: (shard: CoordinatorShard) => Answer | Promise<Answer>): Promise<Answer | GroupError> {
     const shard = await this.#shards.shardOf(groupId);
@@ -272,9 +275,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Returns the size limit of a group's record. A classic group is one record, with the subscriptions of all its members. The default limit
-   * for producers' batches would keep 40 members with 400 topics from forming a group. So the record may have 4 MiB, unless
-   * __consumer_offsets has its own `max.message.bytes`.
+   * Returns the size limit of a group's record in __consumer_offsets. A classic group is stored as one record, with the subscriptions of
+   * all its members. With the default limit for a producer's batch, 40 members that each subscribe to 400 topics could not form a group. So
+   * the record may have 4 MiB, unless `max.message.bytes` is set on __consumer_offsets itself.
    */
   #readMaxGroupBytes(): number {
     const { metadata, config } = this.#options;
@@ -307,8 +310,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Removes the expired offsets of all shards. It does not wait for the tombstones to be durable, so a slow shard delays neither the others
-   * nor the next check.
+   * Removes the expired offsets in all loaded partitions of __consumer_offsets. It does not wait for the tombstones to be durable, so a
+   * slow partition delays neither the others nor the next check.
    */
   async #expireOffsets(): Promise<void> {
     const slices = new TimeSlices(this.#options.clock, "the expiry of offsets");
@@ -321,8 +324,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Resolves when this broker has sent the members' sessions and leaves to the new coordinators of the groups that have moved away, or
-   * after `withinMs`.
+   * Resolves when this broker has told the new coordinators of the groups that moved away how much session time each member has left, and
+   * which members have left the group. It resolves after `withinMs` at the latest.
    */
   whenMovesTold(withinMs: number): Promise<void> {
     return this.#moves.whenDelivered(withinMs);
@@ -337,8 +340,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Runs a request on a consumer, share or streams group. If the request joins the group or changes its offsets, the caller must provide
-   * `entry`, for the checks of cluster links and of memory limits.
+   * Runs `request` for a consumer, share or streams group, if this broker is its coordinator. If the request joins the group or changes its
+   * offsets, the caller must describe it in `entry`. It is then checked against memory limits, and held back if a cluster link still
+   * mirrors the group.
    */
   async ask<Answer>(
     groupId: string,
@@ -437,7 +441,10 @@ export class GroupCoordinator {
     return shard;
   }
 
-  /** Clients do not retry a leave. So a leave that is rejected because the coordinator moves is forwarded to the new one. */
+  /**
+   * Handles LeaveGroup. Clients do not retry that request. So if it is rejected because the group is moving to another coordinator, this
+   * broker forwards it to the new coordinator.
+   */
   async leave(groupId: string, identities: readonly LeavingMember[]): Promise<GroupError | readonly LeaveResult[]> {
     const shard = await this.#shards.shardOf(groupId);
     const results = shard instanceof CoordinatorShard ? await shard.leave(groupId, identities) : shard;
@@ -454,8 +461,8 @@ export class GroupCoordinator {
    * Handles OffsetCommit. The result for an offset is undefined if the offset is durable. `isNewClient` says that the client understands
    * "group-not-found" (OffsetCommit v9).
    *
-   * `onApplied` is called when the offsets have been appended to the log, or rejected. Before that the request may wait for a cluster link
-   * or for the log to open, and a later request could overtake it.
+   * `onApplied` is called when the offsets have been appended to the log, or rejected. The caller must not start the connection's next
+   * request earlier. This one may still wait for a cluster link or for the log to open, and would be overtaken.
    */
   async commit(
     request: CommitRequest,
@@ -494,7 +501,7 @@ export class GroupCoordinator {
     );
     if (found instanceof Promise) {
       found = await found;
-      // The group may have moved while the search yielded to the event loop.
+      // The group may have moved to another coordinator while the lookup of its offsets yielded to the event loop.
       if (shard.state !== "active" || !shard.isServing) return "not-coordinator";
     }
     return (await shard.whenDurable()) ?? found;
@@ -587,7 +594,8 @@ function listSubscribed({ protocolType, protocols }: JoinRequest): UsedTopics {
 }
 
 function* listCommitted({ offsets }: CoordinatorShard, groupId: string): Generator<TopicOffsetsWanted> {
-  // The names are copied. Otherwise a topic that is removed and committed again while the generator is paused would be listed twice.
+  // Iterate over a copy of the topic names. While this generator is paused, a topic's offsets may be deleted and committed again, and the
+  // live map would then return that topic twice.
   for (const topic of [...offsets.ofGroup(groupId).keys()]) {
     const committed = offsets.ofGroup(groupId).get(topic);
     if (committed !== undefined) yield { topic, topicId: ZERO_UUID, partitions: [...committed.keys()] };

@@ -1,13 +1,23 @@
-/** The check before a client may use a group that may still be active on the source of a cluster link. `link/groups/` implements it. */
+/**
+ * A cluster link mirrors groups from a source cluster. This interface holds back requests for such a group while it may still be active on
+ * the source, so that it does not consume on both clusters. `link/groups/` implements it.
+ */
 import type { GroupError } from "./group-types.ts";
 
-/** A JoinGroup that is held back gets its response after this time, so that its client does not retry more often. */
+/**
+ * The longest time that a JoinGroup or another request of a member is delayed while a cluster link still mirrors the group from its source
+ * cluster. If the group has not moved here by then, the request is rejected. The delay keeps the client from retrying more often.
+ */
 export const HELD_JOIN_MS = 1_000;
 
 /**
- * How a request uses a group. "join" is JoinGroup, and "heartbeat" is the first heartbeat in a consumer, share or streams group. "member"
- * means that an existing member fetches or commits offsets, or changes its subscription. Such a request is checked too, because the member
- * may have been assigned another topic since it joined.
+ * How a request uses a group that a cluster link may be mirroring.
+ * - "join": JoinGroup.
+ * - "heartbeat": the first heartbeat in a consumer, share or streams group.
+ * - "member": an existing member fetches or commits offsets, or changes its subscription. That is checked too, because the member may have
+ *   been assigned another topic since it joined.
+ * - "commit": a client that is not a member commits offsets.
+ * - "administration": an admin request, such as deleting the group or its offsets.
  */
 export type GroupUse = "join" | "heartbeat" | "member" | "commit" | "administration";
 

@@ -1,6 +1,6 @@
 /**
- * The group types with server-side assignment: consumer, share and streams. A new type needs a folder, and an entry here. The shard handles
- * classic groups itself.
+ * Lists the group types whose assignment the coordinator computes: consumer, share and streams. A new type needs a folder, and an entry
+ * here. Classic groups are handled in `coordinator-shard.ts`.
  */
 import { ConsumerGroups, type ConsumerGroupsOptions } from "./consumer/shard-consumer-groups.ts";
 import type { ShardOptions } from "./shard-options.ts";

@@ -1,9 +1,10 @@
 /**
- * Charges the groups of one shard to the broker's budgets for client state (`flow/client-state.ts`), and decides whether a request may add
- * to them.
+ * Charges the memory of the groups in one partition of __consumer_offsets to the broker's memory budgets for client state
+ * (`flow/client-state.ts`). It also decides whether a request may make a group larger.
  *
- * A group belongs to the first application that adds to it at this coordinator. What it had before, for example from a load, stays without
- * an owner. `update` compares a group with what was last charged for it, so a missed call is corrected by the next one.
+ * The budgets count memory for each client application. A group is charged to the first application that adds to it at this coordinator,
+ * its owner. What the group contained before that, for example from a load, is charged to no application. `update` charges the difference
+ * between a group's size and what was last charged, so a missed call is corrected by the next one.
  */
 
 import { isSameList } from "../base/collections/lists.ts";
@@ -50,7 +51,7 @@ export interface GroupMemorySources {
 
 export interface Joiner {
   readonly groupId: string;
-  /** It is undefined if the request adds no member. */
+  /** The id of the member that joins the group. It is undefined if the request adds no member. */
   readonly memberId: string | undefined;
   readonly instanceId?: string | undefined;
   /** The partition count of each topic for which a share group needs state, by topic id. */
@@ -68,8 +69,8 @@ export class GroupMemory {
   }
 
   /**
-   * Returns an error if the memory budgets have no room for the joining member, or for its share state. An existing member needs no room
-   * for itself. Call `update` when the request has ended.
+   * Returns an error if the broker's memory budgets have no room for a joining member, or for the share-partition states that its topics
+   * need. An existing member needs no room for itself. Call `update` when the request has ended.
    */
   admitMember({ groupId, memberId, instanceId, shared }: Joiner, owner: StateOwner = UNKNOWN_OWNER): FullError | undefined {
     const group = this.#sources.groups.get(groupId);
@@ -82,12 +83,18 @@ export class GroupMemory {
     return this.#admit(groupId, owner, { members: isNew ? MEMBER_BYTES : 0, share_state: states * estimateShareStateBytes(groupId) });
   }
 
-  /** Returns an error if the budget of members has no room for `bytes` of larger subscriptions or assignments. */
+  /**
+   * Returns an error if the broker's memory budget for group members has no room for `bytes` more. It is called before a request enlarges
+   * subscriptions or assignments.
+   */
   admitGrowth(groupId: string, bytes: number): FullError | undefined {
     return bytes === 0 ? undefined : this.#admit(groupId, UNKNOWN_OWNER, { members: bytes });
   }
 
-  /** Gives a group that has no owner yet to the application that uses it. */
+  /**
+   * Makes the client application `owner` the one that is charged for the group's further growth in memory. It does nothing if the group
+   * already has such an owner.
+   */
   claim(groupId: string, owner: StateOwner = UNKNOWN_OWNER): void {
     const account = this.#accounts.get(groupId);
     if (account?.owner === UNKNOWN_OWNER) Object.assign(account, { owner, unowned: account.size });
@@ -168,7 +175,8 @@ export class GroupMemory {
       states * estimateShareStateBytes(groupId),
     ];
     if (members > 0) return size;
-    // The abandoned groups of an application mostly have one size, and then share its array.
+    // This saves memory. An application that abandons many groups mostly leaves them all with the same size. So consecutive empty groups of
+    // equal size share one array.
     if (!isSameList(size, this.#idleSize)) this.#idleSize = size;
     return this.#idleSize;
   }

@@ -23,7 +23,7 @@ export interface GroupCounts {
   countOffsets(): number;
   countPending(): number;
   countLoading(): number;
-  /** A scrape reads at most LAG_SERIES_MAX of the lags. */
+  /** Yields the lag of each group in each partition. A metrics scrape reads at most LAG_SERIES_MAX of them. */
   readLags(): Iterable<GroupLag>;
 }
 
@@ -33,7 +33,7 @@ export const LAG_SERIES_MAX = 5_000;
 /** The message of the event `group.rebalanced`. */
 export const REBALANCED = "the group has rebalanced, and all members have their assignments";
 
-/** One gauge for each type of group. */
+/** The gauges that count groups by state. There is one gauge for each type of group. */
 const GROUP_GAUGES: readonly (readonly [type: GroupType, name: string, what: string, states: readonly string[]])[] = [
   ["classic", "weir_groups", "Classic groups", ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]],
   ["consumer", "weir_consumer_groups", "Groups of the consumer protocol", ["Empty", "Assigning", "Reconciling", "Stable"]],

@@ -29,7 +29,10 @@ import { type CommittedOffset, type GroupRecord, NO_BYTES } from "./group-types.
 import { OffsetRecordReader } from "./offsets/offset-record-reader.ts";
 
 export const OFFSET_VALUE_VERSION = 4;
-/** This is the only version with an expiry time. It has no leader epoch and no topic id. */
+/**
+ * The version of the OffsetCommit record value that is written for an offset with an expiry time. It is the only version with that field.
+ * It has no leader epoch and no topic id.
+ */
 const OFFSET_VALUE_VERSION_WITH_EXPIRY = 1;
 const GROUP_VALUE_VERSION = 3;
 
@@ -78,7 +81,10 @@ export function encodeGroup(
   return { key: groupKey(group.groupId), value: encodeRecordValue(groupMetadataRecord, value, GROUP_VALUE_VERSION) };
 }
 
-/** Encodes a group that its first member is joining. The record only says that the group exists. */
+/**
+ * Encodes the first record of a new classic group, which is written while its first member joins. The record has no members, and only says
+ * that the group exists.
+ */
 export function encodeNewGroup(group: GroupView): GroupRecord {
   const currentStateTimestamp = BigInt(group.stateTimestampMs ?? -1);
   const value = newGroupMetadataValue({ protocolType: "", generation: 0, protocol: null, leader: null, currentStateTimestamp });
@@ -89,12 +95,15 @@ export function encodeGroupTombstone(groupId: string): GroupRecord {
   return { key: groupKey(groupId), value: null };
 }
 
-/** A classic group's record as it was stored. */
+/** Rebuilds a classic group's record from the value bytes that were last written for it. */
 export function encodeStoredGroup(groupId: string, value: Uint8Array): GroupRecord {
   return { key: groupKey(groupId), value };
 }
 
-/** The group id in a classic group's record, or undefined. It runs for every written record, so it checks only the type's bytes. */
+/**
+ * Returns the group id if `key` is the key of a classic group's record, and otherwise undefined. It runs for every written record, so it
+ * looks at the two bytes of the record type before it decodes anything.
+ */
 export function readGroupKey(key: Uint8Array): string | undefined {
   const isGroup = key[0] === 0 && key[1] === groupMetadataRecord.type;
   return isGroup ? decodeRecordKey(groupMetadataRecord, key).group : undefined;
@@ -110,8 +119,10 @@ function groupKey(group: string): Uint8Array {
 export const RECORD_HEADROOM_BYTES = 64;
 
 /**
- * This record header marks a committed offset that a log rewrite has repeated while a transaction had a newer, pending offset for the
- * partition (`group-state-records.ts`). The header has no value. Kafka's tools ignore headers.
+ * The name of a record header that Weir adds when it compacts __consumer_offsets by appending the current state again
+ * (`group-state-records.ts`). It marks a committed offset for which an open transaction has a newer, pending offset. Without it, a load
+ * would take the repeated offset for the newer one, because it comes later in the log. The header has no value. Kafka's tools ignore
+ * headers.
  */
 const RESTATED_HEADER = "weir.restated";
 const RESTATED: readonly RecordHeader[] = [{ key: RESTATED_HEADER, value: null }];
@@ -162,8 +173,9 @@ interface OffsetVisit {
 
 export interface RecordVisitor {
   /**
-   * `producerId` identifies the offset's transaction, if it has one. `isRestated` says that a log rewrite has repeated the offset, so it is
-   * older than the pending ones.
+   * Receives a committed offset, or undefined for a tombstone. `producerId` identifies the offset's transaction, if it has one.
+   * `isRestated` says that compaction has appended this offset again, so it is older than the pending transactional offsets that come
+   * before it in the log.
    */
   onOffset(
     group: string,

@@ -2,7 +2,10 @@
 import type { GroupType } from "./group-types.ts";
 
 export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 600, consumer: 950, share: 800, streams: 1_300 };
-/** The additional bytes of a classic group that has had members, for its stored record. */
+/**
+ * The additional bytes of memory that a classic group takes once a member has joined it, because the coordinator then keeps a copy of its
+ * last record.
+ */
 export const JOINED_GROUP_BYTES = 200;
 /** The bytes of one member, without its subscription and its assignment. */
 export const MEMBER_BYTES = 1_200;
@@ -12,21 +15,24 @@ export const OFFSET_TOPIC_BYTES = 250;
 export const PENDING_OFFSET_BYTES = 700;
 
 /**
- * Returns the bytes of a share group's state for one partition. They are charged at the group's coordinator, although the state is spread
- * over all brokers.
+ * Estimates the bytes of memory that a share group's state for one partition takes. They are charged to the memory budget of the group's
+ * coordinator, although the state may be on any broker.
  */
 export function estimateShareStateBytes(groupId: string): number {
   return 560 + 2 * groupId.length;
 }
 
 /**
- * An offset's metadata, and a member's subscription or assignment, may always grow to these sizes. They vary in normal use, and existing
- * state must keep working at a limit.
+ * The sizes up to which an offset's metadata, and a member's subscription or assignment, may grow even if the broker's memory budget is
+ * full. These sizes vary in normal use, and existing groups must keep working when the budget is full.
  */
 export const FREE_METADATA_CHARS = 32;
 export const FREE_MEMBER_BYTES = 1_024;
 
-/** Returns the part of a growth that needs room in a budget. */
+/**
+ * Returns how much of a growth from the size `before` to the size `after` must fit into a memory budget. Growth up to the size `free` is
+ * always allowed. For example, from 10 to 50 with `free` 32 the result is 18.
+ */
 export function countGrowth(before: number, after: number, free: number): number {
   return Math.max(0, after - Math.max(before, free));
 }

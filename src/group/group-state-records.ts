@@ -26,7 +26,7 @@ export interface GroupState {
 
 /** The number of samples that are encoded to estimate the average size of a record. */
 const SAMPLES = 64;
-/** The size of a classic group's record besides its value. */
+/** The estimated size of a classic group's record without its value, in bytes. */
 const GROUP_OVERHEAD_BYTES = 48;
 /** The size of any record besides key and value. */
 const RECORD_OVERHEAD_BYTES = 10;

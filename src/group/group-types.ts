@@ -2,12 +2,15 @@
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { StateOwner } from "../flow/state/state-owners.ts";
 
-/** The broker's memory for this kind of state is full, and the group's application may add no more (`group-memory.ts`). */
+/**
+ * The broker's memory budget for this kind of group state is full, so the client application that is charged for the group may add no more
+ * (`group-memory.ts`).
+ */
 export type FullError = `${"groups" | "members" | "offsets" | "share_state"}-full`;
 
 /**
- * A request with the application that sends it, which is charged for the memory that the request adds. A request without an owner is never
- * rejected for lack of memory.
+ * A request that names the client application that sent it, as `owner`. That application is charged for the memory that the request adds to
+ * a group. A request without an owner is never rejected for lack of memory.
  */
 export interface Owned {
   readonly owner?: StateOwner | undefined;
@@ -18,9 +21,9 @@ export type GroupError =
   | FullError
   /** This broker does not lead the group's partition of __consumer_offsets, or that topic does not exist. */
   | "not-coordinator"
-  /** The partition is being loaded. */
+  /** The coordinator is still loading the group's partition of __consumer_offsets. */
   | "loading"
-  /** The broker is stopping, or the topic cannot be created now. */
+  /** The broker is stopping, or __consumer_offsets cannot be created now. */
   | "not-available"
   | "unknown-member"
   | "fenced-instance"
@@ -73,11 +76,11 @@ export interface ClientIdentity {
 }
 
 export interface ClientZone {
-  /** The zone is derived from the client's id, listener or address. It is not stored in any record. */
+  /** The client's availability zone, derived from its client id, listener or address. It is not stored in any record. */
   readonly zone?: string | undefined;
 }
 
-/** The details of a join that only the group's history uses. */
+/** The details of a join that are used only to explain rebalances in the group's history (`history/`). */
 export interface JoinOrigin {
   /** Identifies the client's connection. A join on the connection of a member that has left shows that the same process has come back. */
   readonly connectionId?: number | undefined;
@@ -244,7 +247,7 @@ export interface CommittedOffset {
   readonly offset: bigint;
   readonly leaderEpoch: number;
   readonly metadata: string;
-  /** A wall-clock time. */
+  /** The wall-clock time at which the offset was committed. */
   readonly commitTimestampMs: number;
   /** The wall-clock time at which the offset expires. It is set only if the client has sent a retention time (OffsetCommit v2-4). */
   readonly expireTimestampMs: bigint | undefined;
@@ -255,7 +258,10 @@ export interface GroupRecord {
   readonly key: Uint8Array;
   /** The value is null for a tombstone. */
   readonly value: Uint8Array | null;
-  /** True if a log rewrite repeats this offset, so that pending transactional offsets are newer (`group-state-records.ts`). */
+  /**
+   * True if compaction of __consumer_offsets appends this committed offset again while an open transaction has a newer, pending offset for
+   * the same partition (`group-state-records.ts`).
+   */
   readonly isRestated?: boolean;
 }
 

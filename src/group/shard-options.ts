@@ -43,13 +43,13 @@ export interface ShardOptions {
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
   readonly rewrites: LogRewrites;
-  /** Returns the topic's current limit on the size of a batch. */
+  /** Returns the current `max.message.bytes` of __consumer_offsets. */
   maxBatchBytes(): number;
-  /** Returns the limit for a batch that has one record of a group. It is at least `maxBatchBytes`. */
+  /** Returns the size limit for a batch that holds a single large record of a group. It is at least `maxBatchBytes`. */
   maxGroupBytes(): number;
   readonly clientState: Pick<ClientState, "budgets">;
   image(): ImageView;
-  /** The version increases when topics are created, deleted or get more partitions. */
+  /** Returns a version number of the cluster's set of topics. It increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
   onGroupDeleted?(groupId: string): void;
   readonly patterns: PatternMatches;

@@ -41,7 +41,10 @@ import type { GroupHost, GroupView, StoredGroup } from "./group-host.ts";
 import { copyProtocols, GroupRoster, hasSameProtocols, idsOf, type Member, metadataOf } from "./group-roster.ts";
 import { CONSUMER_PROTOCOL_TYPE, hasOtherTopics, readGroupTopics } from "./subscription.ts";
 
-/** The longest time that a new member's first JoinGroup may wait. It needs a limit, because nothing shows whether that client has gone. */
+/**
+ * The longest time that a new member's first JoinGroup may wait for its response. The member sends no heartbeats meanwhile, so without this
+ * limit a client that has died would stay in the group.
+ */
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000;
 
 export class ClassicGroup implements GroupView, HistoryGroup {
@@ -65,7 +68,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   #syncTimer: Timer | undefined;
   /** True if a member has joined during the current delay of the initial rebalance, which is then extended. */
   #hasNewMember = false;
-  /** The time by which the first rebalance of an empty group may still be extended to wait for more members. */
+  /** How much longer the first rebalance of an empty group may still be delayed to wait for more members. */
   #remainingDelayMs = 0;
   #lastDelayMs = 0;
 
@@ -175,7 +178,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const { maxSize } = this.#host;
     switch (this.#state) {
       case "PreparingRebalance":
-        // Only the members that have already rejoined count. So if the limit was lowered, the last members to rejoin are rejected.
+        // During a rebalance, only members that have already rejoined count towards the group's maximum size. So if that maximum was
+        // lowered, the last members to rejoin are rejected.
         return this.roster.get(memberId)?.answerJoin !== undefined || this.roster.awaitingJoinCount < maxSize;
       case "CompletingRebalance":
       case "Stable":
@@ -286,7 +290,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     if (keepsGeneration) {
       this.#keepGenerationFor(member, old, request, formerLeader);
     } else if (this.#state === "CompletingRebalance") {
-      // The leader may be assigning partitions to the old member id right now.
+      // Start a new rebalance, because the group leader may be assigning partitions to the static member's old member id right now.
       this.#prepareRebalance(`static member ${newId} replaces ${oldId}`);
     } else this.#rebalanceOrComplete(`static member ${newId} replaces ${oldId}`);
   }
@@ -313,7 +317,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       const isLeader = this.roster.leaderId === member.memberId;
       const skipAssignment = request.supportsSkippingAssignment && isLeader;
       const told = this.#describeGeneration(member, skipAssignment);
-      // An older client would compute a new assignment if it learned that it is the leader. So it receives the former leader id (KIP-345).
+      // A client that does not support SkipAssignment would compute a new assignment if it learned that it is the group leader. So its
+      // response names the leader id from before its restart, which is not its new member id (KIP-345).
       this.roster.answerJoin(member, {
         ...told,
         skipAssignment,
@@ -354,7 +359,10 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.joinTimer.start(delayMs);
   }
 
-  /** Returns true if the join phase has ended. An initial rebalance always waits for its delay, however many members have joined. */
+  /**
+   * Ends the join phase of the rebalance if all members have joined, and returns whether it did. The first rebalance of an empty group is
+   * never ended here, because it waits for its initial delay.
+   */
   #completeJoinIfAll(): boolean {
     if (this.#wasEmptyBefore || !this.#hasAllJoined()) return false;
     this.#completeJoin();
@@ -421,7 +429,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.#moveTo("Empty");
     this.#subscribedTopics = readGroupTopics(this);
     this.#host.history.noteSettled(this, undefined);
-    // A failed write is harmless. The next load then restores the previous generation, whose sessions expire.
+    // A failure to store the empty group is ignored. The next load would restore the previous generation, and the sessions of its members
+    // would then expire.
     this.#host.store(this, new Map(), () => {});
   }
 
@@ -540,7 +549,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     // A member that waits for a response cannot send heartbeats, so it does not expire. Only a first join has a time limit.
     const isExcused = !member.isNew && (member.answerJoin !== undefined || member.answerSync !== undefined);
     if (isExcused || this.roster.get(member.memberId) !== member) return;
-    // A new member cannot send heartbeats while its first JoinGroup waits. So the group's history does not record a session timeout for it.
+    // A new member cannot send heartbeats while its first JoinGroup waits. So it is removed without recording a session timeout in the
+    // group's rebalance history.
     if (member.isNew) this.#drop(member);
     else this.#remove(member, "session-timeout");
     this.#host.onMembersExpired(this, [member.memberId], "did not send a heartbeat in time");
@@ -586,7 +596,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       }
     }
     if (this.roster.has(memberId)) return undefined;
-    // The unknown member may be a fenced static member, because some clients send their instance id only in JoinGroup.
+    // Report the member id to the rebalance history as possibly fenced. It may belong to a static member that was replaced, because some
+    // clients send their instance id only in JoinGroup.
     this.#host.history.noteFenced(this.groupId, memberId);
     return "unknown-member";
   }

@@ -37,7 +37,7 @@ export interface GroupHost {
   onRebalanceJoined(group: GroupView): void;
   /** Is called when the assignment of a generation is stored, and has been sent to the members. */
   onRebalanceCompleted(group: GroupView): void;
-  /** Is called when a client has not come back with the member id that it was given. */
+  /** Is called when a new client got a member id with MEMBER_ID_REQUIRED, and did not join with that id within its session timeout. */
   onPendingExpired(group: GroupView): void;
   onMembersExpired(group: GroupView, memberIds: readonly string[], why: string): void;
 }

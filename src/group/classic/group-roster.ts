@@ -23,17 +23,25 @@ export interface Member extends ClientIdentity {
   sessionTimeoutMs: number;
   rebalanceTimeoutMs: number;
   assignment: Uint8Array;
-  /** True during the member's first join. It has no member id to send heartbeats with, so its session timer runs while it waits. */
+  /**
+   * True while the member's first JoinGroup waits for its response. The member cannot send heartbeats yet, so its session timer only limits
+   * how long that request may wait.
+   */
   isNew: boolean;
   answerJoin: ((answer: JoinAnswer) => void) | undefined;
   answerSync: ((answer: SyncAnswer) => void) | undefined;
   readonly session: Timer;
-  /** The member's deadline to rejoin, in a rebalance that began at the previous coordinator. */
+  /**
+   * The timer for the member's deadline to rejoin. It is set only if the group has moved here from another coordinator during a rebalance.
+   */
   rejoin?: Timer | undefined;
   membership: Membership | undefined;
 }
 
-/** For a smaller subscription, a view would save too little. */
+/**
+ * A subscription of at least this many bytes is kept in memory only once, as a view into the group's stored record (`shareWith`). For a
+ * smaller subscription, that would save too little memory.
+ */
 const SHARED_FROM_BYTES = 512;
 
 export class GroupRoster {
@@ -50,7 +58,10 @@ export class GroupRoster {
     return this.#members.size;
   }
 
-  /** The bytes of the members' ids, and of the subscriptions that are not part of the stored record. */
+  /**
+   * The bytes of memory that the members' ids and subscriptions take. Subscriptions that are views into the group's stored record are not
+   * counted.
+   */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -103,7 +114,10 @@ export class GroupRoster {
     if (this.leaderId === memberId) this.leaderId = this.#members.keys().next().value;
   }
 
-  /** Replaces a static member by the same instance under another member id. The instance keeps its assignment. */
+  /**
+   * Replaces a restarted static member by its new entry, which has the same instance id and a new member id. The instance keeps its
+   * assignment.
+   */
   replace(old: Member, replacement: Member): void {
     assert(old.answerJoin === undefined && old.answerSync === undefined, "a replaced member still waits");
     assert(old.groupInstanceId !== undefined && old.groupInstanceId === replacement.groupInstanceId, "only a static member is replaced");
@@ -123,7 +137,10 @@ export class GroupRoster {
     this.#countProtocols(member, 1);
   }
 
-  /** An earlier JoinGroup that still waits is dropped without a response, because its client has sent a new one. */
+  /**
+   * Registers the callback that sends the response to the member's JoinGroup. If an earlier JoinGroup of the member still waits, it is
+   * dropped without a response, because the client has sent a new one.
+   */
   awaitJoin(member: Member, answer: (answer: JoinAnswer) => void): void {
     if (member.answerJoin === undefined) this.#awaitingJoinCount += 1;
     member.answerJoin = answer;
@@ -167,13 +184,19 @@ export class GroupRoster {
     return new Map(Array.from(this.#members.values(), (member) => [member.memberId, member.assignment]));
   }
 
-  /** Returns the bytes by which a JoinGroup enlarges the subscription of a present member. */
+  /**
+   * Returns the bytes that must fit into the memory budget because a JoinGroup enlarges an existing member's subscription. Growth up to
+   * FREE_MEMBER_BYTES does not count. Returns 0 for a new member.
+   */
   countJoinGrowth({ memberId, groupInstanceId, protocols }: JoinRequest): number {
     const member = this.#members.get(memberId || (this.#staticIds.get(groupInstanceId ?? "") ?? ""));
     return member === undefined ? 0 : countGrowth(sumProtocolBytes(member.protocols), sumProtocolBytes(protocols), FREE_MEMBER_BYTES);
   }
 
-  /** Returns the bytes by which the leader's SyncGroup enlarges the assignments. */
+  /**
+   * Returns the bytes that must fit into the memory budget because the group leader's SyncGroup enlarges the assignments. Growth up to
+   * FREE_MEMBER_BYTES for each member does not count.
+   */
   countSyncGrowth({ memberId, assignments }: SyncRequest): number {
     if (memberId !== this.leaderId) return 0;
     let [before, after] = [0, 0];
@@ -185,8 +208,9 @@ export class GroupRoster {
   }
 
   /**
-   * Replaces large subscriptions by views of the group's stored record, which has the same bytes in the order of the members. No view of an
-   * earlier record stays, because it would keep all of that record in memory.
+   * Saves memory by replacing each large subscription with a view of the same bytes in `record`, the group's stored record in
+   * __consumer_offsets. The record has the subscriptions in the order of the members. Any other view of an earlier record is replaced by a
+   * copy, because it would keep that whole record in memory.
    */
   shareWith(record: Uint8Array, protocolName: string | undefined): void {
     let from = 0;
@@ -241,7 +265,9 @@ export class GroupRoster {
   }
 }
 
-/** Whether `shareWith` has made these bytes. All other subscriptions are copies. */
+/**
+ * Returns whether a subscription's bytes are a view into the group's stored record, as `shareWith` creates them, and not a separate copy.
+ */
 const isView = (bytes: Uint8Array): boolean => bytes.length >= SHARED_FROM_BYTES && bytes.byteOffset > 0;
 
 function sumProtocolBytes(protocols: readonly MemberProtocol[]): number {
@@ -261,7 +287,10 @@ export function hasSameProtocols(member: Member, protocols: readonly MemberProto
   });
 }
 
-/** Copies the protocols, because a group must not keep views of a request's frame. A name that appears twice is kept once. */
+/**
+ * Copies the protocols of a JoinGroup, because a group that kept views of the request's buffer would keep that whole buffer in memory. A
+ * protocol name that appears twice is kept once.
+ */
 export function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
   const copies = new Map<string, MemberProtocol>();
   for (const { name, metadata } of protocols) if (!copies.has(name)) copies.set(name, { name, metadata: copyBytes(metadata) });

@@ -106,8 +106,8 @@ export function assignUniform(members: readonly AssignorMember[], counts: Partit
 }
 
 /**
- * Lets each member keep its previous partitions of the topics that it subscribes to. Only one member keeps a partition. Returns the kept
- * partitions.
+ * Makes the assignment sticky. Each member keeps its previous partitions of the topics that it still subscribes to. If several members had
+ * the same partition, the first one keeps it. Returns the kept partitions by topic id.
  */
 function keepBefore(holders: readonly Holder[], counts: PartitionCounts): Map<string, Set<number>> {
   const taken = new Map<string, Set<number>>();
@@ -126,7 +126,10 @@ function keepBefore(holders: readonly Holder[], counts: PartitionCounts): Map<st
   return taken;
 }
 
-/** Balances members that all subscribe to the same topics. Each gets its quota, and a member above its quota gives up the rest. */
+/**
+ * Balances members that all subscribe to the same topics. Each member gets an equal share of the partitions, give or take one. A member
+ * that has more than its share gives up the excess.
+ */
 function fillQuotas(
   holders: readonly Holder[],
   taken: ReadonlyMap<string, ReadonlySet<number>>,
@@ -225,7 +228,10 @@ function moveAlongChains(
   budget: { checks: number },
 ): boolean {
   let hasMoved = false;
-  /** The members that a failed search has reached. No later search can succeed through them. */
+  /**
+   * The members that were visited by a search for a chain that found no member with two fewer partitions. Later searches skip them, because
+   * no chain through them can succeed.
+   */
   const settled = new Set<Holder>();
   for (const holder of [...holders].sort((a, b) => b.count - a.count)) {
     while (!settled.has(holder) && budget.checks > 0) {
@@ -248,8 +254,9 @@ interface ChainStep {
 }
 
 /**
- * Returns the steps of a chain from last to first, so that each member gives before it receives. The result is empty if no member with two
- * fewer partitions is reachable.
+ * Searches for a chain of members through which `source` can pass a partition to a member that has at least two partitions fewer. Returns
+ * the steps from last to first, so that each member gives a partition before it receives one. The result is empty if there is no such
+ * chain.
  */
 function findChain(
   source: Holder,

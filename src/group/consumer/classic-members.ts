@@ -1,6 +1,6 @@
 /**
- * Serves classic members in a consumer-protocol group (KIP-848 online migration). JoinGroup acts as their heartbeat, the generation is
- * their member epoch, and SyncGroup returns their assignment. They are told to rejoin when it changes.
+ * Serves members of the classic protocol in a consumer-protocol group (KIP-848 online migration). JoinGroup acts as their heartbeat, the
+ * generation is their member epoch, and SyncGroup returns their assignment. They are told to rejoin when their assignment changes.
  *
  * Neighbours: `consumer-heartbeat.ts` (what a join does to the group), `shard-consumer-groups.ts` (timers, writing), `group-conversion.ts`.
  */
@@ -125,7 +125,8 @@ export function describeSync(member: ConsumerMember, { protocolType, protocolNam
 export function hasToJoinAgain(group: ConsumerGroup, member: ConsumerMember, context: PlanContext): boolean {
   const { epoch, state } = member.progress;
   if (epoch < group.targetEpoch || state === "unrevoked-partitions") return true;
-  // If only classic members are left, one of them must rejoin to trigger the computation of the target.
+  // A new target assignment is due, but it is computed only during a ConsumerGroupHeartbeat or a JoinGroup. If the group has only classic
+  // members, one of them must therefore rejoin.
   if (group.classicCount === group.size && group.epoch > group.targetEpoch && isTargetDue(group, context)) return true;
   return state === "unreleased-partitions" && isAllFree(group, member);
 }

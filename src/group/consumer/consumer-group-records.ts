@@ -151,7 +151,8 @@ function fromMember(value: ConsumerGroupMemberMetadataValue): MemberSubscription
     topics: value.subscribedTopicNames,
     pattern: value.subscribedTopicRegex ?? "",
     rebalanceTimeoutMs: value.rebalanceTimeoutMs,
-    // An unknown assignor is ignored. Kafka may have stored the name of a plug-in.
+    // A stored assignor name that Weir does not know is ignored. The record may come from Apache Kafka, where it can name a plug-in
+    // assignor.
     serverAssignor: ASSIGNORS.has(value.serverAssignor ?? "") ? (value.serverAssignor ?? undefined) : undefined,
     classic:
       classic === null
@@ -173,7 +174,9 @@ function fromProgress(value: ConsumerGroupCurrentMemberAssignmentValue): MemberP
   };
 }
 
-/** A state from a newer Kafka version becomes "unknown". The member must then rejoin. */
+/**
+ * Converts a stored member state number to its name. A number from a newer Kafka version becomes "unknown". The member must then rejoin.
+ */
 function stateOf(value: number): MemberState {
   for (const [name, number] of Object.entries(MEMBER_STATES)) if (number === value) return name as MemberState;
   return "unknown";

@@ -61,9 +61,9 @@ export const NO_PROGRESS: MemberProgress = {
 /** The topics that matched a pattern when it was last resolved (record ConsumerGroupRegularExpression). */
 export interface ResolvedPattern {
   readonly topics: readonly string[];
-  /** The version of the metadata with which the pattern was resolved. */
+  /** The version of the cluster's set of topics when the pattern was resolved (`TopicWatch.version`). */
   readonly version: bigint;
-  /** A wall-clock time. */
+  /** The wall-clock time at which the pattern was resolved. */
   readonly timestampMs: number;
 }
 
@@ -77,7 +77,9 @@ export interface ConsumerWords {
 
 export type GroupChange = Change<ConsumerWords>;
 
-/** A member's permissions, if there is an authorizer. The member's pattern matches only topics that it may see. */
+/**
+ * Tells which topics a member is authorized to see, if there is an authorizer. The member's regex subscription matches only those topics.
+ */
 export interface Viewer {
   /** Members with the same permissions have the same key. */
   readonly key: string;
@@ -86,7 +88,7 @@ export interface Viewer {
 
 /** A ConsumerGroupHeartbeat request. A field that is undefined has not changed since the member's last heartbeat. */
 export interface ConsumerHeartbeat extends ClientIdentity, ClientZone, JoinOrigin {
-  /** Undefined if there is no authorizer. */
+  /** Tells which topics the member is authorized to see. It is undefined if there is no authorizer. */
   readonly viewer?: Viewer | undefined;
   readonly groupId: string;
   readonly memberId: string;

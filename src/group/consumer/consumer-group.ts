@@ -46,7 +46,10 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
   readonly #assignorCounts = new SmallMap<string, number>();
   readonly #protocolCounts = new SmallMap<string, number>();
   #classicCount = 0;
-  /** The permissions of the members that have sent a heartbeat since the group was loaded. It is empty without an authorizer. */
+  /**
+   * Maps each member id to the topics that the member is authorized to see. A member has an entry only once it has sent a heartbeat since
+   * the group was loaded. The map is empty without an authorizer.
+   */
   readonly viewers = new SmallMap<string, Viewer>();
 
   constructor(groupId: string) {
@@ -209,8 +212,8 @@ const BLANKS = {
 };
 
 /**
- * Returns the assignor that most members request, or undefined if none requests one. As in Kafka, a newly requested assignor wins a tie,
- * and otherwise "uniform" does.
+ * Returns the server-side assignor that most members request, or undefined if no member requests one. Ties are broken as in Kafka. An
+ * assignor that no member had requested before (`isNew`) wins a tie. Otherwise "uniform" wins.
  */
 export function preferredAssignor(counts: ReadonlyMap<string, number>, isNew: (name: string) => boolean = () => false): string | undefined {
   let preferred: string | undefined;

@@ -77,8 +77,8 @@ export interface MemberUpdate {
   /** The zone of the member's connection. */
   readonly zone: string | undefined;
   /**
-   * True if this member converts the group to a classic group. The group epoch then stays, and no target is computed. A member with a
-   * changed subscription keeps its partitions until its next assignment.
+   * True if this request converts the consumer group to a classic group. The group epoch is then not raised, and no target assignment is
+   * computed. If the member's subscription has changed, it keeps its partitions until its next assignment.
    */
   readonly downgrades?: boolean;
 }
@@ -230,8 +230,8 @@ export function planMember(group: ConsumerGroup, update: MemberUpdate, context: 
   const nextAssignor = preferredAssignor(assignorCounts, (name) => !countsBefore.has(name)) ?? context.defaultAssignor;
   const isPatternKnown = subscription.pattern === "" || group.patterns().has(subscription.pattern);
   const isBumped = hasTopicsChanged || (hasPatternChanged && isPatternKnown) || assignor !== nextAssignor;
-  // If a regex subscription matches other topics than before, the group epoch rises once more. That mirrors Kafka, which resolves patterns
-  // in a separate step after the heartbeat.
+  // The group epoch rises by 1 if the member's subscription or the preferred assignor has changed, and by 1 more if a regex subscription
+  // now matches other topics. That mirrors Kafka, which resolves regexes in a separate step after the heartbeat.
   const bumps = Number(isBumped) + Number(patterns.haveTopicsChanged);
   let { epoch } = group;
   if (!downgrades && (bumps > 0 || group.isMetadataStale)) {
@@ -330,7 +330,7 @@ function planTarget(
   return { epoch, assignment: assignments.get(memberId) ?? NO_ASSIGNMENT };
 }
 
-/** Returns the targets that the members would get now. */
+/** Computes the target assignment that each member would get if the assignor ran now with `zones`. It does not change the group. */
 export function proposeTargets(group: ConsumerGroup, zones: Zones, context: PlanContext): Map<string, Assignment> {
   const ids = new SubscribedIds(group.patterns(), context, group.viewers);
   const members = Array.from(group.members(), (each) => ids.describe(each.memberId, each.subscription, group.getTarget(each.memberId)));
@@ -360,7 +360,8 @@ class SubscribedIds {
   describe(memberId: string, subscription: MemberSubscription, before: Assignment): AssignorMember {
     const { topics, pattern, instanceId } = subscription;
     const viewer = this.#viewers.get(memberId);
-    // The member's permissions are unknown until its next heartbeat. Until then it may keep the topics that it has.
+    // The member has a regex subscription, but which topics it is authorized to see is unknown until its next heartbeat. Until then, it
+    // counts as subscribed to the topics that it names and those of its previous target assignment.
     if (pattern !== "" && viewer === undefined && this.#viewers.size > 0)
       return { memberId, instanceId, topicIds: this.#resolve([...topics, ...this.#listNames(before)]), before };
     const key = JSON.stringify(pattern === "" ? topics : [pattern, viewer?.key, topics]);
@@ -397,7 +398,10 @@ export function planStaticLeave({ memberId, progress }: ConsumerMember): GroupCh
   return [{ kind: "progress", memberId, value: { ...progress, epoch: LEFT_STATIC_EPOCH, assigned, pendingRevocation: NO_PARTITIONS } }];
 }
 
-/** Removes members. The next heartbeat of a remaining member computes the new target. */
+/**
+ * Returns the records that remove members from the group and raise the group epoch. The next heartbeat of a remaining member computes the
+ * new target assignment.
+ */
 export function planRemoval(group: ConsumerGroup, members: readonly ConsumerMember[], context: PlanContext): GroupChange[] {
   const changes: GroupChange[] = members.flatMap(({ memberId }) => memberTombstones<ConsumerWords>(memberId));
   const topicCounts = new Map(group.topicCounts());

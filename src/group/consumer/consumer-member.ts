@@ -92,7 +92,10 @@ function takeFree(kept: OwnedPartitions, target: ReconciliationTarget): { given:
   return { given, isAll };
 }
 
-/** Revokes only the partitions of topics that the member no longer subscribes to, because the new target does not exist yet. */
+/**
+ * Handles a changed subscription before the new target assignment is computed. It revokes only the partitions of topics that the member no
+ * longer subscribes to.
+ */
 function dropUnsubscribed(progress: MemberProgress, target: ReconciliationTarget): MemberProgress {
   const kept = new Map<string, ReadonlyMap<number, number>>();
   const removed = new Map<string, ReadonlyMap<number, number>>();
@@ -113,8 +116,8 @@ function advance(
   const isSame =
     state === progress.state &&
     epoch === progress.epoch &&
-    // If the two epochs differ, the member has just confirmed its new epoch. That counts as a change, so that a record is written after
-    // which the previous epoch is rejected.
+    // If `previousEpoch` differs from `epoch`, this heartbeat confirms that the member has received its new epoch. That counts as a change.
+    // A record is then written in which both are equal, so that the old epoch is no longer accepted.
     progress.previousEpoch === progress.epoch &&
     isSameOwned(assigned, progress.assigned) &&
     isSameOwned(pendingRevocation, progress.pendingRevocation);

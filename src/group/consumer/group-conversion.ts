@@ -86,13 +86,17 @@ export function planUpgrade(group: ClassicGroup, context: UpgradeContext): reado
     ...subscriptions,
     { kind: "group-epoch", value: { epoch, metadataHash: hashTopics(topics) } },
     ...targets,
-    // The timestamp is 0 because no target was computed, so the first heartbeat may compute one.
+    // The timestamp says when the target assignment was last computed. With 0, the next heartbeat may compute one without waiting for the
+    // assignment interval.
     { kind: "target-epoch", value: { epoch, timestampMs: 0 } },
     ...planProgresses(claims, epoch),
   ];
 }
 
-/** `assigned` is a classic member's assignment, and `claimed` what it owned when it joined. It may not have revoked the difference yet. */
+/**
+ * The partitions of a classic member whose group is being upgraded. `assigned` is its current assignment. `claimed` is what it reported as
+ * owned in its last JoinGroup. It may not yet have revoked the partitions that are only in `claimed`.
+ */
 interface Claim {
   readonly memberId: string;
   readonly assigned: Assignment;
@@ -100,8 +104,9 @@ interface Claim {
 }
 
 /**
- * Cooperative members rejoin after they have revoked partitions (KIP-429). Until then they own those partitions, unless another member was
- * assigned them.
+ * Returns the current-assignment record of each classic member of a group that is being upgraded. A cooperative member (KIP-429) may still
+ * own partitions that it is no longer assigned, until it revokes them and rejoins. They are recorded as pending revocation, unless another
+ * member is assigned them.
  */
 function planProgresses(claims: readonly Claim[], epoch: number): GroupChange[] {
   const nameOf = (topicId: string, partition: number): string => `${topicId}-${partition}`;
@@ -140,8 +145,8 @@ export function canDowngrade(group: ConsumerGroup, leaving: ReadonlySet<string>,
 }
 
 /**
- * Returns whether a JoinGroup with this instance id replaces the last member of the consumer protocol, and so converts the group. A member
- * that switches to the classic protocol with only its member id does not convert the group.
+ * Returns whether a classic JoinGroup with this instance id converts the group to a classic group. It does if it replaces a static member
+ * that is the last one to use the consumer protocol. A join without an instance id never converts the group.
  */
 export function downgradesByJoin(group: ConsumerGroup, instanceId: string | undefined, context: DowngradeContext): boolean {
   const known = group.getStaticMember(instanceId);
@@ -150,8 +155,9 @@ export function downgradesByJoin(group: ConsumerGroup, instanceId: string | unde
 }
 
 /**
- * Returns the classic group of the remaining members. Its generation is the group epoch. Each member keeps all partitions that it owns.
- * Otherwise they would count as free if the group were upgraded again before the members rejoin.
+ * Builds the classic group that replaces a consumer group once `leaving` have left. Its generation is the group epoch. Each member's
+ * assignment includes the partitions that it has yet to revoke. Otherwise those would count as free if the group were upgraded again before
+ * the member rejoins.
  */
 export function describeDowngraded(
   group: ConsumerGroup,

@@ -1,12 +1,15 @@
 /**
- * Caches which topics match the regex subscriptions of a coordinator's groups, and follows created and deleted topics. Matching can take
- * long, so it yields to other requests. The first use of a pattern waits for it.
+ * Caches which topics match the regex subscriptions of a coordinator's groups, and updates the results as topics are created and deleted.
+ * Matching many topics can take long, so it runs in the background and yields to other requests. The first heartbeat with a new pattern
+ * waits for the result.
  *
- * `prefix` is that of the group's tenant, or empty. Only its topics match, by their short names. The results are the full, stored names.
+ * `prefix` is the name prefix of the group's tenant, or empty without a tenant. Only topics with that prefix can match, and the pattern is
+ * applied to their names without it. The results are the full names, with the prefix.
  *
  * Invariant: `find` returns the same sorted names as a new match against all current topics would.
  *
- * Neighbours: `topic-watch.ts` (the topics), `pattern-topics.ts` (what a group makes of it), `base/linear-pattern.ts` (the engine).
+ * Neighbours: `topic-watch.ts` (the topics), `pattern-topics.ts` (how a group uses the matches), `base/linear-pattern.ts` (the regex
+ * engine).
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -16,9 +19,9 @@ import { inStretches } from "../../coordinator/in-stretches.ts";
 import { toShortName } from "../../protocol/tenants/name-prefix.ts";
 import type { TopicWatch } from "./topic-watch.ts";
 
-/** The number of names that are processed between two checks of the clock. */
+/** The number of topic names that are matched or sorted in one step. After each step, the work may yield to the event loop. */
 const PIECE = 200;
-/** The most names that are matched without yielding to the event loop. That takes a millisecond or two. */
+/** The most topic names that are matched against regexes without yielding to the event loop. That takes a millisecond or two. */
 const MOST_AT_ONCE = 2_000;
 /** The most patterns whose matches are cached. Clients choose the patterns, so their number needs a limit. */
 const MOST_PATTERNS = 1_000;
@@ -33,7 +36,7 @@ interface Entry {
   readonly pattern: LinearPattern;
   readonly prefix: string;
   matched: Names | undefined;
-  /** Set while the entry is in the queue. */
+  /** It is set while the pattern is queued to be matched in the background, and resolves when that is done. */
   waiting: PromiseWithResolvers<void> | undefined;
 }
 
@@ -73,15 +76,16 @@ export class PatternMatches {
   }
 
   /**
-   * Matches the pattern in the background, ahead of patterns that no request waits for. Returns undefined if there is nothing to wait for.
+   * Matches the pattern against the topics in the background, and resolves when `find` can answer quickly. The pattern is queued ahead of
+   * those that no request waits for. Returns undefined if `find` is already quick.
    */
   prepare(pattern: string, prefix = ""): Promise<void> | undefined {
     return this.#listUnready([pattern], prefix).length === 0 ? undefined : this.#enqueue(pattern, prefix, true);
   }
 
   /**
-   * Returns the patterns whose cached matches are out of date. Returns none if updating them all takes at most MOST_AT_ONCE topic names to
-   * match, which is quick enough to do at once.
+   * Returns the patterns that must be matched in the background, because their cached matches are out of date. The result is empty if all
+   * of them together have at most MOST_AT_ONCE topic names left to match, because `find` can do that synchronously.
    */
   #listUnready(patterns: Iterable<string>, prefix: string): string[] {
     const unready: string[] = [];
@@ -132,14 +136,14 @@ export class PatternMatches {
     return entry;
   }
 
-  /** Returns the number of names that must be matched to bring the pattern up to date. */
+  /** Returns how many topic names must be matched against the pattern to bring its cached result up to date. */
   #countMissing(pattern: string, prefix: string): number {
     const matched = this.#entries.get(toKey(pattern, prefix))?.matched;
     const changes = matched === undefined ? undefined : this.#watch.position - matched.position;
     return Math.min(changes ?? Number.POSITIVE_INFINITY, this.#watch.topicCount);
   }
 
-  // --- the work, in pieces ---
+  // --- matching, in steps that can yield to the event loop ---
 
   *#bringUp(entry: Entry): Generator<void> {
     const { pattern, prefix } = entry;
@@ -165,8 +169,8 @@ export class PatternMatches {
   }
 
   /**
-   * Applies the topics created and deleted since `position` to a list of matching names. Returns undefined if `position` is too old for
-   * that. Returns the same array if no matching topic was created or deleted.
+   * Brings a cached list of matching topic names up to date, by applying the topic creations and deletions since the list was made. Returns
+   * undefined if `TopicWatch` no longer remembers all those changes. Returns the same array if no matching topic was created or deleted.
    */
   *#update({ names, position }: Names, matches: (name: string) => boolean): Generator<void, readonly string[] | undefined> {
     const changes = this.#watch.changesSince(position);
@@ -179,7 +183,7 @@ export class PatternMatches {
   }
 }
 
-/** The key is unambiguous, because a prefix contains no space. */
+/** Builds the cache key of a pattern and a tenant's name prefix. A prefix contains no space, so different pairs never get the same key. */
 const toKey = (pattern: string, prefix: string): string => `${prefix} ${pattern}`;
 
 function newest(a: Names | undefined, b: Names): Names {

@@ -21,7 +21,7 @@ export interface PatternContext extends PatternScope {
   /** The current wall-clock time. */
   readonly nowMs: number;
   readonly patternRefreshIntervalMs: number;
-  /** It increases when topics are created, deleted or get more partitions. */
+  /** A version number of the cluster's set of topics. It increases when topics are created, deleted or get more partitions. */
   readonly topicsVersion: number;
   readonly patterns: Pick<PatternMatches, "find" | "isReady">;
 }
@@ -85,9 +85,10 @@ export function updatePatterns(
 }
 
 /**
- * Adds the matching topics that other tenants share with the group's tenant. A pattern matches the name that the tenant's clients see, as
- * it does in a classic consumer. A topic whose share the tenant has not accepted is left out, and so causes no rebalance, unless the
- * pattern explicitly asks for topics of other tenants.
+ * Adds to `own` the topics that match the pattern among those that other tenants share with the group's tenant. The pattern is applied to
+ * the topic name that this tenant's clients see, as a classic consumer would apply it.
+ * Normally only shared topics that the tenant has accepted are considered, so a mere offer causes no rebalance. If the pattern explicitly
+ * asks for topics of other tenants, all shared topics are considered.
  */
 function addShared(own: readonly string[], pattern: string, context: PatternContext): readonly string[] {
   const shared = context.listSharedTopics(asksForOtherTenants(pattern) ? "all" : "accepted");
@@ -103,7 +104,8 @@ function isRefreshDue(group: ConsumerGroup, { nowMs, topicsVersion, patternRefre
     oldestVersion = Math.min(oldestVersion, Number(version));
     newestMs = Math.max(newestMs, timestampMs);
   }
-  // A timestamp in the future comes from a clock that was ahead: another broker's, or this one's before it was set back.
+  // If the last refresh has a timestamp in the future, the minimum interval between refreshes is not applied. Such a timestamp comes from a
+  // clock that was ahead, either another broker's or this one's before it was set back.
   const isFromAhead = nowMs < newestMs;
   if (nowMs <= newestMs + REFRESH_AT_MOST_EVERY_MS && !isFromAhead) return false;
   return oldestVersion < topicsVersion || nowMs > newestMs + patternRefreshIntervalMs;

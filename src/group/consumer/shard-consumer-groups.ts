@@ -45,7 +45,7 @@ import { findPatternScope } from "./pattern-topics.ts";
 import { eachAssigned } from "./topic-partitions.ts";
 
 export interface ConsumerGroupsOptions extends ShardGroupsOptions {
-  /** The host of the groups that are converted to classic groups. */
+  /** Provides storage and timers to a group after it has been converted from a consumer group to a classic group. */
   readonly classicHost: GroupHost;
   /** Returns a version number that increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
@@ -72,8 +72,8 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   // --- heartbeats ---
 
   /**
-   * Handles ConsumerGroupHeartbeat. `onApplied` is called once the group in memory has changed, and the response only waits for its records
-   * to be durable.
+   * Handles ConsumerGroupHeartbeat. `onApplied` is called as soon as the heartbeat has been applied to the group in memory. The returned
+   * promise resolves later, when the records are durable.
    */
   async heartbeat(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { groupId, pattern = "" } = request;
@@ -120,7 +120,10 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return upgrades ? this.#upgrade(known) : this.findOrCreate(groupId, joins);
   }
 
-  /** Builds the consumer group that replaces the classic one if the heartbeat is accepted. */
+  /**
+   * Builds the consumer group that replaces a classic group when a consumer-protocol member joins it, and the records for that conversion.
+   * The replacement takes effect only if that member's heartbeat is accepted.
+   */
   #upgrade(classic: ClassicGroup): FoundGroup<ConsumerGroup> | Refusal {
     const { groupId } = classic;
     const { maxSize, getTopic } = this.#context(groupId);
@@ -235,8 +238,9 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   }
 
   /**
-   * Converts a consumer group to a classic group, and replaces its records in one write. If the group must rebalance, its record names no
-   * leader. That tells a coordinator which loads the record that the partitions of the leaving members are unassigned.
+   * Converts a consumer group to a classic group, and replaces its records in one write. If the classic group must rebalance, its record is
+   * written without a leader. A coordinator that later loads a record without a leader starts a rebalance, so that the partitions of the
+   * members that left are assigned again.
    */
   #downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>, rebalances: boolean): Promise<GroupError | undefined> {
     const { groups, wallMs, write, classicHost } = this.options;

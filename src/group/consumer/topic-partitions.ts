@@ -39,7 +39,7 @@ function isSame(a: OwnedPartitions, b: OwnedPartitions, matches: (epoch: number,
   return true;
 }
 
-/** Returns whether all claimed partitions are owned. */
+/** Returns whether every partition in `claimed` is also in `owned`. */
 export function isWithin(claimed: Assignment, owned: OwnedPartitions): boolean {
   for (const [topicId, partitions] of claimed) {
     const known = owned.get(topicId);
@@ -48,7 +48,7 @@ export function isWithin(claimed: Assignment, owned: OwnedPartitions): boolean {
   return true;
 }
 
-/** Returns whether any claimed partition is owned. */
+/** Returns whether any partition in `claimed` is also in `owned`. */
 export function overlaps(claimed: Assignment, owned: OwnedPartitions): boolean {
   for (const [topicId, partitions] of claimed) {
     const known = owned.get(topicId);

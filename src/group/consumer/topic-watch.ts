@@ -23,8 +23,8 @@ export class TopicWatch {
   }
 
   /**
-   * The version increases when topics are created, deleted or get more partitions. It is at least the number of the metadata log's slot
-   * with that change, so it does not decrease across a restart.
+   * A version number of the cluster's set of topics. It increases when topics are created, deleted or get more partitions. It is at least
+   * the metadata log position (the slot) of the last such change, so it does not decrease across a restart.
    */
   get version(): number {
     return this.#version;
@@ -34,7 +34,7 @@ export class TopicWatch {
     return this.#topics.size;
   }
 
-  /** The position increases by one for each topic that is created or deleted. */
+  /** The number of topic creations and deletions seen so far. A caller passes it to `changesSince` later. */
   get position(): number {
     return this.#forgotten + this.#changed.length;
   }
@@ -53,8 +53,8 @@ export class TopicWatch {
   }
 
   /**
-   * Returns true if a topic was created, deleted or got more partitions. `topicIds` has the topics that changed in any way, or "*" if they
-   * are unknown.
+   * Takes in a new metadata image. Returns true if a topic was created, deleted or got more partitions. `topicIds` has the topics that
+   * changed in any way, or "*" if it is not known which did.
    */
   note(image: ImageView, topicIds: ReadonlySet<string>): boolean {
     this.#image = image;

@@ -7,26 +7,27 @@ const MEMBER_ID_REQUIRED = /^need to re-join with the given member-id|MemberIdRe
 const POLL_TIMEOUT = /poll timeout|max\.poll\.interval/i;
 
 /**
- * A poll timeout is expected `max.poll.interval.ms` after the member's last offset commit. This is how much earlier it may come. An
- * automatic commit can come `auto.commit.interval.ms` after the last poll, which is 5 s by default.
+ * The tolerance for recognizing a poll timeout from its timing. A member is expected to drop out `max.poll.interval.ms` after its last
+ * offset commit, and may do so this much earlier. That is because an automatic commit can come up to `auto.commit.interval.ms`, by default
+ * 5 s, after the last poll.
  */
 const EARLY_MS = 6_000;
 /**
- * How much later than `max.poll.interval.ms` after its last activity a member's poll timeout may come. A member needs some seconds from its
- * assignment to its first records, and then to notice the timeout.
+ * The tolerance for recognizing a poll timeout from its timing. A member may drop out this much later than `max.poll.interval.ms` after its
+ * join, assignment or last offset commit. It needs some seconds from its assignment to its first records, and then to notice the timeout.
  */
 const LATE_MS = 10_000;
 /** The default time between two heartbeats of the consumer protocol. The classic protocol's default is shorter. */
 const HEARTBEAT_MS = 5_000;
 /**
- * An offset commit within this time before a member's departure is taken to be for the batch that took too long to process. So the poll
- * interval is measured from the commit before it.
+ * An offset commit that comes within this time before a member leaves is ignored when a poll timeout is recognized. It is probably the
+ * commit for the records whose processing took too long. So the time since the last poll is estimated from the commit before it.
  */
 const FINAL_COMMIT_MS = 500;
 
 /**
- * Returns the client's reason, truncated. Returns null if it is empty, or is the routine reason that the Java client sends with every first
- * join.
+ * Returns the reason that a client has sent with JoinGroup or LeaveGroup (KIP-800), truncated. Returns null if it is empty, or is the
+ * routine reason that the Java client sends with every first join.
  */
 export function readReason(sent: string | undefined): string | null {
   const reason = cutText(sent ?? "", MAX_TEXT_CHARS);

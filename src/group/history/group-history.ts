@@ -34,11 +34,14 @@ export const MAX_ENTRIES = 20_000;
 const MAX_OFFSET_LOGS = 2_000;
 /** The most topics that one offset event names. */
 const MAX_TOPICS = 10;
-/** The most topics with committed offsets that are examined when a member departs. */
+/**
+ * When a member leaves a group, the history notes which topics the group was consuming. It examines at most this many of the topics for
+ * which the group has committed offsets.
+ */
 const MAX_DEPARTURE_TOPICS = 50;
 /**
- * The stored difference between the wall clock and the monotonic clock is updated only if it is off by more than this. So jitter does not
- * change the reported start of a history.
+ * The history converts monotonic times to wall-clock times with a stored difference between the two clocks. That difference is updated only
+ * if it is off by more than this. So clock jitter does not change the time since which a group's history is reported to be complete.
  */
 const CLOCK_STEP_MS = 1000;
 /** A group with a longer id has no history, because the id alone would take more memory than the history. */
@@ -116,12 +119,18 @@ export class GroupHistory {
     this.#change(group.groupId, (log) => log.noteDeparture(group, member, { cause: told, reason, topics }, rebalances));
   }
 
-  /** Records that a process has joined with the instance id of a member. That member's departure is recorded too. */
+  /**
+   * Records that a new process has replaced a static member by joining with its instance id. The caller records the old member's departure
+   * separately.
+   */
   noteReplacement(groupId: string, instanceId: string): void {
     this.#addRecent(this.#replacements, groupId, (atMs) => ({ atMs, instance: cutText(instanceId, MAX_TEXT_CHARS) }));
   }
 
-  /** A request of this member was answered with FENCED_INSTANCE_ID, or with UNKNOWN_MEMBER_ID if it had no instance id. */
+  /**
+   * Records that a request of this member was answered with FENCED_INSTANCE_ID, or with UNKNOWN_MEMBER_ID if it had no instance id. If the
+   * member was replaced, that shows that its process still runs.
+   */
   noteFenced(groupId: string, memberId: string): void {
     this.#rebalances.get(groupId)?.noteFenced(cutText(memberId, MAX_TEXT_CHARS));
   }
@@ -167,12 +176,18 @@ export class GroupHistory {
     log?.noteLost(lostTopics.slice(0, MAX_TOPICS), retention, clock.monotonicMs());
   }
 
-  /** Records that the group had no offsets for the topic, and began at its end. It has skipped `records`. */
+  /**
+   * Records that the group had no committed offsets for the topic, and began to read at the topic's end. `records` is the number of records
+   * that it skipped.
+   */
   noteBeganAtEnd(groupId: string, topic: string, records: number): void {
     this.#getOffsetLog(groupId)?.add({ kind: "began-at-end", atMs: Math.round(this.#options.clock.wallMs()), topic, records });
   }
 
-  /** Records an OffsetFetch that names its topics. */
+  /**
+   * Records an OffsetFetch for specific topics. If the group's offsets of such a topic have expired, the request shows that a consumer has
+   * restarted without them.
+   */
   noteFetch(groupId: string, wanted: readonly { readonly topic: string }[]): void {
     const log = this.#offsets.get(groupId);
     if (log !== undefined) for (const { topic } of wanted) log.noteFetch(topic);
@@ -217,7 +232,10 @@ export class GroupHistory {
     };
   }
 
-  /** Returns why a member has gone, if it is one of the last 20. */
+  /**
+   * Returns why a member left the group or was removed from it. Only the group's last 20 departures are kept, so the result is undefined
+   * for an older one.
+   */
   findDeparture(groupId: string, memberId: string): RebalanceCause | undefined {
     const keptId = cutText(memberId, MAX_TEXT_CHARS);
     return this.listDepartures(groupId).findLast(({ member }) => member.memberId === keptId)?.cause;
@@ -228,7 +246,10 @@ export class GroupHistory {
     return this.#rebalances.get(groupId)?.departures ?? [];
   }
 
-  /** Returns the problems that the groups' histories show. Each group has at most one finding about rebalances, and one about offsets. */
+  /**
+   * Returns the problems that the groups' histories show, such as repeated rebalances or a restart after offsets expired. Each group has at
+   * most one problem with rebalances, and one with offsets.
+   */
   listFindings(): HistoryFindingFields[] {
     const nowMs = this.#options.clock.monotonicMs();
     return [
@@ -237,7 +258,7 @@ export class GroupHistory {
     ].filter((finding) => finding !== undefined);
   }
 
-  // --- bounds ---
+  // --- limiting the history's memory ---
 
   /** Drops the history of all groups in this partition of __consumer_offsets, because they have another coordinator now. */
   forgetPartition(partition: number): void {

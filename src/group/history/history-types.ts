@@ -7,8 +7,8 @@ import type { ClientIdentity } from "../group-types.ts";
 export const MAX_TEXT_CHARS = 255;
 
 /**
- * What the history knows about one current member. The group stores it with the member, so it needs no memory limit of its own. A member
- * that was loaded from the log has none.
+ * The join, assignment and commit times that the rebalance history tracks for one current member. The group stores this object with the
+ * member, so it needs no memory limit of its own. A member that was loaded from __consumer_offsets has none.
  */
 export interface Membership {
   readonly joinedMs: number;

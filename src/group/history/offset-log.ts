@@ -7,7 +7,9 @@ import type { HistoryFindingFields } from "../../protocol/lag/history-findings.t
 
 /** The most offset events that are kept for one group. */
 const MAX_EVENTS = 4;
-/** If a group returns after its offsets have expired, that is reported as a finding for this long. */
+/**
+ * If a group consumes a topic again after its committed offsets for that topic have expired, this is reported as a problem for this long.
+ */
 const REPORTED_MS = 3_600_000;
 
 export type OffsetEvent = Exclude<GroupEventFields, { kind: "rebalance" }>;
@@ -48,8 +50,9 @@ export class OffsetLog {
   }
 
   /**
-   * Records an offset commit. If an OffsetFetch came first, a consumer has restarted without its expired offsets, which is reported. A
-   * consumer that has kept running commits without an OffsetFetch, and has lost nothing.
+   * Records an offset commit for a topic, which matters if the group's offsets of that topic have expired. If an OffsetFetch came since the
+   * expiry, a consumer has restarted without its offsets, and that is reported. A consumer that has kept running commits without an
+   * OffsetFetch, and has lost nothing.
    */
   noteCommit(topic: string, nowMs: number): void {
     if (this.#lost.get(topic) === true) this.#noteReturn([topic], null, nowMs);

@@ -18,7 +18,7 @@ const MAX_REBALANCES = 20;
 const MAX_DEPARTURES = 20;
 /** The most removed members that one rebalance lists. */
 const MAX_REMOVED = 3;
-/** A rebalance that waits longer than this for one member is reported as a finding. */
+/** If a rebalance waits longer than this for one member, that is reported as a problem of the group. */
 const LONG_WAIT_MS = 60_000;
 
 const TIMEOUTS: ReadonlySet<RebalanceCause> = new Set(["poll-timeout", "session-timeout", "rebalance-timeout"]);
@@ -39,27 +39,29 @@ interface KeptDeparture extends Departure {
   /** The departed member's connection. A join on this connection, or with the same member id, means that the same process has returned. */
   readonly connectionId: number | undefined;
   /**
-   * Whether a new join on the departed member's connection can confirm a poll timeout. It cannot after the session timeout of a dynamic
-   * member, because KafkaJS has no poll timeout. It loses its session, and returns on the same connection with another member id.
+   * True if a new join on the departed member's connection may be taken as proof that the departure was a poll timeout. It is false after
+   * the session timeout of a dynamic member, because of KafkaJS. That client has no poll timeout, but after a lost session it also rejoins
+   * on the same connection with another member id.
    */
   readonly mayTimeOutHere: boolean;
   /**
-   * What a later request of the departed process would prove: that it had a poll timeout, or that it still runs although another process
-   * has taken its instance id.
+   * What is suspected about the departure, and would be confirmed by a later request of the same process. "poll-timeout" is confirmed if
+   * the process joins again. "still-running" is for a static member that was replaced, and is confirmed if the old process sends a request
+   * and is fenced.
    */
   suspicion: "poll-timeout" | "still-running" | undefined;
 }
 
 export class RebalanceLog {
   readonly partition: number | undefined;
-  /** The log is complete from this wall-clock time on. Earlier events may have been dropped. */
+  /** The group's rebalance history is complete from this wall-clock time on. Earlier events may have been dropped. */
   completeSinceMs: number;
   readonly #clock: Clock;
   readonly #createdMs: number;
   readonly #rebalances: Rebalance[] = [];
   readonly #departures: KeptDeparture[] = [];
   readonly #rules = new RebalanceRules();
-  /** Set while the last rebalance has not ended. */
+  /** The group, while its last rebalance is still in progress. Otherwise it is undefined. */
   #rebalancing: HistoryGroup | undefined;
 
   constructor(clock: Clock, partition: number | undefined, completeSinceMs: number) {
@@ -69,7 +71,10 @@ export class RebalanceLog {
     this.#createdMs = clock.monotonicMs();
   }
 
-  /** The number of entries that count against the history's limit for all groups. The state of `RebalanceRules` counts as one entry. */
+  /**
+   * How many entries this group's history counts towards MAX_ENTRIES, the limit for the histories of all groups. Each rebalance, each
+   * member that it removed and each departure is one entry. One more stands for the memory of `RebalanceRules`.
+   */
   get entryCount(): number {
     return this.#rebalances.reduce((sum, { removed }) => sum + 1 + removed.length, 1 + this.#departures.length);
   }
@@ -85,7 +90,8 @@ export class RebalanceLog {
   /** Records the start of a rebalance. No new one is recorded while a rebalance is in progress. */
   begin(group: HistoryGroup, first: Trigger): void {
     const wasRebalancing = this.isRebalancing;
-    // The group is updated in any case, because a conversion to another protocol replaces its object.
+    // The reference to the group is updated even if a rebalance is already in progress, because a conversion between the classic and the
+    // consumer protocol replaces the group's object.
     this.#rebalancing = group;
     if (wasRebalancing) return;
     const [wallMs, startMs] = [Math.round(this.#clock.wallMs()), this.#clock.monotonicMs()];

@@ -1,25 +1,33 @@
 /**
- * Distinguishes the rebalances of a group in trouble from those of a healthy one. It counts events as they happen, in constant memory, and
- * has no timer.
- * All times are monotonic.
+ * Detects groups that keep rebalancing because something is wrong, and ignores the rebalances of a healthy group. It counts events as they
+ * happen, in constant memory, and has no timer. All times are monotonic.
  *
- * Most rules count a chain of short memberships, in which each member joined after the one before it had gone. A redeployment that kills
- * ten old members is no chain, because they all joined before the first one went.
+ * Most rules look for a series of short-lived members, in which each member joined after the previous one had gone, as in a crash loop. A
+ * redeployment that kills ten old members is no such series, because they all joined before the first one went.
  */
 import type { HistoryFindingFields, RebalancePattern } from "../../protocol/lag/history-findings.ts";
 import type { Departure, HistoryGroup, HistoryMember, MemberTrigger } from "./history-types.ts";
 
 const MINUTE_MS = 60_000;
-/** The number of repetitions from which a series of departures is reported. */
+/**
+ * How many times in a row members must drop out of a group in the same way, for example by poll timeouts, before that is reported as a
+ * problem.
+ */
 const TIMES = 3;
-/** The period in which three poll timeouts make a finding. With the default `max.poll.interval.ms`, they take more than 15 minutes. */
+/**
+ * Three poll timeouts within this period are reported as a problem of the group. With the default `max.poll.interval.ms`, three of them
+ * take more than 15 minutes.
+ */
 const SLOW_WINDOW_MS = 30 * MINUTE_MS;
 /**
- * The longest gap between two short-lived members that still count as one series. Kubernetes waits up to five minutes before it restarts a
- * process that keeps crashing.
+ * The longest time between the departures of two short-lived members that still count as the same crash loop. Kubernetes waits up to five
+ * minutes before it restarts a process that keeps crashing.
  */
 const CHAIN_GAP_MS = 8 * MINUTE_MS;
-/** A membership counts as short if it lasts at most this time. */
+/**
+ * A member that times out or is fenced counts as short-lived if it was in the group for at most SHORT_LIFE_MS. For a member that leaves by
+ * itself, the limit is SHORT_VISIT_MS.
+ */
 const SHORT_LIFE_MS = 2 * MINUTE_MS;
 const SHORT_VISIT_MS = MINUTE_MS;
 /** If this many members join and leave again within a minute, that is reported. A scheduled job would not run so often. */
@@ -29,8 +37,8 @@ const REJOIN_GAP_MS = 20_000;
 const REJOIN_TIMES = 6;
 const REJOIN_SPAN_MS = 45_000;
 /**
- * The minimum time for which a finding is reported after its last event. If twice the recent interval between its events is longer, that
- * applies.
+ * The minimum time for which a pattern of repeated rebalances stays reported after its last event. If its events were far apart, it stays
+ * reported for twice their recent interval instead.
  */
 const KEPT_MS = 3 * MINUTE_MS;
 
@@ -41,9 +49,15 @@ interface Link {
   readonly endMs: number;
 }
 
-/** Events of one kind, none of them more than `gapMs` after the one before. */
+/**
+ * Repeated events of one kind in a group, such as poll timeouts. An event that comes too long after the previous one begins a new series
+ * (see `#add`).
+ */
 class Series {
-  /** The time spans of the last events, such as memberships. A span that overlaps the previous one is left out. */
+  /**
+   * The time span of each of the last events, for example from a member's join to its departure. A span that overlaps the previous one is
+   * left out, so members that ran at the same time count once.
+   */
   readonly links: Link[] = [];
   readonly firstMs: number;
   last: MemberTrigger;
@@ -51,7 +65,7 @@ class Series {
   count = 0;
   isOneClient = true;
   harm: Harm | undefined;
-  /** The series is reported as a finding until this time. */
+  /** The series of events is reported as a problem of the group until this monotonic time. */
   reportedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(first: MemberTrigger, startMs: number) {
@@ -111,21 +125,22 @@ export class RebalanceRules {
   noteDeparture(group: HistoryGroup, member: HistoryMember, departure: Departure, waitedMs: number): void {
     const { cause, joinedMs, leftMs } = departure;
     const { membership, sessionTimeoutMs } = member;
-    // A rebalance timeout shows a slow member only if the rebalance took longer than the session timeout, because the member must then have
-    // sent heartbeats. Otherwise its process may have been killed.
+    // A member that missed the rebalance timeout counts as a slow consumer only if the rebalance took longer than its session timeout. It
+    // must then have been alive and sending heartbeats. After a shorter rebalance, its process may simply have been killed.
     if (cause === "poll-timeout" || (cause === "rebalance-timeout" && waitedMs > sessionTimeoutMs)) this.noteSlow(departure, leftMs);
     else if (membership === undefined || cause === "replaced") return;
     else if (cause === "left") this.#noteLeave(group, departure);
     else {
       const heardMs = cause === "session-timeout" ? Math.max(joinedMs, leftMs - sessionTimeoutMs) : leftMs;
-      // A job that does its work alone and ends without closing its consumer delays nobody.
+      // The session timeout is ignored if the member was alone in the group and has committed offsets. That is a job that did its work and
+      // ended without closing its consumer, and it delays nobody.
       const isHarmless = membership.committedMs !== undefined && group.size === 1;
       if (isHarmless || heardMs - joinedMs > SHORT_LIFE_MS) return;
       const series = this.#add("expiring", departure, { startMs: joinedMs, endMs: heardMs }, leftMs, CHAIN_GAP_MS);
       if (!series.hasLinks(TIMES)) return;
       series.report();
-      // The expiries do harm only if other members had to wait for them. If a batch job ends without closing its consumers, they all expire
-      // together, and nobody waits.
+      // The repeated session timeouts count as harmful only if other members had to wait for the dead ones. If a batch job ends without
+      // closing its consumers, their sessions all expire together, and nobody waits.
       const haveOthersWaited = this.#joinedMs > heardMs || group.hasMemberBefore(series.links.at(-TIMES)!.startMs);
       if (haveOthersWaited && group.protocolType !== "share") series.harm ??= "others-waited";
     }
@@ -136,7 +151,10 @@ export class RebalanceRules {
     if (series.hasLinks(TIMES, SLOW_WINDOW_MS)) series.report();
   }
 
-  /** A static member has sent a request after it was replaced, so two processes were running. */
+  /**
+   * Records that a static member has sent a request after another process replaced it. So two processes were running with the same instance
+   * id.
+   */
   noteFenced(departure: Departure, nowMs: number): void {
     const { joinedMs, leftMs } = departure;
     if (leftMs - joinedMs > SHORT_LIFE_MS) return;
@@ -144,7 +162,10 @@ export class RebalanceRules {
     if (series.hasLinks(TIMES)) series.report();
   }
 
-  /** A member has begun a rebalance without joining or leaving. Kafka Connect does that for each new connector. */
+  /**
+   * Records that an existing member has started a rebalance by rejoining. Only groups of consumers are counted, because Kafka Connect's
+   * workers normally rejoin for each new connector.
+   */
   noteRejoin({ protocolType }: HistoryGroup, trigger: MemberTrigger, nowMs: number): void {
     if (protocolType !== "consumer") return;
     const known = this.#series.rejoining;
@@ -158,7 +179,8 @@ export class RebalanceRules {
     if (leftMs - joinedMs > SHORT_VISIT_MS) return;
     const series = this.#add("leaving", departure, { startMs: joinedMs, endMs: leftMs }, leftMs, CHAIN_GAP_MS);
     if (!series.hasLinks(TIMES)) return;
-    // The members of a share group keep working while others come and go.
+    // Short-lived members are a problem if they make a long-lived member rebalance. That does not apply to a share group, whose members
+    // keep working while others come and go.
     const disturbs = group.protocolType !== "share" && group.hasMemberBefore(series.links.at(-TIMES)!.startMs);
     if (disturbs || series.hasLinks(FREQUENT_VISITS, MINUTE_MS)) series.report();
   }

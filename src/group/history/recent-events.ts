@@ -1,4 +1,7 @@
-/** Counts one kind of event for each group, and keeps the last few. The events can be too frequent for the group's list of rebalances. */
+/**
+ * Counts one kind of event for each group, such as offsets that were moved backwards, and keeps the last few of them. These events are kept
+ * apart from the group's list of rebalances, because they can be too frequent for it.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { TREND_STEP_MS, TREND_STEPS, Trend } from "../../base/rates/trend.ts";
@@ -11,7 +14,7 @@ const MAX_LATEST = 5;
 interface Entry<Event> {
   readonly partition: number | undefined;
   readonly trend: Trend;
-  /** The latest first. */
+  /** The group's last events, newest first. */
   readonly latest: { readonly event: Event; readonly monotonicMs: number }[];
 }
 

@@ -22,8 +22,9 @@ export class AssignmentChecks {
   #unassignedSinceMs: number | undefined;
 
   /**
-   * Updates `findings` with subscribed partitions that have long had no member. Call it only for a stable group. `isAssignedByClient` says
-   * that the group's leader computes the assignment, and not the coordinator.
+   * Updates `findings`, the problems to report, with subscribed partitions that no member has been assigned for UNASSIGNED_MS. Call it only
+   * for a stable group. The check applies only if the group's leader computes the assignment (`isAssignedByClient`), and not the
+   * coordinator.
    */
   judge(
     group: string,
@@ -38,8 +39,8 @@ export class AssignmentChecks {
     this.findings = [];
     if (unassigned === undefined || forMs < UNASSIGNED_MS) return;
     const { topic, partitions, subscriber } = unassigned;
-    // The finding also names a member that does not subscribe to the topic. That can be the cause, because some assignors assume that all
-    // members subscribe to the leader's topics.
+    // The report also names a member that does not subscribe to the unassigned topic, if there is one. That can be the cause, because some
+    // assignors assume that all members subscribe to the same topics as the group leader.
     const other = consumers.find(({ topics }) => !topics.includes(topic));
     const clients = (other === undefined ? [subscriber] : [subscriber, other]).map(toClientFields);
     this.findings = [{ kind: "unassigned", group, clients, topic, partitions, forMs }];

@@ -8,9 +8,12 @@ import type { Fetcher } from "./fetch-probes.ts";
 import type { Bounds } from "./partition-probes.ts";
 import { findRetry, RETRYING_MS } from "./stall.ts";
 
-/** A consumer that began to read at the end of a topic, and so skipped records, is reported for this long, unless it receives a record. */
+/**
+ * A consumer that began to read at the end of a topic has skipped the records before. That is reported for this long, or until the consumer
+ * receives its first record.
+ */
 const REPORTED_MS = 3_600_000;
-/** The longest time by which a group's members may have joined before the lag sampler first saw them. */
+/** The lag sampler, which measures all groups periodically, first sees a group's members at most this long after they have joined. */
 const SAMPLE_GAP_MS = 60_000;
 
 export interface ProbedPartition {
@@ -23,7 +26,7 @@ export interface ProbedPartition {
 }
 
 export interface Beginning {
-  /** The number of records before the first fetched offset. */
+  /** The number of records that the group skipped, between the log start offset and the first offset that it fetched. */
   readonly skipped: number;
   /** True if the members have received no record since they began. */
   readonly isWaiting: boolean;
@@ -33,7 +36,7 @@ export interface Beginning {
 /** Tracks one group's partitions that had no committed offset. An instance exists while the group has members. */
 export class Beginnings {
   readonly #sinceMs: number;
-  /** Since when members have received records while the group has no offset at all. */
+  /** The monotonic time since which the group's members have been receiving records although the group has no committed offset at all. */
   #uncommittedSinceMs: number | undefined;
   #retrySinceMs: number | undefined;
 
@@ -70,8 +73,8 @@ export class Beginnings {
    * without a committed offset. `hasOffsets` says that the group has offsets for other partitions.
    */
   judgeUncommitted(group: string, probed: readonly ProbedPartition[], hasOffsets: boolean, nowMs: number): GroupFindingFields[] {
-    // Only partitions that one connection fetches are judged. Among several connections with the same client id, the one that retries could
-    // belong to another group.
+    // A retry loop is reported only for a partition that exactly one connection with the member's client id fetches. A Fetch names no
+    // group, so with several such connections the one that retries could belong to another group.
     const retrying = probed.filter(({ fetchers }) => fetchers.length === 1 && findRetry(fetchers, -1) !== undefined);
     const reading = hasOffsets ? undefined : probed.find(({ fetchers }) => fetchers.length > 0 && fetchers.every(hasReceived));
     this.#retrySinceMs = retrying[0] && (this.#retrySinceMs ?? nowMs);

@@ -1,5 +1,6 @@
 /**
- * The part of a sampling round that checks the members of groups. Its work is limited, and the groups that have waited longest come first.
+ * The part of the periodic lag measurement that checks where the members of groups fetch. Each round checks a limited number of partitions,
+ * and starts with the groups whose check has been due the longest.
  */
 import type { Clock } from "../../base/clock.ts";
 import { forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";

@@ -1,6 +1,6 @@
 /**
- * Checks what the members of one group subscribe to and fetch, about twice a minute. It plans the probes of their fetches, and evaluates
- * the results. It exists while the group has members. It does no IO. All times are monotonic.
+ * Checks about twice a minute what the members of one group subscribe to and fetch. It chooses the partitions for which the brokers are
+ * asked where the members fetch, and evaluates the answers. It exists while the group has members. It does no IO. All times are monotonic.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
@@ -12,14 +12,17 @@ import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher } from "./f
 import type { Bounds } from "./partition-probes.ts";
 import type { Position, WatchedTopic } from "./position.ts";
 
-/** The interval between two checks of a group. It is a little less than three sampling rounds. */
+/**
+ * The interval between two checks of where a group's members fetch. Checks run during lag measurements, which are 10 s apart, so this means
+ * every third measurement.
+ */
 const CHECK_INTERVAL_MS = 28_000;
 /**
- * For this long after a group gets members, it is checked in every sampling round. So the offsets at which it began to read are reported
- * soon.
+ * For this long after a group gets members, their fetches are checked at every lag measurement. So it is soon reported if they began to
+ * read at the end of a topic.
  */
 const NEW_MS = 25_000;
-/** The most partitions of one group for which a sampling round asks the brokers where the members fetch. */
+/** The most partitions of one group for which one lag measurement asks the brokers where the members fetch. */
 export const GROUP_PROBES_MAX = 500;
 
 type Image = Pick<ImageView, "getTopic" | "getTopicById">;
@@ -46,7 +49,10 @@ export class ConsumerWatch {
   readonly #assignments = new AssignmentChecks();
   readonly #beginnings: Beginnings;
   #findings: readonly GroupFindingFields[] = [];
-  /** The topics for which the group's history already says that the group began at the end. */
+  /**
+   * The topics for which the group's history already has the event that the group began to read at the end. The event is recorded only
+   * once.
+   */
   #recorded: Set<string> | undefined;
 
   constructor(groupId: string, nowMs: number) {

@@ -13,11 +13,11 @@ import { cutClientId } from "./fetch-probes.ts";
 
 export interface Consumer {
   readonly clientId: string;
-  /** The host has Kafka's leading slash. */
+  /** The client's address, with a leading slash as in Kafka: "/127.0.0.1". */
   readonly clientHost: string;
   /**
-   * True if the member may run on another host. As in Kafka, a static member of a classic group keeps the host and the client id of its
-   * first process.
+   * True if the member may now run on another host than `clientHost`. As in Kafka, a restarted static member of a classic group keeps the
+   * host and the client id of its first process.
    */
   readonly mayHaveMoved?: boolean;
   /** The member's rebalance timeout, for which consumers send their `max.poll.interval.ms`. */

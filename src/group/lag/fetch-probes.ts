@@ -1,6 +1,7 @@
 /**
- * Asks the brokers where the members of groups fetch. A Fetch names no group, so a member is recognized by its client id and its host.
- * The partition's owner is asked first. If it has not seen the member, the other brokers are asked too, because one may be its relay.
+ * Asks the brokers at which offsets the members of groups fetch. A Fetch names no group, so a member is recognized by its client id and its
+ * host. The partition's leader is asked first. If it has not seen the member, the other brokers are asked too, because the member may fetch
+ * through a broker in its own zone that forwards its requests.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -11,12 +12,12 @@ import type { PeerNetwork } from "../../peer/peer-network.ts";
 /** A partition, and the member that it is assigned to. The client id is truncated, and the host begins with Kafka's slash. */
 export type ConsumedPartition = readonly [topicId: string, topic: string, partition: number, clientId: string, host: string];
 
-/** The host of a member that may fetch from any host. */
+/** The value for the host in a query that matches a member's fetches from any host. */
 export const ANY_HOST = "";
 
 export const cutClientId = (clientId: string): string => clientId.slice(0, 255);
 
-/** What one connection does in one partition. */
+/** How one client connection has been fetching one partition. */
 export interface Fetcher {
   /** The offset of its last fetch. It has received everything below. */
   readonly offset: number;
@@ -27,12 +28,18 @@ export interface Fetcher {
   readonly ageMs: number;
   /** True if the connection asked for the partition's end offset before its first fetch, as `auto.offset.reset=latest` does. */
   readonly hasAskedForEnd: boolean;
-  /** Set if the connection has gone back to `offset`, which it has done `count` times in a row. */
+  /**
+   * It is set if the connection has sought back to an earlier offset. It has gone back to `offset` `count` times in a row, and last did so
+   * `idleMs` ago.
+   */
   readonly rewind?: { readonly offset: number; readonly count: number; readonly idleMs: number };
 }
 
 export interface FetcherSource {
-  /** Returns the results in the order of `partitions`. A result is null if it is unknown. `nowMs` is monotonic. */
+  /**
+   * Returns, for each partition, the connections on this broker through which its member fetches it. The results are in the order of
+   * `partitions`. A result is null if that is not known. `nowMs` is monotonic.
+   */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[];
 }
 
@@ -59,7 +66,10 @@ export class FetchProbes {
     options.peers.handle(LAG_FETCHERS, async (_, partitions) => this.#findHere(partitions));
   }
 
-  /** Returns the results in the order of `partitions`. A result is null if no fetcher was found, but some broker could not tell. */
+  /**
+   * Returns, for each partition, the connections through which its member fetches it, on any broker. The results are in the order of
+   * `partitions`. A result is null if no connection was found, but some broker did not respond or did not know.
+   */
   async findFetchers(partitions: readonly ConsumedPartition[]): Promise<(readonly Fetcher[] | null)[]> {
     if (partitions.length === 0) return [];
     const { nodeId, metadata } = this.#options;

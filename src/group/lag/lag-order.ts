@@ -1,8 +1,9 @@
 /**
- * Decides which groups come first where there is no room for all: in the lag metrics, and in the sampler's memory.
+ * Decides which groups have priority when there are too many for the lag metrics, or for the memory of the lag sampler.
  *
- * Groups with members come first. Then come those that have committed a partition more than once, the latest first. These are consumers
- * that assign their own partitions, and groups whose members have just crashed. An application that commits once under a new id comes last.
+ * Groups with members come first. Next are groups without members that have committed an offset for some partition more than once, the most
+ * recent first. These are consumers that assign their own partitions, and groups whose members have just crashed. Last are groups that have
+ * committed only once, such as those of an application that uses a new group id for each run.
  */
 import { sortInSlices } from "../../base/collections/in-slices.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
@@ -15,8 +16,8 @@ export interface PlacedGroup {
 }
 
 /**
- * What a group's rank gets for repeated offset commits, and for having members. Both exceed any timestamp in milliseconds, so they outweigh
- * the time of the last commit.
+ * The amounts that are added to a group's rank (`rankGroup`) if it has committed a partition's offset more than once, or if it has members.
+ * The rank otherwise is the time of the last commit in milliseconds. Both amounts exceed any such time, so they outweigh it.
  */
 const [REPEATED, HAS_MEMBERS] = [2 ** 48, 2 ** 50];
 
@@ -32,7 +33,10 @@ export function rankGroup({ shard, group }: PlacedGroup): number {
   return lastCommitMs + (isRepeated ? REPEATED : 0);
 }
 
-/** Lists the groups of all shards, those with members first, and then those that have committed again in the last hour. A scrape has no time to sort them. */
+/**
+ * Lists all groups in three tiers, because a metrics scrape has no time to sort them. Groups with members come first. Next are those that
+ * commit offsets repeatedly, and did so in the last hour. The others come last.
+ */
 export function* listRunningFirst<Shard extends { groups(): Iterable<AnyGroup> } & PlacedGroup["shard"]>(
   shards: readonly Shard[],
   wallMs: number,
@@ -48,7 +52,10 @@ export function* listRunningFirst<Shard extends { groups(): Iterable<AnyGroup> }
 const WATCHED_GROUP_BYTES = 600;
 const WATCHED_TOPIC_BYTES = 1_000;
 const WATCHED_PARTITION_BYTES = 160;
-/** The bytes of memory that one pending read of a share-partition's state takes. A sampling round reads all those states at once. */
+/**
+ * The bytes of memory that one read of a share-partition's state takes while it is in flight. A lag measurement reads the states of all
+ * share-partitions at once.
+ */
 const SHARE_CALL_BYTES = 2_000;
 
 /**

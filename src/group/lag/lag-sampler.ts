@@ -32,19 +32,23 @@ import { WatchedPartition } from "./watched-partition.ts";
 /** The shortest interval between two sampling rounds. */
 export const SAMPLE_MS = 10_000;
 /**
- * The pause between two rounds, for each committed offset. Above 2,000 offsets the pause grows, so that the share of CPU time stays the
- * same.
+ * The pause between two lag measurements, for each committed offset of this coordinator. Up to 2,000 offsets, that is within the minimum of
+ * 10 s. With more offsets the pause grows, so that measuring takes the same share of CPU time.
  */
 const PAUSE_MS_PER_OFFSET = 5;
-/** The longest pause between two rounds, however many offsets there are. */
+/** The longest pause between two lag measurements, however many committed offsets there are. */
 const LONGEST_PAUSE_MS = 50_000;
 /** The deadline for reading the state of all share groups in one round. */
 const SHARE_STATE_MS = 3_000;
 /**
- * A round passes its results to the listeners as soon as it has this many. So no call blocks the event loop with the lags of all groups.
+ * A lag measurement passes its results to the listeners whenever it has collected this many, one for each group and topic. So no listener
+ * has to process the lags of all groups in one event-loop iteration.
  */
 const LAGS_PER_CALL = 200;
-/** The share of the broker's memory for watching groups without members. The others are measured only on request. */
+/**
+ * The share of the broker's memory that may be used to track the lag of groups without members. The lag of groups that do not fit is
+ * measured only on request.
+ */
 const IDLE_MEMORY_SHARE = 1 / 48;
 
 export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets" | "pending" | "loaded">;
@@ -60,7 +64,10 @@ export interface LagSamplerOptions
   readonly history: ConsumerRoundOptions["history"] & DepartureSource;
 }
 
-/** Receives all groups of this coordinator after each round, in several calls if they are many. `atMs` is the wall time. */
+/**
+ * Receives the lags of this coordinator's groups after each periodic measurement, in several calls if they are many. `atMs` is the
+ * wall-clock time of the measurement.
+ */
 export type LagListener = (lags: readonly TopicLag[], atMs: number) => void;
 
 interface StoredOffset {
@@ -128,14 +135,14 @@ export class LagSampler {
   }
 
   /**
-   * The lags of the last round. If they are more than the metrics can expose, they are already sorted by urgency, which makes the sort in a
-   * scrape cheap.
+   * The lag of each group in each topic, from the last periodic measurement. If there are more than the metrics can expose, they are
+   * already sorted by priority (`byUrgency`), so that a scrape can pick the first ones cheaply.
    */
   get lags(): readonly TopicLag[] {
     return this.#lags;
   }
 
-  /** Returns what the partition's leader has last reported. */
+  /** Returns the start and end offsets that the partition's leader has last reported. */
   getPartition(topicId: string, partition: number): WatchedPartition | undefined {
     return this.#partitions.get(topicId)?.[partition];
   }
@@ -150,8 +157,8 @@ export class LagSampler {
   }
 
   /**
-   * Measures the lag of those of the groups that this broker coordinates. With `isWatched`, the timestamp of the first unread record is
-   * read from the log where possible, and not estimated.
+   * Measures the lag of the given groups now, and skips those that this broker does not coordinate. With `isWatched`, the caller wants
+   * exact times. The timestamp of the first unread record is then read from the log where possible, and not estimated.
    */
   async measure(groupIds: readonly string[], isWatched: boolean): Promise<readonly WatchedGroup[]> {
     const slices = new TimeSlices(this.#options.clock, LAG_WORK);
@@ -161,7 +168,7 @@ export class LagSampler {
     return subjects.map(({ watched }) => watched);
   }
 
-  /** Runs one sampling round. */
+  /** Measures the lag of all groups once, checks them for problems, and passes the results to the listeners. */
   async sample(): Promise<void> {
     const { listShards, clock } = this.#options;
     const slices = new TimeSlices(clock, LAG_WORK);
@@ -251,7 +258,7 @@ export class LagSampler {
       forEachInSlices(slices, subjects, (subject) => this.#tasks.isClosed || visit(subject));
     const measurement = ++this.#measurements;
     const asked: WatchedPartition[] = [];
-    // A lookup in the image is the most expensive step for a partition, so each topic is looked up once.
+    // Topics are cached for this measurement, because looking one up in the cluster metadata is the most expensive step for a partition.
     const topics = new Map<string, TopicView>();
     await forEach((subject) => this.#collectPartitions(subject, measurement, topics, asked));
     const places = await collectInSlices(slices, asked, ({ place }) => place);
@@ -335,7 +342,8 @@ export class LagSampler {
           summary.startOffset + summary.finishedCount >= (this.getPartition(topicId, partition)?.end ?? 0)
         )
           continue;
-        // After a restart or a move, only this call tells the leader about a share-partition that no member fetches.
+        // The share group has unfinished records, so ask the partition's leader to measure their age. After a restart or a change of
+        // leader, the leader would otherwise not know of a share-partition that no member fetches.
         this.#options.shareOwners.watch({ groupId: group.groupId, topicId, partition }).catch(this.#options.onBug);
       }
       found.set(watched, offsets);
@@ -373,14 +381,16 @@ export class LagSampler {
       for (const [number, each] of stored) {
         const partition = this.#watch(topic, number);
         if (partition === undefined || each.offset < 0 || (each.topicId !== topicId && each.topicId !== ZERO_UUID)) continue;
-        // The offsets usually come in the order of the last round.
+        // The partitions usually come in the same order as in the last measurement. So first try the entry at the same index, and build a
+        // map only if that fails.
         let position = entry.positions[positions.length];
         if (position?.partition !== partition) {
           byPartition ??= new Map(entry.positions.map((known) => [known.partition, known]));
           position = byPartition.get(partition);
         }
-        // The committed offset is below the log start, but a transaction has a newer one pending, so no records count as lost. Kafka
-        // Streams deletes what it has read as soon as its transaction is decided, which can be before the marker arrives here.
+        // If the committed offset is below the log start offset but an open transaction has a newer one, the partition is not updated, so
+        // that no records are reported as lost. Kafka Streams deletes the records that it has read as soon as its transaction is decided.
+        // That can be before the commit marker reaches this coordinator.
         if (each.offset < partition.start && shard.pending.has(watched.groupId, { topic: name, partition: number })) {
           if (position !== undefined) positions.push(position);
           continue;

@@ -1,6 +1,8 @@
 /**
- * The requests with which a group coordinator measures lag: a partition's offsets, and its first unread record. The leader keeps no state
- * for them. Offsets and estimates come from memory. Object store reads are limited per request, and the rest is estimated or unknown.
+ * The requests with which a group coordinator measures lag. It asks a partition's leader for the start and end offsets, and for the
+ * timestamp of a group's first unread record. The leader keeps no state for these requests. Offsets and estimated timestamps come from its
+ * memory. Exact timestamps may need reads from the object store, which are limited for each request. Beyond that limit, a timestamp is
+ * estimated or unknown.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -21,7 +23,7 @@ import type { CommittedRangesPort } from "../../storage/ports.ts";
 import type { TimeEstimate } from "../../storage/types.ts";
 import { findUnread, type Unread } from "./unread-record.ts";
 
-// These types are tuples, because a round can have tens of thousands of them.
+// These types are tuples and not objects, because one lag measurement can have tens of thousands of them.
 export type Place = readonly [topicId: string, partition: number];
 export type Bounds = readonly [start: number, stableEnd: number, end: number, gaps?: readonly Gap[]];
 export type Search = readonly [topicId: string, partition: number, from: number, end: number, isExact: boolean];
@@ -29,7 +31,10 @@ export type Search = readonly [topicId: string, partition: number, from: number,
 /** The leader's node id for each query. */
 type Owners = readonly { readonly owner: number }[];
 
-/** The results are in the order of the queries. A result is null if it is not known now. */
+/**
+ * The request to another broker for the start and end offsets of partitions that it leads. The results are in the order of the queries. A
+ * result is null if it is not known now.
+ */
 export const LAG_BOUNDS = peerCall<readonly Place[], readonly (Bounds | null)[]>("lag-bounds");
 export const LAG_RECORDS = peerCall<readonly Search[], readonly (Unread | null)[]>("lag-records");
 
@@ -45,11 +50,17 @@ export interface PartitionProbesOptions {
 
 export const LAG_WORK = "measuring lag";
 
-/** The most queries in one request. Encoding them takes about a millisecond. */
+/** The most partitions that one request for lag data asks a broker about. Encoding them takes about a millisecond. */
 const QUERIES_MAX = 2_000;
-/** The deadline of a request to another broker. It is longer than SEARCH_MS, so that a search can use all its time. */
+/**
+ * The deadline of a request for lag data to another broker. It is longer than SEARCH_MS, the time for which that broker may search its logs
+ * for unread records.
+ */
 const PEER_DEADLINE_MS = 3_000;
-/** The limits of one request: the number of log opens and object store reads, the number of parallel searches, and their total time. */
+/**
+ * The limits for serving one request that searches for the first unread records of groups. COLD_READS_MAX counts the logs that are opened
+ * and the reads from the object store. PARALLEL_SEARCHES searches run at a time, and all end after SEARCH_MS.
+ */
 const COLD_READS_MAX = 32;
 const PARALLEL_SEARCHES = 4;
 const SEARCH_MS = 1_500;

@@ -16,7 +16,10 @@ export interface Loss {
 /** The committed offsets and lags of one group in the partitions of one topic. */
 export interface WatchedTopic {
   readonly topicId: string;
-  /** The positions are not sorted. A map for each topic of each group would take more memory than the positions themselves. */
+  /**
+   * The group's committed offset and lag in each partition of the topic, in no particular order. It is an array, because a map for each
+   * topic of each group would take more memory than the entries themselves.
+   */
   positions: readonly Position[];
   /** False until it is known whether the group's new members resumed from committed offsets in this topic, or began to read at its end. */
   hasBegun: boolean;
@@ -33,22 +36,26 @@ export class Position {
   hasMoved = false;
   /** How long the committed offset had been stalled before it last moved. */
   waitedMs = 0;
-  /** The age of the oldest unread record at the previous measurement. */
+  /** The age of the group's oldest unread record in this partition, at the previous lag measurement. */
   formerLagMs = 0;
-  /** Set while the offset does not move, although members could read the next record. */
+  /** It is set while the group's committed offset does not advance, although there is a record that its members could read. */
   stall: Stall | undefined;
   /** The monotonic time since which a record has been readable while the group's members made no progress. */
   stuckSinceMs: number | undefined;
   loss: Loss | undefined;
-  /** No unread record lies below this offset. Unless `#kind` is "none", it is the offset of the first unread record. */
+  /**
+   * The offset from which the search for the group's first unread record continues. No unread record lies below it. Unless `#kind` is
+   * "none", that record has been found, and this is its offset.
+   */
   #cursor = 0;
   #kind: Unread[0] = "none";
   #arrivedMs = 0;
   /** The wall-clock time of the first commit of this offset. A commit that repeats the offset does not change it. */
   #firstCommittedAtMs: number | undefined;
   /**
-   * The partition's last stable offset, and the end of its compacted part, when the first unread record was found. If either changes, the
-   * record may have been aborted or compacted away. `#stableEnd` is undefined if the record was below the last stable offset.
+   * The partition's last stable offset, and the end of its compacted part, at the time when the group's first unread record was found. If
+   * either has changed since, that record may have been aborted or compacted away, so it is searched again. `#stableEnd` is undefined if
+   * the record was below the last stable offset, and so cannot be aborted.
    */
   #stableEnd: number | undefined;
   #compactedEnd = 0;
@@ -74,7 +81,10 @@ export class Position {
     return this.#kind === "none" ? undefined : this.#cursor;
   }
 
-  /** True if a record waits that every consumer could read now, even with read_committed. */
+  /**
+   * True if the group has an unread record that any consumer could fetch now. It is false if an open transaction hides that record from
+   * read_committed consumers, or if the partition's leader has not responded.
+   */
   get isReadable(): boolean {
     const { stableEnd, end, isSilent } = this.partition;
     const isBehindTransaction = stableEnd < end && this.offset <= stableEnd && this.#cursor >= stableEnd;
@@ -121,8 +131,9 @@ export class Position {
   }
 
   /**
-   * Returns the query for the first unread record and its timestamp, or undefined if none is needed. An estimated timestamp is enough if
-   * the committed offset advances, or is below the log start. The log is compacted below `compactedEnd`.
+   * Returns the query that asks the partition's leader for the group's first unread record and its timestamp, or undefined if the cached
+   * result is still good. An estimated timestamp is enough if the committed offset is advancing or is below the log start offset, unless
+   * `isWatched` asks for an exact one. The log is compacted below the offset `compactedEnd`.
    */
   planSearch(isWatched: boolean, compactedEnd: number): Search | undefined {
     const { place, start, stableEnd, end, isSilent } = this.partition;

@@ -1,6 +1,7 @@
 /**
- * Judges the stalled partitions of one group in one topic. It learns how long the group needs for a record. So a retry topic with a delay of
- * ten minutes gets no warning, and a consumer that used to commit within seconds does. No IO. `nowMs` is monotonic.
+ * Decides whether to report the partitions of one topic in which a group's committed offset does not advance. It learns how long the group
+ * usually takes to commit a record. So a retry topic with a delay of ten minutes gets no warning, but a consumer that used to commit within
+ * seconds does. No IO. `nowMs` is monotonic.
  */
 import { type GroupFindingFields, STUCK_MS, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
 import type { GroupHistory } from "../history/group-history.ts";
@@ -8,24 +9,37 @@ import type { Departure } from "../history/history-types.ts";
 import type { Position } from "./position.ts";
 import { RETRYING_MS, Stall } from "./stall.ts";
 
-/** The number of measurements in which a group's committed offsets must have moved, before its usual wait for a commit counts as known. */
+/**
+ * The group's usual time between a record's arrival and its offset commit is learned from lag measurements. It counts as known once the
+ * committed offsets have advanced in this many measurements.
+ */
 const HABIT_MOVES = 18;
 /** A group counts as committing promptly if its usual wait is known, and no record has waited this long for an offset commit. */
 const PROMPT_MS = 60_000;
 /**
- * How long a group's longest wait for an offset commit is remembered as normal. It expires, so that one outage does not hide later ones for
- * ever. It is over a week, so that the pause of a weekly job stays normal.
+ * The longest time that a group's committed offset has stood still counts as normal for that group, and is remembered for this long. It is
+ * forgotten eventually, so that one outage does not hide all later ones. This period is over a week, so that the pause of a weekly job
+ * stays normal.
  */
 const HABIT_MS = 8 * 86_400_000;
-/** A stuck partition is reported only if the brokers were asked within this time where its consumer fetches. */
+/**
+ * A partition is reported as stuck only if the information on where its consumer fetches is at most this old. That information comes from
+ * polling the brokers.
+ */
 const PROBE_AGE_MS = 180_000;
-/** From this number of commits on, it is no coincidence that a group commits the last record's own offset instead of the next one. */
+/**
+ * Some applications wrongly commit the offset of the last record that they have read, instead of the next offset. After this many such
+ * commits, it is taken to be that bug and no coincidence.
+ */
 const SHORT_COMMITS = 3;
-/** How long a group must have stayed one record behind, after SHORT_COMMITS such commits, before that is reported as "commits-too-low". */
+/**
+ * How long a group must stay one record behind before that is reported as "commits-too-low". This applies once the group has committed the
+ * last record's own offset, instead of the next one, SHORT_COMMITS times.
+ */
 const SHORT_MS = 45_000;
 /**
- * A crash loop is reported when RESTARTS_MIN members have joined and left while the committed offset did not move, and it has not moved for
- * RESTARTING_MS.
+ * A consumer is reported as being in a crash loop if its committed offset has not advanced for RESTARTING_MS, and RESTARTS_MIN members have
+ * joined and left one after the other in that time.
  */
 const RESTARTS_MIN = 3;
 const RESTARTING_MS = 60_000;
@@ -48,24 +62,31 @@ export interface Circumstances {
 }
 
 type Kind = "restarts" | "stuck" | "commits-too-low" | "not-committing";
-/** The kinds of findings about a stalled partition, by priority. A topic gets only the first that applies. */
+/**
+ * The problems that can be reported for a partition whose committed offset does not advance, most important first. For each topic, only the
+ * first one that applies is reported.
+ */
 const KINDS: readonly Kind[] = ["restarts", "stuck", "commits-too-low", "not-committing"];
 
 export class Progress {
-  /** When an offset was last seen to move. */
+  /** The monotonic time at which one of the group's committed offsets in this topic was last seen to change. */
   #movedMs = Number.NEGATIVE_INFINITY;
   #moves = 0;
   /** The longest time for which a committed offset stood still before it moved again, and when that wait ended. */
   #longestWaitMs = 0;
   #longestWaitAtMs = 0;
   /**
-   * The age of the oldest record that the latest offset commits have covered. The offsets of a busy retry topic never stall, but its
-   * records are as old as its delay.
+   * How old the oldest record was that the group's latest offset commits have passed. It shows the group's normal delay where the pauses
+   * between commits do not. For example, the offsets of a busy retry topic advance all the time, but only past records that are as old as
+   * the retry delay.
    */
   #lastAgeMs = 0;
   #shortCommits = 0;
 
-  /** Returns the most important finding about the topic's stalled partitions, if there is one. Call it after each measurement. */
+  /**
+   * Returns the most important problem among the topic's partitions whose committed offset does not advance, if there is one. Call it after
+   * each lag measurement.
+   */
   judge(positions: readonly Position[], circumstances: Circumstances): GroupFindingFields | undefined {
     let worst: { kind: Kind; position: Position; count: number } | undefined;
     for (const position of positions) {
@@ -87,7 +108,10 @@ export class Progress {
     return Math.max(this.#longestWaitMs, this.#lastAgeMs);
   }
 
-  /** Whether a wait exceeds the member's own timeout, and twice what the group has ever needed. */
+  /**
+   * Returns whether a committed offset has stood still for abnormally long. `waitedMs` must reach STUCK_MS, the member's
+   * `max.poll.interval.ms`, and twice the group's usual delay. It is false until that usual delay is known.
+   */
   #isOverdue({ pollIntervalMs }: Stall, waitedMs: number): boolean {
     return this.#moves >= HABIT_MOVES && waitedMs >= Math.max(STUCK_MS, pollIntervalMs, 2 * this.#usualMs);
   }
@@ -156,8 +180,8 @@ export class Progress {
         return { kind: "rebalancing", ...found, clients: [{ clientId, host }], partitions, restarts: restarts.length, ...overdue };
       }
       case "stuck": {
-        // The wait is reported as overdue only if the member is known to have stopped advancing. A member that keeps fetching may be a sink
-        // connector that commits only after a certain amount of data.
+        // The report says that the wait is abnormally long only if the member is known to have stopped fetching new records. A member that
+        // keeps fetching may be a sink connector that commits only after a certain amount of data.
         const overdue = cause !== undefined && cause.kind !== "no-commit" && weigh(nowMs - position.stuckSinceMs!);
         return { kind, ...found, offset: retry?.offset ?? found.offset, partitions, ...(cause && { cause }), ...overdue };
       }
@@ -177,7 +201,7 @@ function listRestarts({ sinceMs }: Stall, { group, topic, history, nowMs }: Circ
   const restarts: Departure[] = [];
   for (const each of history.listDepartures(group)) {
     if ((each.cause !== "left" && each.cause !== "session-timeout") || !each.topics.includes(topic)) continue;
-    // Members that ran at the same time are one start of the application.
+    // Members that ran at the same time count as one restart of the application.
     if (each.joinedMs >= (restarts.at(-1)?.leftMs ?? sinceMs)) restarts.push(each);
   }
   return nowMs - (restarts.at(-1)?.leftMs ?? Number.NEGATIVE_INFINITY) <= RESTART_MS ? restarts : [];

@@ -22,12 +22,13 @@ const FETCHING_MS = 60_000;
 const RETRIES_MIN = 5;
 /** A consumer that keeps seeking back to the same record is reported when that has lasted this long. */
 export const RETRYING_MS = 60_000;
-/** The longest pause between two retries. */
+/** A consumer counts as retrying a record only if it last sought back to that record within this time. */
 const RETRY_PAUSE_MS = 120_000;
 
 /**
- * Finds a consumer that retries a record at or above `committed`. If a client id has several connections, only `committed` itself counts,
- * because a later record may be that of another group.
+ * Returns the offset and count of a consumer's retries, if it keeps seeking back to a record at or above the group's committed offset. If
+ * several connections have the member's client id, only retries of the committed offset itself count. A connection that retries a later
+ * record may belong to another group.
  */
 export function findRetry(fetchers: readonly Fetcher[], committed: number): Fetcher["rewind"] {
   const isRetry = ({ rewind }: Fetcher): boolean =>
@@ -45,9 +46,9 @@ export class Stall {
   client: GroupClientFields | undefined;
   /** The member's `max.poll.interval.ms`. It is 0 until a member has had the partition. */
   pollIntervalMs = 0;
-  /** The highest offset that the member fetched at the last probe, or undefined if no fetch was seen. */
+  /** The highest offset that the member was fetching when the brokers were last asked, or undefined if they had seen no fetch. */
   fetchOffset: number | undefined;
-  /** The member goes on fetching new records. */
+  /** True if the member keeps fetching new records, or is waiting at the end of the partition, although it does not commit. */
   isFollowing = false;
   retry: Fetcher["rewind"];
   /** True if the member has received the last record, but has committed that record's offset instead of the next one. */

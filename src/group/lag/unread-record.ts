@@ -8,14 +8,15 @@ import { viewOf } from "../../protocol/big-endian.ts";
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 
 /**
- * - exact: the record at `offset` has this timestamp.
- *   If a transaction was open at or below it, the last stable offset follows, because the record may yet be aborted.
- * - estimate: the timestamp is the greatest of the batch, block or range around `offset`.
- * - none: there is no such record below `offset`.
+ * The result of a search for a group's first unread record in a partition. It has three kinds.
+ * - "exact": the record is at `offset`, and has this timestamp. If a transaction was open at or below that offset, the record may yet be
+ *   aborted. `stableEnd` is then the partition's last stable offset.
+ * - "estimate": the timestamp is the highest one in the batch, or in the larger stored run of batches, that contains `offset`.
+ * - "none": the search has found no unread record below `offset`.
  */
 export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: number, timestampMs: number, stableEnd?: number];
 
-/** The size limits of the first read of a search, and of each later one. */
+/** The size limits in bytes of the first read of a search for an unread record, and of each later read. */
 const FIRST_READ_BYTES = 1024;
 const LATER_READ_BYTES = 256 * 1024;
 /** The most reads of one search. A longer run of aborted records is searched in several calls. */
@@ -65,8 +66,8 @@ function findFirst(bytes: Uint8Array, batch: StoredBatch, fromOffset: number, de
     const record = findInBatch(bytes, batch, Number.NEGATIVE_INFINITY, fromOffset, decompress);
     return record && ["exact", record.offset, record.timestampMs];
   } catch {
-    // The batch cannot be decompressed, which is possible because a cluster link copies batches unchecked. It counts as an unread record,
-    // because it is likely the very batch that the group is stuck at.
+    // The batch cannot be decompressed. That is possible, because a cluster link copies batches without validating them. It counts as an
+    // unread record, because it is likely the very batch that the group is stuck at.
     return ["exact", Math.max(baseOffset, fromOffset), maxTimestampMs];
   }
 }

@@ -15,11 +15,11 @@ export interface TopicLag {
   readonly lag: number;
   /** How long the oldest unread record has waited, or undefined if that is not known yet. */
   readonly lagMs: number | undefined;
-  /** The group's rank in `lag-order.ts`. */
+  /** The group's priority when there are too many lags to expose, from `rankGroup` in `lag-order.ts`. A higher rank comes first. */
   readonly rank?: number;
 }
 
-/** Running groups come first, and among them those that lag longest. */
+/** Orders lags by the rank of their group, which puts groups with members first. Within one rank, the oldest unread record comes first. */
 export const byUrgency = (left: TopicLag, right: TopicLag): number =>
   (right.rank ?? 0) - (left.rank ?? 0) || (right.lagMs ?? 0) - (left.lagMs ?? 0);
 
@@ -31,7 +31,10 @@ const ABANDONED_MS = 86_400_000;
 /** Records that were deleted unread are reported for this long after the group has committed an offset beyond them. */
 const LOSS_KEPT_MS = 3_600_000;
 
-/** Returns the highest lag. It is undefined if there is none, or if all known lags are 0 and another one is unknown. */
+/**
+ * Returns the highest of the time lags. It is undefined if none is known. It is also undefined if all known lags are 0 but some are
+ * unknown, because the group may then still be behind.
+ */
 export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number | undefined {
   let [greatest, hasUnknown] = [-1, false];
   for (const lagMs of lagsMs) {
@@ -42,13 +45,14 @@ export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number 
 }
 
 /**
- * How fast a group usually commits. It is learned for each topic separately, because a group often reads a topic promptly and its retry
- * topic late.
+ * For each topic of each group, the tracker that learns how fast the group usually commits offsets. Topics are tracked separately, because
+ * a group often reads a topic promptly and its retry topic with a delay.
  */
 const habits = new WeakMap<WatchedTopic, Progress>();
 
 /**
- * Returns the tracker of a group's progress in a topic. It is created when the group's offsets there first move, or a record first waits.
+ * Returns the tracker that detects whether a group is stuck in a topic. It is created only when the group's committed offsets in that topic
+ * first change, or when it first has an unread record. Until then the result is undefined.
  */
 function getProgress(watched: WatchedTopic): Progress | undefined {
   const isActive = watched.positions.some(({ hasMoved, next }) => hasMoved || next !== undefined);
@@ -130,7 +134,10 @@ export class WatchedGroup {
 
 type IsRead = (topic: string) => boolean;
 
-/** A stalled partition is not reported as stuck if another finding says that no member reads it. */
+/**
+ * Returns whether a report of a stuck partition is redundant, because another report already says that partitions of its topic are assigned
+ * to no member.
+ */
 function isExplained(found: GroupFindingFields, others: readonly GroupFindingFields[]): boolean {
   if (found.kind !== "stuck" || found.cause !== undefined) return false;
   return others.some((each) => each.kind === "unassigned" && each.topic === found.topic);

@@ -1,6 +1,6 @@
 /**
- * A partition's latest offsets and a few earlier end offsets with their times, for measuring lag. Those times say when a record can have
- * arrived, whatever its producer's clock says.
+ * A partition's latest start and end offsets, and a few earlier end offsets with the times at which they were seen, for measuring lag.
+ * Those times give the interval in which a record must have arrived, even if its producer set a wrong timestamp.
  */
 import type { Bounds, Place } from "./partition-probes.ts";
 
@@ -21,13 +21,15 @@ export class WatchedPartition {
   /** The partition's end offset, or -1 if the leader has never responded. */
   end = -1;
   /**
-   * The ranges of offsets that have no records. They are kept when the log start passes them, because the count of lost records must
-   * exclude them.
+   * The ranges of offsets that never had records. They are remembered even after the log start offset has passed them, so that they are not
+   * counted as records that were deleted unread.
    */
   gaps: Bounds[3];
-  /** The number of the last measurement that has queried this partition. */
+  /** The sequence number of the last lag measurement that has asked for this partition's offsets. */
   askedIn = 0;
-  /** The owner has not answered the last query, so the partition may have grown, or be offline. */
+  /**
+   * True if the partition's leader has not answered the last request for its offsets. The partition may have grown since, or be offline.
+   */
   isSilent = false;
   #answeredIn = 0;
   readonly #marks = new Array<number>((MARKS_MAX + 1) * MARK_LENGTH).fill(Number.NEGATIVE_INFINITY);
@@ -64,7 +66,8 @@ export class WatchedPartition {
   }
 
   /**
-   * Returns the time nearest to `timestampMs` at which the record can have arrived. A negative timestamp means that the record has none.
+   * Returns when the record at `offset` arrived in the partition. That is its own `timestampMs`, clamped to the interval in which the end
+   * offset was seen to pass `offset`. A negative timestamp means that the record has none.
    */
   findArrival(offset: number, timestampMs: number): number {
     let earliestMs = Number.NEGATIVE_INFINITY;

@@ -18,7 +18,10 @@ import type { Change, CommonChange, GroupWords, Member } from "./member-types.ts
 export interface MemberTimers {
   session?: Timer;
   sessionTimeoutMs?: number;
-  /** Set if the member has joined since this coordinator loaded the group. A leave that another broker forwards for it is then outdated. */
+  /**
+   * True if the member has joined since this coordinator loaded the group. If another broker then forwards a request of this member to
+   * leave the group, that request is older than the join, and is ignored.
+   */
   hasJoinedHere?: true;
   /** The deadline for revoking partitions. A member that misses it is fenced. */
   rebalance?: Timer;
@@ -28,10 +31,15 @@ export interface MemberTimers {
   membership?: Membership | undefined;
 }
 
-/** The epoch of a new group and of its target. A first member without topics changes neither. */
+/**
+ * The initial group epoch and target assignment epoch of a new group. If the first member subscribes to no topics, its join raises neither.
+ */
 export const FIRST_EPOCH = 1;
 
-/** The default values that a group or member has until its record of that kind is applied. */
+/**
+ * The placeholder values for a member's subscription, target assignment and current assignment, and for the group epoch. Each is used until
+ * the record with the real value has been applied.
+ */
 export type Blanks<W extends GroupWords> = Pick<W, "subscription" | "target" | "progress" | "epoch">;
 
 export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup {
@@ -66,11 +74,13 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
   /** The state is "Empty" if the group has no members. */
   abstract get state(): string;
   abstract encode(change: Change<W>): GroupRecord;
-  /** While this is true, the group's offsets of the topic can neither be deleted nor expire. */
+  /**
+   * Returns whether a member subscribes to the topic. While one does, the group's offsets of that topic can neither be deleted nor expire.
+   */
   abstract isSubscribedTo(topic: string): boolean;
   /**
-   * Checks whether the committer may commit these offsets, and returns an error for the whole request. `offsets` are those that are not
-   * rejected individually.
+   * Checks whether the client may commit these offsets for the group, and returns the error for the whole request if not. `offsets` leaves
+   * out those that get an error of their own, because their metadata is too long.
    */
   abstract findCommitError(committer: Committer, kind: CommitKind, offsets: Iterable<CommittedPartition>): GroupError | undefined;
   /**
@@ -123,7 +133,10 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return this.#ownBytes;
   }
 
-  /** Returns the bytes by which `changes` enlarge the subscriptions of present members. */
+  /**
+   * Returns the bytes that must fit into the memory budget because `changes` enlarge the subscriptions of existing members. Growth up to
+   * FREE_MEMBER_BYTES for each member does not count.
+   */
   countGrowth(changes: readonly Change<W>[]): number {
     let bytes = 0;
     for (const change of changes as readonly CommonChange<W>[]) {
@@ -231,7 +244,10 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return member;
   }
 
-  /** An unknown member gets a placeholder subscription, because in a compacted log the record of its subscription may come later. */
+  /**
+   * Applies the record of a member's current assignment. An unknown member is created with a placeholder subscription, because in a
+   * compacted log the record of its subscription may come later.
+   */
   #applyProgress(memberId: string, progress: W["progress"] | undefined): void {
     const known = this.#members.get(memberId);
     if (known === undefined && progress === undefined) return;

@@ -51,7 +51,8 @@ export function isTargetDue(
 }
 
 /**
- * Moves a static member to a new member id. It keeps its assignment, and begins at epoch 0. A replay depends on the order of these records.
+ * Gives a static member's subscription and assignment to the new member id that replaces it, starting at member epoch 0. It appends the
+ * records for that to `changes`. Their order must be kept, because a load depends on it: the old member's tombstones come first.
  */
 export function takePlace<W extends GroupWords>(
   group: MemberGroup<W>,

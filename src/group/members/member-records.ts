@@ -25,7 +25,10 @@ export function fromTargetEpoch({ assignmentEpoch, assignmentTimestamp }: Return
   return { epoch: assignmentEpoch, timestampMs: Number(assignmentTimestamp) };
 }
 
-/** The decoder returns the fields of the key, and the value. It may throw DecodeError. */
+/**
+ * Returns a function that decodes one record of __consumer_offsets with a given record definition. That function returns the key's fields
+ * and the converted value, which is undefined for a tombstone. It may throw DecodeError.
+ */
 export function makeDecoder(key: Uint8Array, bytes: Uint8Array | null) {
   return <Key, Stored, Value>(definition: CoordinatorRecordDefinition<Key, Stored>, convert: (stored: Stored) => Value) => ({
     ...decodeRecordKey(definition, key),

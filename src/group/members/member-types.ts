@@ -26,9 +26,9 @@ export interface GroupWords {
   readonly target: object;
   /** A member's current assignment, on the way to its target. */
   readonly progress: { readonly epoch: number; readonly previousEpoch: number };
-  /** The group's own record. */
+  /** The value of the record that holds the group epoch and the hash of the subscribed topics. */
   readonly epoch: GroupEpoch;
-  /** Records that only this type has. An undefined value is a tombstone. */
+  /** The records that only this group type has, such as a streams group's topology. An undefined value is a tombstone. */
   readonly own: { readonly kind: string; readonly value: unknown };
 }
 
@@ -38,7 +38,7 @@ export interface Member<W extends GroupWords> {
   readonly progress: W["progress"];
 }
 
-/** The records that every type has. An undefined value is a tombstone. */
+/** The records of __consumer_offsets that consumer, share and streams groups all have. An undefined value is a tombstone. */
 export type CommonChange<W extends GroupWords> =
   | { readonly kind: "member"; readonly memberId: string; readonly value: W["subscription"] | undefined }
   | { readonly kind: "group-epoch"; readonly value: W["epoch"] | undefined }
@@ -62,7 +62,7 @@ export interface Plan<W extends GroupWords, Answer> {
 }
 
 export const LEAVE_EPOCH = -1;
-/** The member has left and may come back with its instance id (KIP-345). */
+/** The member epoch of a static member that has left temporarily, and may come back with its instance id (KIP-345). */
 export const LEFT_STATIC_EPOCH = -2;
 
 /** The relevant fields of a heartbeat with a negative epoch, by which a member leaves. */

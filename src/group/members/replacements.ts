@@ -1,4 +1,7 @@
-/** Decides whether a new group may reuse the id of a group of another type. The former group must be empty, and its offsets stay. */
+/**
+ * Decides whether a new group may reuse the id of an existing group of another type. The table lists, for each new type, the types that it
+ * may replace. The existing group must be empty, and the new group inherits its committed offsets.
+ */
 import type { GroupType } from "../group-types.ts";
 
 const REPLACES: Readonly<Record<GroupType, readonly GroupType[]>> = {

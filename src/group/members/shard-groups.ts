@@ -1,6 +1,7 @@
 /**
- * The groups of one type in one partition of __consumer_offsets. A request is planned, written and applied in one synchronous step, and
- * gets its response when that is durable. Session and revocation timeouts run here.
+ * Serves the consumer, share or streams groups in one partition of __consumer_offsets. For a request, the records are computed, appended
+ * and applied to memory in one synchronous step. The response is sent when they are durable. The members' session and revocation timeouts
+ * also run here.
  *
  * Neighbours: `../coordinator-shard.ts` (the map of groups and the log), `../group-kinds.ts` (the types), `member-group.ts` (the state).
  */
@@ -43,14 +44,14 @@ export interface ShardGroupsOptions {
   wallMs(): number;
   image(): ImageView;
   /**
-   * Appends and applies the records in one step, and resolves when they are durable. If they are rejected, it does neither and resolves at
-   * once.
+   * Appends the records to __consumer_offsets and calls `apply` in one synchronous step, and resolves when they are durable. If they are
+   * rejected as too large, it does neither and resolves at once with the error.
    */
   write(records: readonly GroupRecord[], apply: () => void): Promise<GroupError | undefined>;
   whenDurable(): Promise<GroupError | undefined>;
   /** Is called after a change that may alter how much memory the group takes. */
   onResized?(groupId: string): void;
-  /** Returns an error if the group's members may not take `bytes` more. */
+  /** Returns an error if the broker's memory budget has no room for the group's members to grow by `bytes`. */
   admitGrowth?(groupId: string, bytes: number): GroupError | undefined;
 }
 
@@ -76,7 +77,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected abstract sessionTimeoutMs(group: G, member: Member<W>): number;
   /** Removes members from the group. `why` completes the log message "members ...", as in "members left". */
   protected abstract remove(group: G, members: readonly Member<W>[], why: string): Promise<GroupError | undefined>;
-  /** Returns the targets that the assignor would compute now. */
+  /** Computes the target assignment that each member would get if the assignor ran now with `zones`. It does not change the group. */
   protected abstract proposeTargets(group: G, zones: Zones): ReadonlyMap<string, W["target"]>;
   /** The partitions that a member with this target reads. */
   protected abstract listPartitions(group: G, target: W["target"]): Iterable<readonly [topicId: string, partition: number]>;
@@ -90,7 +91,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     return decoded !== undefined;
   }
 
-  /** Applies one record of the log. Offsets that were replayed earlier may have created a classic group, which is then replaced. */
+  /**
+   * Applies one record of __consumer_offsets during a load. If the group's offsets came earlier in the log, they have created a placeholder
+   * classic group with the same id. That placeholder is then replaced.
+   */
   replay(groupId: string, change: Change<W>): void {
     const { groups } = this.options;
     const known = this.getGroup(groupId);
@@ -122,7 +126,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     for (const group of this.all()) group.isMetadataStale = true;
   }
 
-  /** Is called when the shard closes. The shard itself ends each group. */
+  /**
+   * Is called when this partition of __consumer_offsets is unloaded. It need not cancel the groups' timers, because the caller ends each
+   * group.
+   */
   close(): void {}
 
   // --- finding ---
@@ -147,8 +154,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   /**
-   * Finds the group, or creates it if the member joins. A new group is added to the map of groups only when `commit` writes its first
-   * records.
+   * Finds the group, or creates it if the member joins. A new group is not yet in the coordinator's map of groups. It is added only when
+   * the method `commit` writes its first records to __consumer_offsets.
    */
   protected findOrCreate(groupId: string, joins: boolean): FoundGroup<G> | Refusal {
     const known = this.options.groups.get(groupId);
@@ -202,7 +209,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   protected onReplaced(former: KnownGroup, _group: G): void {
-    // The former group's waiting members rejoin, and then find the new group.
+    // Members that wait for a response from the replaced group get REBALANCE_IN_PROGRESS. They rejoin, and then find the new group.
     former.end("rebalance-in-progress");
   }
 
@@ -216,7 +223,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   /**
    * Raises the group epoch, which starts a rebalance, if the assignor could give more members partitions in their own availability zone.
-   * Call it before a heartbeat is planned.
+   * Call it before a heartbeat is processed.
    */
   protected reviewZones(group: G): void {
     const { logger, metrics, wallMs, image } = this.options;
@@ -237,7 +244,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     };
     const gain = group.zones.review({ members, targetEpoch, isTargetOld, listTargets, propose }, readOwnerZones(image()), nowMs);
     if (gain === undefined) return;
-    // The write is not awaited here. The heartbeat's response waits for this record, and reports its failure.
+    // The write of the new group epoch is not awaited here. The response to the current heartbeat waits until this record is durable, and
+    // reports its failure.
     void this.commit(group, [{ kind: "group-epoch", value: { ...group.epochRecord, epoch: group.epoch + 1 } }], [], () => {
       metrics.zoneRebalances.add(1);
       const message = "the group is rebalanced, so that more members consume from their own availability zone";
@@ -271,7 +279,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     if (member === undefined || (member === before && !rebalances)) return;
     const { history } = this.options;
     const timers = group.timersOf(memberId);
-    // A static member that has left for a while has a negative epoch.
+    // A negative epoch means a static member that had left temporarily. Its return counts as a join.
     if (before === undefined || before.progress.epoch < 0) {
       timers.membership = history.noteJoin(group, this.#describeMember(group, member), origin ?? {}, rebalances);
       return;
@@ -342,8 +350,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   /**
-   * If `isRevoking` is true of the member, it has `timeoutMs` to finish the revocation of its current epoch. Any earlier deadline is
-   * cancelled.
+   * Starts the timer that removes a member unless it revokes its partitions or tasks within `timeoutMs`. Any earlier such timer of the
+   * member is cancelled. No new one is started if `isRevoking` says that the member has nothing to revoke.
    */
   protected awaitRevocation(group: G, member: Member<W>, timeoutMs: number, isRevoking: (member: Member<W>) => boolean): void {
     const { memberId, progress } = member;

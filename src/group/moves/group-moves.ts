@@ -21,7 +21,7 @@ import { StaleMembers } from "./stale-members.ts";
 
 export interface MovePorts {
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
-  /** Resolves when this broker has applied the metadata log up to that slot. */
+  /** Resolves when this broker has applied the cluster's metadata log up to the entry with the number `slot`. */
   reachSlot(slot: number): Promise<void>;
 }
 
@@ -35,7 +35,7 @@ export interface GroupMovesOptions extends MovePorts, Pick<CoordinatorOptions, "
 
 /** The deadline of one request that brings session timers and leaves to the new coordinator. */
 const REQUEST_MS = 2_000;
-/** The pause before a delivery is retried. */
+/** The pause before another attempt to deliver session timers and leaves to a group's new coordinator. */
 const RETRY_MS = 200;
 /**
  * How long a failed request to the new coordinator is retried. That outlasts a half-open connection, and also the failover if the new
@@ -43,8 +43,9 @@ const RETRY_MS = 200;
  */
 const GIVE_UP_MS = 30_000;
 /**
- * The most characters of JSON for the leaves that wait for one partition's new coordinator. Heartbeats have the same limit, separately. It
- * is enough for about 5,000 members.
+ * While a partition of __consumer_offsets moves, members' requests to leave their groups are queued for the new coordinator. This is the
+ * size limit of that queue, in characters of JSON. It is enough for about 5,000 members. Forwarded heartbeats have a separate queue with
+ * the same limit.
  */
 const MAX_WAITING_CHARACTERS = 500_000;
 
@@ -74,11 +75,14 @@ class Bounded<Entry> {
 
 type News = Omit<MoveNews, "slot" | "partition">;
 
-/** The updates that wait for the coordinator of one partition. */
+/** The session timers, heartbeats and leaves that are queued for the new coordinator of one partition of __consumer_offsets. */
 class Waiting {
   readonly #clock: Clock;
   times: ShardTimes | undefined;
-  /** The moment at which `times.ageMs` was correct. */
+  /**
+   * The monotonic time at which `times.ageMs` was correct. The time since then is added to that age when the timers are taken from the
+   * queue.
+   */
   #timesMs = 0;
   readonly heard = new Bounded<MemberName>();
   readonly leaves = new Bounded<Leave>();
@@ -127,8 +131,9 @@ export class GroupMoves {
   }
 
   /**
-   * Sends the members' remaining session times to the partition's next coordinator. Call it before the shard is closed. A broker that loses
-   * a partition without a hand-over sends nothing, because it may have missed heartbeats.
+   * Sends the members' remaining session times to the next coordinator of a partition of __consumer_offsets. Call it before the partition's
+   * groups are closed. Nothing is sent unless the move is a planned one, because a broker that has simply lost the partition may have
+   * missed heartbeats.
    */
   onUnloaded(shard: CoordinatorShard): void {
     const { partitions, clock } = this.#options;
@@ -143,7 +148,10 @@ export class GroupMoves {
     if (waiting !== undefined) this.#apply(shard, waiting);
   }
 
-  /** Forwards a sign of life of a member whose request has found no active coordinator here. */
+  /**
+   * Tells the group's new coordinator that a member is alive. Call it when a request of that member was rejected here, because the
+   * coordinator has moved or is still loading.
+   */
   hear({ groupId, memberId }: MemberName): void {
     const partition = this.#options.shards.partitionOf(groupId);
     if (partition === undefined || memberId === "") return;
@@ -152,8 +160,9 @@ export class GroupMoves {
   }
 
   /**
-   * Forwards a leave that has found no active coordinator here. An administrator's leave, which has only an instance id, is retried by its
-   * client instead.
+   * Forwards a member's request to leave to the group's new coordinator. Call it when that request was rejected here, because the
+   * coordinator has moved or is still loading. A request without a member id comes from an administrator, whose client retries it, so it is
+   * not forwarded.
    */
   passOn(leave: Leave): void {
     const partition = this.#options.shards.partitionOf(leave.groupId);
@@ -162,7 +171,10 @@ export class GroupMoves {
     this.#put(partition, { leaves: [leave] });
   }
 
-  /** Resolves when the updates that wait now have reached their coordinators, or after `withinMs`. */
+  /**
+   * Resolves when the session timers, heartbeats and leaves that are queued now have reached the groups' new coordinators, or after
+   * `withinMs`.
+   */
   async whenDelivered(withinMs: number): Promise<void> {
     if (this.#waiting.size === 0) return;
     await withDeadline(
@@ -178,7 +190,7 @@ export class GroupMoves {
     waiting.put(news, atMs);
     if (known !== undefined) return;
     this.#waiting.set(partition, waiting);
-    // The delivery is deferred, because the caller may be in the middle of closing the shard.
+    // The delivery starts asynchronously, because the caller may be in the middle of unloading this partition of __consumer_offsets.
     Promise.resolve()
       .then(() => this.#deliver(partition, waiting))
       .catch(this.#options.onBug);

@@ -2,8 +2,9 @@
  * Saves the remaining session time of group members when their coordinator moves, and restores it at the new coordinator.
  *
  * Invariants
- * - At most COUNTED_PAUSE_MS of the pause between the close of one shard and the load of the next count against members.
- * - A timer gets MOVE_GRACE_MS once, however many moves follow.
+ * - Between the old coordinator's unload and the new one's load, members cannot send heartbeats. At most COUNTED_PAUSE_MS of that pause is
+ *   deducted from their remaining time.
+ * - A timer is extended by MOVE_GRACE_MS only once, however many moves follow.
  * - A timer that a member has restarted at the new coordinator is not changed.
  */
 import type { Timer } from "../../coordinator/timer-queue.ts";
@@ -15,8 +16,9 @@ import { getSession, listMemberTimers } from "./member-timers.ts";
 import type { GroupTimes, Leave, MemberName, MemberTimes, ShardTimes, TimeLeft } from "./move-call.ts";
 
 /**
- * The extra time that a member gets to find the new coordinator. Clients do that after a backoff of 0.1 to 1 s. A live member also has its
- * whole session left, except for one heartbeat interval, and a heartbeat at the previous coordinator restarts it.
+ * The time that is added to a member's timers when its coordinator moves, so that it can find the new coordinator. Clients do that after a
+ * backoff of 0.1 to 1 s. This need not be long, because a live member has lost at most one heartbeat interval of its session timeout. A
+ * heartbeat that it sends to the previous coordinator also restarts its session.
  */
 export const MOVE_GRACE_MS = 3_000;
 
@@ -49,9 +51,10 @@ function findEndedGeneration(group: AnyGroup): number | undefined {
 }
 
 /**
- * Restores the timers, and writes nothing. Returns the members that are in the log, but that the previous coordinator had removed. The
- * caller must remove them. A classic group stores a removal only when its rebalance ends, and no group can store one while its partition is
- * frozen.
+ * Sets the members' timers at the new coordinator to the remaining times that the previous coordinator has reported. It writes no records.
+ * Returns the members that were loaded from the log although the previous coordinator had removed them. The caller must remove them. Such
+ * members exist because a classic group stores a removal only when its rebalance ends, and no group can write while its partition is being
+ * moved.
  */
 export function resumeTimes(shard: CoordinatorShard, times: ShardTimes, nowMs: number): Leave[] {
   const { loaded } = shard;
@@ -106,8 +109,8 @@ function resumeRebalance(
 }
 
 /**
- * Restarts a session on a forwarded sign of life. That works only once after each load, so a client that stays with the wrong broker does
- * not keep its partitions.
+ * Restarts a member's session because a broker that was not the active coordinator has received a request from it. That works only once for
+ * each member after the group was loaded. Otherwise a client that keeps talking to the wrong broker would keep its partitions.
  */
 export function keepAlive(shard: CoordinatorShard, { groupId, memberId }: MemberName): void {
   const group = shard.getGroup(groupId);
@@ -119,8 +122,8 @@ export function keepAlive(shard: CoordinatorShard, { groupId, memberId }: Member
 }
 
 /**
- * Applies a leave that was forwarded after a coordinator move. Returns false if the shard has closed. The leave must then be forwarded to
- * the next coordinator.
+ * Applies a member's request to leave that was forwarded after a coordinator move. Returns false if this broker has unloaded the group
+ * meanwhile. The request must then be forwarded to the next coordinator.
  */
 export async function applyLeave(shard: CoordinatorShard, leave: Leave): Promise<boolean> {
   const { type, groupId, memberId, instanceId, isTemporary, asksForShutdown = false } = leave;

@@ -7,13 +7,16 @@ import type { GroupType } from "../group-types.ts";
 
 export interface TimeLeft {
   readonly leftMs: number;
-  /** Set if an earlier move has already added MOVE_GRACE_MS. */
+  /** It is set if an earlier coordinator move has already extended this timer by MOVE_GRACE_MS, so that it is not extended again. */
   readonly hasGrace?: true | undefined;
 }
 
 export interface MemberTimes {
   readonly memberId: string;
-  /** Undefined if the member was waiting for a response. It then gets a full session timeout. */
+  /**
+   * The time left in the member's session. It is undefined if the member was waiting for a response. The member then gets a full session
+   * timeout.
+   */
   readonly session?: TimeLeft | undefined;
   /** The time left to rejoin, or to revoke partitions or tasks. */
   readonly rebalance?: TimeLeft | undefined;
@@ -26,14 +29,14 @@ export interface GroupTimes {
   readonly members: readonly MemberTimes[];
 }
 
-/** The timers of all members of a shard, at the moment when it closed. */
+/** The remaining times of all group members in one partition of __consumer_offsets, at the moment when the old coordinator unloaded it. */
 export interface ShardTimes {
   /**
-   * The end offset of the partition of __consumer_offsets when the shard closed. The timers are restored only if the new coordinator has
-   * loaded exactly up to it.
+   * The end offset of the partition of __consumer_offsets when the old coordinator unloaded it. The timers are restored only if the new
+   * coordinator has loaded exactly up to this offset.
    */
   readonly endOffset: number;
-  /** The time since the shard closed, without the time that messages have spent on the network. */
+  /** The time since the old coordinator unloaded the partition, without the time that this message has spent on the network. */
   readonly ageMs: number;
   readonly groups: readonly GroupTimes[];
 }
@@ -44,7 +47,7 @@ export interface MemberName {
 }
 
 export interface Leave extends MemberName {
-  /** The protocol of the request. "classic" is LeaveGroup. */
+  /** The group protocol of the request by which the member leaves. "classic" means LeaveGroup, and the others mean a heartbeat. */
   readonly type: GroupType;
   readonly instanceId?: string | undefined;
   /** True for a static member that will return. */
@@ -54,15 +57,24 @@ export interface Leave extends MemberName {
 }
 
 export interface MoveNews {
-  /** The slot of the metadata log in which the sender sees the receiver as the partition's leader. */
+  /**
+   * The sender's position in the cluster's metadata log. At that position, the receiver is the leader of the partition of
+   * __consumer_offsets.
+   */
   readonly slot: number;
   readonly partition: number;
   readonly times?: ShardTimes | undefined;
   /** Members whose request was refused because of the move. They are alive. */
   readonly heard: readonly MemberName[];
-  /** The leaves that were rejected because of the move. The broker that received them has checked the clients' permissions. */
+  /**
+   * The members' requests to leave that were rejected because the coordinator was moving. The broker that received them has checked the
+   * clients' permissions.
+   */
   readonly leaves: readonly Leave[];
 }
 
-/** A successful response means that the receiver is now responsible for the updates. */
+/**
+ * The request between brokers that carries members' timers, heartbeats and leaves. After a successful response, the receiver is responsible
+ * for applying them, or for forwarding them if the coordinator has moved again.
+ */
 export const GROUP_MOVE = peerCall<MoveNews, void>("group-move");

@@ -1,6 +1,7 @@
 /**
- * Tracks group members that may not know yet that their coordinator has moved from this broker. A draining broker stays for them. A client
- * learns of a move only from its next request, and if that is a leave to a broker that has stopped, the leave is lost.
+ * Tracks group members that may not know yet that their coordinator has moved away from this broker. A broker that is shutting down keeps
+ * running while there are any. A client learns of the move only from its next request. If that request is to leave the group and the broker
+ * has stopped, it would be lost.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { MemberName, ShardTimes } from "./move-call.ts";
@@ -25,8 +26,8 @@ export class StaleMembers {
   }
 
   /**
-   * Starts to track the members of a partition that has moved away. Members that were waiting for a response are left out, because that
-   * response has told them of the move.
+   * Starts to track the group members of a partition of __consumer_offsets that has moved away. Members that were waiting for a response
+   * are left out, because that response has told them of the move.
    */
   add(partition: number, { groups }: ShardTimes): void {
     const byGroup = new Map<string, Set<string>>();

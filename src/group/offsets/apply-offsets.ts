@@ -12,8 +12,8 @@ export interface OffsetState {
 }
 
 /**
- * Applies one offset record. `committed` is undefined for a tombstone. `producerId` is set if the offset is part of a transaction.
- * `isRestated` says that a log rewrite has repeated the offset, so pending transactional offsets are newer.
+ * Applies one offset record of __consumer_offsets. `committed` is undefined for a tombstone. `producerId` is set if the offset is part of a
+ * transaction. `isRestated` says that compaction has appended this offset again, so it does not supersede pending transactional offsets.
  */
 export function applyOffset(
   { offsets, pending }: OffsetState,

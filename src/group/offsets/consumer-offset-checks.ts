@@ -10,7 +10,10 @@ interface Members {
   getMember(memberId: string): ConsumerMember | undefined;
 }
 
-/** Checks the committer. `findStaleOffset` checks the partitions. */
+/**
+ * Returns an error if the client's member id or member epoch does not allow an offset commit. Whether an older epoch is acceptable for the
+ * committed partitions is checked separately, by `findStaleOffset`.
+ */
 export function findCommitError(group: Members, committer: Committer, kind: CommitKind): GroupError | undefined {
   const { memberId, groupInstanceId, generation } = committer;
   if (generation < 0 && group.size === 0) return undefined;

@@ -26,11 +26,12 @@ export type GetSampled = (
 type GroupInShard = { readonly shard: { readonly offsets: Pick<OffsetStore, "entries"> }; readonly group: { readonly groupId: string } };
 
 /**
- * Yields the number of records that each group can still read. Records that retention or DeleteRecords has removed do not count (case U4).
- * Those of open transactions count, as in Kafka's tools.
+ * Yields the lag of each group in each partition, as the number of records that it can still read. Records that retention or DeleteRecords
+ * has removed do not count (case U4). Those of open transactions count, as in Kafka's tools.
  *
  * Offsets of a topic that was deleted, or created again since, have no lag and are left out. So are negative offsets, which clients read as
- * "no offset". A partition whose log is not open here is measured to its committed end, or to the end that its leader has last reported.
+ * "no offset". If a partition's log is not open on this broker, its end is the higher of two offsets: the end of its records in the bucket,
+ * and the end that its leader has last reported.
  */
 export function* readLags(
   groups: Iterable<GroupInShard>,

@@ -34,7 +34,10 @@ const FIXED_RECORD_BYTES = 3;
 const TOPIC_ID_TAG = 0;
 const UUID_BYTES = 16;
 
-/** A batch is built here, and then copied. It holds about 1,500 offsets. The header fields that never change are written once. */
+/**
+ * The scratch buffer in which each batch of offset commits is built before it is copied out. It has room for about 1,500 offsets. The batch
+ * header's fields that never change are written only once, here.
+ */
 const memory = new Uint8Array(256 * 1024);
 memory.set(buildBatch({ records: [] }, () => 0));
 const view = viewOf(memory);
@@ -67,7 +70,7 @@ export function tryBuildOffsetBatch(
     // The lengths and the offset delta are signed varints. Their zigzag encoding doubles a number that is not negative.
     const lengthsBytes = uvarintSize(2 * index) + uvarintSize(2 * keyBytes) + uvarintSize(2 * valueBytes);
     at = writeUvarint(at, 2 * (FIXED_RECORD_BYTES + lengthsBytes + keyBytes + valueBytes));
-    // These are the record's attributes and its timestamp delta.
+    // Write the record's attributes and its timestamp delta. Each is one byte with the value 0.
     view.setInt16(at, 0);
     at = writeUvarint(at + 2, 2 * index);
 

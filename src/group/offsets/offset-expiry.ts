@@ -42,7 +42,10 @@ export function findExpiredOffsets(group: AnyGroup, offsets: GroupOffsets, conte
   return { expired, isAll };
 }
 
-/** The retention that applies to an offset. `retentionMs` is the broker's. */
+/**
+ * Returns the retention time that applies to a committed offset. That is the one that the client set in its OffsetCommit, or else the
+ * broker's `retentionMs`.
+ */
 export function findRetention({ commitTimestampMs, expireTimestampMs }: CommittedOffset, retentionMs: number): RetentionFields {
   if (expireTimestampMs === undefined) return { retentionMs };
   return { retentionMs: Math.max(0, Number(expireTimestampMs) - commitTimestampMs), isSetByClient: true };

@@ -25,7 +25,7 @@ class RepeatedText {
   read(bytes: Uint8Array, start: number, length: number): string {
     const known = this.#bytes;
     if (known.length === length) {
-      // The comparison runs backwards, because numbered names differ at their end.
+      // The bytes are compared from the end, because names such as "topic-17" and "topic-18" differ there, so a mismatch is found at once.
       let index = length - 1;
       while (index >= 0 && known[index] === bytes[start + index]) index--;
       if (index < 0) return this.#text;
@@ -40,7 +40,9 @@ class RepeatedText {
 const decodeUtf8 = (bytes: Buffer): string => bytes.toString("utf8");
 const decodeUuid = (bytes: Buffer): string => bytes.toString("base64url");
 
-/** Its fields describe the record that was read last, and are valid until the next call of `read`. */
+/**
+ * Decodes offset commit records quickly. Its fields describe the record that was read last, and are valid until the next call of `read`.
+ */
 export class OffsetRecordReader {
   readonly #groups = new RepeatedText(decodeUtf8);
   readonly #topics = new RepeatedText(decodeUtf8);
@@ -80,7 +82,8 @@ export class OffsetRecordReader {
     } else if (version === VALUE_WITH_TOPIC_ID) {
       metadataLength = view.getUint8(next) - 1;
       next += 1;
-      // A length from 127 on takes more than one byte as a varint, so the record is left to the generated reader.
+      // A metadata length of 127 or more takes more than one byte as a varint. This fast path then leaves the record to the general
+      // decoder.
       if (metadataLength >= 127) return false;
     } else return false;
     const timestampAt = next + metadataLength;
@@ -92,7 +95,7 @@ export class OffsetRecordReader {
     } else if (tagsAt + 1 === end) {
       if (view.getUint8(tagsAt) !== 0) return false;
     } else {
-      // The only known layout has one tagged field, with tag 0 and 16 bytes.
+      // The value has tagged fields. This fast path handles only a single one: tag 0, with the 16 bytes of the topic id.
       const isTopicId = tagsAt + 3 + UUID_BYTES === end && view.getUint8(tagsAt) === 1 && view.getUint16(tagsAt + 1) === UUID_BYTES;
       if (!isTopicId) return false;
       topicId = this.#topicIds.read(bytes, tagsAt + 3, UUID_BYTES);

@@ -7,10 +7,10 @@ import type { CommittedOffset } from "../group-types.ts";
 export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, CommittedOffset>>;
 
 export interface OffsetSummary {
-  /** The number of topics. */
+  /** The number of topics in which the group has committed offsets. `count` is the number of those offsets. */
   readonly size: number;
   readonly count: number;
-  /** The estimated memory. */
+  /** The estimated bytes of memory that the group's committed offsets take. */
   readonly sizeBytes: number;
   /** The wall-clock time of the group's last offset commit, or 0. */
   readonly lastCommitMs: number;
@@ -35,7 +35,10 @@ export interface Rewind extends TopicPartition {
 }
 
 export class OffsetStore {
-  /** While this array is set, `put` appends each offset commit that moves an offset backwards. The code that has set it must empty it. */
+  /**
+   * Collects the offset commits that move an offset backwards, for the group's history. Nothing is collected while it is undefined. The
+   * code that sets it must also remove the entries.
+   */
   rewinds: Rewind[] | undefined;
   readonly #groups = new Map<string, Topics>();
   /**
@@ -96,8 +99,8 @@ export class OffsetStore {
   }
 
   /**
-   * Returns the names of the topics with offsets for which `isGone` is true. The caller must remove those offsets. A topic is returned
-   * again only after a new `put` for it.
+   * Returns the names of deleted topics for which offsets were committed. `isGone` tells whether a topic name and id are those of a deleted
+   * topic. The caller must remove the offsets, because each topic is returned only once, unless another offset is stored for it.
    */
   takeTopics(isGone: (topic: string, topicId: string) => boolean): string[] {
     const found: string[] = [];

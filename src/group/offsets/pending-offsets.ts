@@ -9,7 +9,7 @@ import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset } from "../group-types.ts";
 
 interface PendingOffset extends EndedOffset {
-  /** The offset's position among all pending offsets. It is used only for comparisons. */
+  /** A sequence number that gives the order in which the pending offsets were written to the log. */
   readonly order: number;
   /** True if a later offset has been committed for the same partition. */
   isOutdated: boolean;
@@ -24,7 +24,7 @@ export interface EndedOffset {
 type ByPlace = Map<string, PendingOffset>;
 
 function placeOf(groupId: string, { topic, partition }: TopicPartition): string {
-  // The key is unambiguous, because a topic's name has no slash.
+  // The topic name has no slash and the partition is a number, so different groups and partitions never get the same key.
   return `${topic}/${partition}/${groupId}`;
 }
 

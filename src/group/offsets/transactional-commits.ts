@@ -1,10 +1,10 @@
 /**
- * Offsets within transactions (TxnOffsetCommit, KIP-98, KIP-447, KIP-890) and the markers that end them, in one partition of
+ * Handles offset commits within transactions (TxnOffsetCommit, KIP-98, KIP-447, KIP-890) and the markers that end them, in one partition of
  * __consumer_offsets.
  *
- * The transaction coordinator verifies a transaction before its first offsets. The append checks again, with the guard from that
- * verification. The append of offsets or of a marker may be rejected. So both use `appendInTurn`, and change memory in the same step as the
- * log.
+ * Before a transaction's first offsets are written, the transaction coordinator is asked whether the transaction is open. The append then
+ * uses Kafka's verification guard to check that it has not ended meanwhile. So the log may reject an append of offsets, and also one of a
+ * marker. Both therefore use `appendInTurn`, and change the state in memory in the same synchronous step, only if the append has succeeded.
  *
  * Offsets are never appended after their request was answered. For example, a commit of offset 10 times out while it waits for its
  * verification, and the producer then commits offset 20. A late append of 10 would replace 20.

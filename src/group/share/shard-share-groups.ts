@@ -26,7 +26,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
   readonly kind = "share";
   protected readonly decode = decodeShareChange;
   readonly #manager: StateManager;
-  /** True from the end of the load until the shard closes. */
+  /** True from the end of the load of this partition of __consumer_offsets until it is unloaded. */
   #isActive = false;
 
   constructor(options: ShareGroupsOptions) {
@@ -37,7 +37,8 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
       isCurrent: (group) => this.#isActive && this.isCurrent(group),
       commit: (group, changes) => {
         if (!this.#isActive) return Promise.resolve("not-coordinator");
-        // A group of another type may have taken the id while a new share group was not written yet.
+        // A new share group is not in the map of groups until its first records are written. Meanwhile a group of another type may have
+        // been created with the same id. The write must then fail.
         const known = options.groups.get(group.groupId) ?? group;
         return known === group ? this.commit(group, changes) : Promise.resolve("group-not-found");
       },
@@ -148,7 +149,10 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     return this.describeGroup(groupId, (group) => group.describe());
   }
 
-  /** Returns the initialized partitions by topic id. As in Kafka, there are none if there is no such share group. */
+  /**
+   * Returns the partitions for which the share group has delivery state, by topic id. As in Kafka, the result is empty if there is no such
+   * share group.
+   */
   async listInitialized(groupId: string): Promise<ReadonlyMap<string, NamedPartitions> | Refusal> {
     const { initialized } = this.getGroup(groupId)?.index ?? NO_STATES;
     const failure = await this.options.whenDurable();
@@ -163,7 +167,10 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     return this.#hasMembers(groupId) ? Promise.resolve(refuse("non-empty-group", "")) : this.copyStarts(groupId, starts);
   }
 
-  /** Sets start offsets even if the group has members. A cluster link calls it after checking that no member subscribes to these topics. */
+  /**
+   * Sets a share group's start offsets even if it has members. A cluster link calls it to mirror those offsets from its source cluster,
+   * after checking that no member subscribes to these topics.
+   */
   copyStarts(groupId: string, starts: readonly NewStart[]): Promise<Refusal | undefined> {
     return this.#order(groupId, true, async (group) => {
       const failure = starts.length === 0 ? undefined : await this.#manager.replaceStarts(group, starts);
@@ -208,8 +215,8 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
   }
 
   /**
-   * Runs an administrator's change of a group's offsets. No member joins until it has ended. Initializations and deletions of state that it
-   * leaves unfinished are completed in the background.
+   * Runs `job`, an administrator's change of a share group's offsets. No member can join until it has ended. If the job fails halfway
+   * through initializing or deleting share-partition state, that is completed in the background.
    */
   #order<Result>(groupId: string, creates: boolean, job: (group: ShareGroup) => Promise<Result>): Promise<Result | Refusal> {
     return this.#manager.order(groupId, async () => {

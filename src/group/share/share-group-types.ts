@@ -19,13 +19,16 @@ export interface ShareProgress {
 
 export interface NamedPartitions {
   readonly name: string;
-  /** The list is in ascending order, and never empty. */
+  /** The partition numbers, in ascending order. The list is never empty. */
   readonly partitions: readonly number[];
 }
 
 /** Which partitions have state in __share_group_state, by topic id. */
 export interface StateIndex {
-  /** These partitions may have state, and are not assigned yet. */
+  /**
+   * The partitions whose delivery state is being created, so it may or may not exist yet. They are not assigned to members until they are
+   * initialized.
+   */
   readonly initializing: ReadonlyMap<string, NamedPartitions>;
   readonly initialized: ReadonlyMap<string, NamedPartitions>;
   /** The names of the topics whose state is being deleted. Any of their partitions may still have state. */

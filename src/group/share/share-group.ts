@@ -43,13 +43,14 @@ export class ShareGroup extends MemberGroup<ShareWords> {
   }
 
   /**
-   * Which of the group's partitions have state in __share_group_state. It is the object NO_STATES until a record of that has been written.
+   * Lists which of the group's partitions have delivery state in __share_group_state. It is the shared empty object NO_STATES until the
+   * group's first ShareGroupStatePartitionMetadata record has been written.
    */
   get index(): StateIndex {
     return this.#index;
   }
 
-  /** The number of partitions that have state, or are getting it. */
+  /** The number of the group's partitions whose delivery state in __share_group_state is initialized or being initialized. */
   get stateCount(): number {
     return this.#stateCount;
   }

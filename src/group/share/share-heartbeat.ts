@@ -124,8 +124,8 @@ function findTopics(names: Iterable<string>, context: ShareContext): HashedTopic
 }
 
 /**
- * Returns whether partitions were initialized after the target was computed. A target that is still to be computed will include them
- * anyway.
+ * Returns whether the group has initialized partitions that its target assignment gives to no member, because they were initialized later.
+ * It is false if a new target is due anyway, because that will include them.
  */
 function hasUnassigned(group: ShareGroup, topics: readonly HashedTopic[]): boolean {
   if (group.epoch > group.targetEpoch) return false;
@@ -192,7 +192,7 @@ export function planShareRemoval(group: ShareGroup, members: readonly ShareMembe
   const metadataHash = hashTopics(findTopics(changedCounts(group.topicCounts(), named, []).keys(), context));
   const epoch = group.epoch + 1;
   changes.push({ kind: "group-epoch", value: { epoch, metadataHash } });
-  // No member is left whose heartbeat could compute the target.
+  // The group becomes empty, so no heartbeat will compute a target assignment. The target epoch is therefore raised here.
   if (members.length === group.size) changes.push({ kind: "target-epoch", value: { epoch, timestampMs: 0 } });
   return changes;
 }

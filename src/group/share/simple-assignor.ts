@@ -72,7 +72,10 @@ function spread(members: readonly SimpleMember[], topics: Assignment): Taker[] {
   return takers;
 }
 
-/** Assigns round-robin, so that each topic's partitions go to many members. */
+/**
+ * Hands out the partitions that still need members, round-robin to the members that have fewer than `most` partitions. So each topic's
+ * partitions are spread over many members.
+ */
 function fill(takers: readonly Taker[], places: readonly Place[], most: number): void {
   const queue = takers.filter((taker) => taker.places.size < most);
   for (const place of places) {

@@ -16,7 +16,7 @@ export interface StateCallsOptions {
   readonly shareOwners: ShareOwnersPort;
   /** How long a request is retried while its result is "not-now", which means temporarily unavailable. */
   readonly patienceMs: number;
-  /** No further call is sent once this returns true. */
+  /** Returns true once the caller has shut down or has lost the group. No further request is then sent. */
   isClosed(): boolean;
 }
 
@@ -27,7 +27,10 @@ export interface ShareOffset {
   readonly lag: number | undefined;
 }
 
-/** The most calls in flight for one request. The limit keeps the requests between brokers small. */
+/**
+ * The most share-partitions whose state is requested or changed concurrently for one group. Concurrent calls are batched into requests
+ * between brokers, so the limit keeps those requests small.
+ */
 const MOST_CALLS = 500;
 /** The first and the longest pause before a call is retried. The pause doubles each time. */
 const FIRST_PAUSE_MS = 10;
@@ -77,7 +80,10 @@ export class StateCalls {
     });
   }
 
-  /** Returns the results in the order of `partitions`. */
+  /**
+   * Runs `call` for each partition, and retries the calls whose result is "not-now" for up to `patienceMs`. Returns the results in the
+   * order of `partitions`.
+   */
   async #callEach<Item extends SharePartition, Result>(
     groupId: string,
     partitions: readonly Item[],

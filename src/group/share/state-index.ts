@@ -1,5 +1,6 @@
 /**
- * The steps by which a partition of a share group gets and loses its state. Pure. Each returns the same object if nothing changes.
+ * Tracks the life cycle of each share-partition's delivery state, as the share group's record in __consumer_offsets lists it. The functions
+ * are pure. Each returns the same object if nothing changes.
  *
  *     none --> initializing --> initialized --> deleting --> none
  */

@@ -1,11 +1,13 @@
 /**
- * Initializes, resets and deletes the delivery state of share-partitions, so that it agrees with the records of their share groups.
+ * Initializes, resets and deletes the delivery state of share-partitions in __share_group_state, so that it agrees with the records of
+ * their share groups in __consumer_offsets.
  *
  * Invariants
- * - The group's record says "initializing" or "deleting" durably before the state is touched. So a load finds all that is half done.
- * - A first initialization always has the lowest epoch. Repeated or late, it changes nothing.
- * - A deletion names the state by its creation time. Repeated or late, it leaves newer state alone.
- * - One job at a time runs for a group. Members that join wait for an administrator's job.
+ * - The group's record durably lists a partition as "initializing" or "deleting" before its state is changed. So after a load, the
+ *   coordinator knows which changes it must finish.
+ * - The first initialization of a state always uses the lowest state epoch. So a repeated or delayed request changes nothing.
+ * - A deletion identifies the state by its creation time. So a repeated or delayed request does not delete newer state.
+ * - Only one such job runs for a group at a time. Members that join wait until an administrator's job has ended.
  */
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { Timer, TimerQueue } from "../../coordinator/timer-queue.ts";
@@ -23,7 +25,7 @@ export interface StateManagerOptions {
   readonly timers: TimerQueue;
   readonly logger: Logger;
   image(): ImageView;
-  /** False once the group was deleted, or its shard closed. */
+  /** Returns false once the group was deleted, or this broker is no longer its coordinator. */
   isCurrent(group: ShareGroup): boolean;
   /**
    * Writes changes of the group to __consumer_offsets, and resolves when they are durable. Without changes, it waits for the earlier
@@ -35,14 +37,17 @@ export interface StateManagerOptions {
 
 /** The pause before a failed initialization or deletion of a share group's state is retried. */
 const RETRY_MS = 1_000;
-/** The shortest interval between two checks for lost state of one group. */
+/** The shortest interval between two checks of whether a share group's partitions have lost their state in __share_group_state. */
 const CHECK_EVERY_MS = 30_000;
 
 type Outcome = GroupError | undefined;
 
 export class StateManager {
   readonly #options: StateManagerOptions;
-  /** For each group id, a promise for the end of its last job, and one for the end of its last administrator's job. */
+  /**
+   * Changes to a share group's state run as jobs, one at a time. For each group id, `#lastJobs` has a promise for the end of the last
+   * queued job, and `#lastOrders` for the last one that an administrator has requested.
+   */
   readonly #lastJobs = new Map<string, Promise<unknown>>();
   readonly #lastOrders = new Map<string, Promise<unknown>>();
   /** The groups with unfinished initializations or deletions of state, for which a job is queued or a retry timer runs. */
@@ -75,9 +80,9 @@ export class StateManager {
   }
 
   /**
-   * Checks from time to time whether partitions of the group have lost their state in __share_group_state, and initializes it again.
-   * Otherwise nothing would be delivered any more. The group's record is in another topic, so a lost WAL or a deleted topic can destroy the
-   * state alone. Call it for a group with members.
+   * Checks at most every CHECK_EVERY_MS whether partitions of the group have lost their state in __share_group_state, and initializes it
+   * again. Otherwise their records would never be delivered again. The state can be lost while the group survives, because the two are in
+   * different topics. A lost WAL or the deletion of __share_group_state does that. Call it for a group with members.
    */
   watchForLoss(group: ShareGroup, nowMs: number): void {
     const checkedMs = this.#checkedMs.get(group);
@@ -97,7 +102,8 @@ export class StateManager {
       const summaries = await calls.summarize(groupId, starts);
       return starts.filter((_, index) => summaries[index] === "not-initialized");
     };
-    // The first check runs outside the group's job queue, so that an unavailable share coordinator does not block an administrator.
+    // First check for lost state without joining the group's queue of jobs. If the share coordinator is unavailable, the check then does
+    // not delay an administrator's job.
     if ((await findLost()).length === 0) return;
     await this.#enqueue(groupId, async () => {
       const lost = await findLost();
@@ -110,7 +116,10 @@ export class StateManager {
     });
   }
 
-  /** Removes deleted topics from the group's index. The share coordinator removes their state itself. */
+  /**
+   * Removes deleted topics from the group's list of partitions that have delivery state. The share coordinator deletes that state by
+   * itself.
+   */
   forgetGoneTopics(group: ShareGroup): void {
     const image = this.#options.image();
     const index = forgetTopics(group.index, (topicId) => image.getTopicById(topicId) === undefined);
@@ -124,7 +133,10 @@ export class StateManager {
 
   // --- within a job ---
 
-  /** Sets new start offsets. The higher state epoch fences the leaders' in-flight records. The group may be new. */
+  /**
+   * Sets new start offsets for a share group, which may not be stored yet. The state gets a higher state epoch, so that partition leaders
+   * can no longer write the in-flight records of the old state.
+   */
   async replaceStarts(group: ShareGroup, starts: readonly NewStart[]): Promise<Outcome> {
     const { calls, commit } = this.#options;
     const { groupId } = group;
@@ -176,8 +188,9 @@ export class StateManager {
   }
 
   /**
-   * All partitions of a topic become initialized together. Otherwise the later ones would be mistaken for added partitions, which start at
-   * offset 0.
+   * Creates the delivery state of the partitions that the group lists as initializing. A topic's partitions are marked as initialized only
+   * all together. Otherwise the remaining ones would later look like partitions that were added to the topic, which start at offset 0
+   * instead of by `share.auto.offset.reset`.
    */
   async #finishInitializing(group: ShareGroup): Promise<Outcome> {
     const { initializing, initialized } = group.index;
@@ -189,8 +202,9 @@ export class StateManager {
     );
     const results = await this.#options.calls.initialize(group.groupId, starts, FIRST_EPOCH);
     const done = new Map(initializing);
-    // "version-fenced" counts as done, because an administrator has already set the start. "gone" does not, because the other broker may
-    // not know the topic yet.
+    // A topic is done only if all its partitions are. "version-fenced" counts as done, because it means that an administrator has already
+    // set the start offset. "gone" (unknown topic) does not, because the share coordinator's broker may just not have learned of the topic
+    // yet.
     for (const [index, { topicId }] of starts.entries())
       if (results[index] !== "done" && results[index] !== "version-fenced") done.delete(topicId);
     return (await this.#store(group, endInitializing(group.index, done))) ?? (done.size < initializing.size ? "not-available" : undefined);
@@ -211,8 +225,8 @@ export class StateManager {
       return typeof summary === "object" ? [{ ...partition, createdMs: summary.createdMs }] : [];
     });
     if (states.length > 0) {
-      // The group's record is written again before the states are deleted. If that succeeds, this broker is still the group's coordinator,
-      // so the states that were just read were not created by a newer one.
+      // The group's record is written again before the states are deleted. If that succeeds, this broker is still the group's coordinator.
+      // So the states that it has just read cannot have been created by a newer coordinator, and may be deleted.
       const failure = await this.#store(group, { ...group.index });
       if (failure !== undefined) return failure;
     }
@@ -223,7 +237,10 @@ export class StateManager {
     return (await this.#store(group, index)) ?? (done.size < deleting.size ? "not-available" : undefined);
   }
 
-  /** Resolves when the index is durable, also if it has not changed. */
+  /**
+   * Writes the group's list of partitions with delivery state to __consumer_offsets, and resolves when it is durable. If the list has not
+   * changed, it only waits for earlier writes.
+   */
   #store(group: ShareGroup, index: StateIndex): Promise<Outcome> {
     const { isCurrent, commit } = this.#options;
     if (!isCurrent(group)) return Promise.resolve("not-coordinator");
@@ -237,7 +254,10 @@ export class StateManager {
   }
 }
 
-/** Keeps a promise for the job's end in `ends` until the job has ended. Only the job's caller receives its rejection. */
+/**
+ * Stores in `ends` a promise that resolves when `job` has ended, and removes it then. That promise never rejects, so a failed job does not
+ * fail the jobs that wait for it.
+ */
 function noteLast(ends: Map<string, Promise<unknown>>, groupId: string, job: Promise<unknown>): void {
   const forget = (): void => {
     if (ends.get(groupId) === end) ends.delete(groupId);

@@ -21,9 +21,9 @@ export interface ConfiguredTopology {
   readonly metadataHash: bigint;
   /** Why no task can be assigned, or undefined if the topology is ready. */
   readonly problem: Status | undefined;
-  /** Empty unless the topology is ready. */
+  /** The subtopologies with their task and partition counts. The list is empty if there is a `problem`. */
   readonly subtopologies: readonly ConfiguredSubtopology[];
-  /** Internal topics to create. Empty while another problem exists. */
+  /** The internal topics that must be created. The list is empty if the topology has a problem other than missing internal topics. */
   readonly missingTopics: readonly TopicInfo[];
 }
 

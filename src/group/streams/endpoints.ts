@@ -7,7 +7,8 @@ import { listInputs, type Topology } from "./topology.ts";
 /** Returns one entry for each member that has an endpoint. Clients merge the entries of a process. */
 export function listEndpoints(members: readonly StreamsMember[], topology: Topology, getTopic: GetTopic): EndpointPartitions[] {
   const inputs = new Map(topology.subtopologies.map((part) => [part.subtopologyId, listInputs(part)]));
-  // A subtopology has as many tasks as its largest input has partitions, so a smaller input lacks some of them.
+  // Converts tasks to the input partitions that they read. A subtopology has as many tasks as its largest input topic has partitions, so a
+  // smaller input topic has no partition for the higher task numbers.
   const toPartitions = (tasks: Iterable<TaskId>): TopicPartitions[] =>
     toTaskLists(tasks).flatMap(({ subtopologyId, partitions: all }) =>
       (inputs.get(subtopologyId) ?? []).flatMap((topic) => {

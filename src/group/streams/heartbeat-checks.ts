@@ -54,7 +54,10 @@ export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned
   return memberEpoch < epoch && memberEpoch === previousEpoch && isHarmless ? member : refuseEpoch("streams", memberEpoch, epoch);
 }
 
-/** A group keeps its first topology. A member with a lower topology epoch may join, and is told that it is behind. */
+/**
+ * Returns the topology that the group uses after this heartbeat, or an error. A group keeps its first topology, because updates are not
+ * supported. A member with a lower topology epoch may join, and gets the status STALE_TOPOLOGY.
+ */
 export function findTopology({ topology: known }: StreamsGroup, sent: Topology | undefined): Topology | Refusal {
   if (known === undefined) return sent ?? refuse("fenced-member-epoch", "The group has no topology. The member must rejoin.");
   if (sent === undefined || sent.epoch < known.epoch || isSameTopology(known, sent)) return known;

@@ -1,6 +1,6 @@
 /**
- * The Kafka Streams groups of one __consumer_offsets partition: heartbeats, the initial rebalance delay, and descriptions.
- * `streams-heartbeat.ts` makes the plans.
+ * Serves the Kafka Streams groups of one __consumer_offsets partition: heartbeats, the initial rebalance delay, and describing groups.
+ * `streams-heartbeat.ts` computes the records and the response for a heartbeat.
  */
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
@@ -39,11 +39,14 @@ export interface DescribedStreamsGroup {
   readonly members: readonly DescribedStreamsMember[];
 }
 
-/** One member at a time is asked for the description of the topology, and has this long to send it. */
+/**
+ * The coordinator asks one member at a time to send a description of its topology. If none arrives within this time, it asks a member
+ * again.
+ */
 const DESCRIPTION_WAIT_MS = 30_000;
 /**
- * The modulus for the first epoch of a loaded group's list of endpoints. The epoch is an int32. It begins below 2^30, so it can still rise
- * a billion times.
+ * A streams group's list of interactive query endpoints has an epoch, which is not stored. After a load it is set to the wall-clock time
+ * modulo this number. The epoch is an int32, so a start below 2^30 leaves room for a billion increments.
  */
 const LOADED_ENDPOINTS_EPOCHS = 2 ** 30;
 
@@ -72,8 +75,8 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
   // --- heartbeats ---
 
   /**
-   * Changes the group synchronously, and resolves when that is durable. `keepsDescriptions` says that the broker accepts descriptions of
-   * topologies.
+   * Handles StreamsGroupHeartbeat. It changes the group in memory synchronously, and resolves when the change is durable. If
+   * `keepsDescriptions` is true, the response may ask the member to send a description of its topology.
    */
   async heartbeat(request: StreamsHeartbeat, keepsDescriptions: boolean): Promise<StreamsAnswer | Refusal> {
     const { groupId, memberId, memberEpoch } = request;

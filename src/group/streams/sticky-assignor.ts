@@ -1,11 +1,12 @@
 /**
- * The `sticky` task assignor of Kafka Streams groups. Pure. In the order of importance:
+ * The `sticky` task assignor of Kafka Streams groups. It is a pure function. Its goals are, in the order of importance:
  *
- * 1. Each task is active on one member, and a process has a task at most once.
+ * 1. Each task is active on one member. A process never has two copies of a task, whether active or standby.
  * 2. The members' numbers of active tasks differ by at most one.
  * 3. A task stays where it is. If it must move, it goes to a process that has its state.
- * 4. A task without state, or whose state its new process lacks anyway, goes to a member in the zone of its input. That can also move it.
- * 5. Standby tasks even out the members' totals.
+ * 4. A task goes to a member in the availability zone of its input partitions, even if it must move for that. This applies only to a task
+ *    that loses no state by moving, because it is stateless or its assigned process does not have the state either.
+ * 5. Standby tasks are placed so that all members have about the same total number of tasks.
  */
 import type { Zones } from "../zones/group-zones.ts";
 import { findHome, type Item, placeInZones, type Zone } from "../zones/zone-placement.ts";
@@ -15,7 +16,10 @@ export interface AssignedMember {
   readonly memberId: string;
   readonly processId: string;
   readonly previous: Tasks;
-  /** The offsets of the task state on the member's disk, also for tasks that it does not run. */
+  /**
+   * For each task whose state is on the member's disk, the sum of the changelog offsets that this state has reached. It includes tasks that
+   * the member does not run.
+   */
   readonly offsets: ReadonlyMap<TaskId, bigint>;
 }
 
@@ -109,8 +113,9 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
     placed.add(task);
   };
 
-  // A member with too many tasks keeps a similar share of each subtopology. It first gives up the tasks whose state a member with too few
-  // has, and then the tasks of other zones.
+  // First, members keep their previous active tasks as far as they have room. A member with too many gives up first the tasks whose state
+  // is also on a process that has too few tasks, and then those whose input is in another zone. Otherwise it keeps a similar share of each
+  // subtopology.
   const needy = new Set(threads.filter(({ member }) => member.previous.active.size < share).map(({ process }) => process));
   const isWanted = ({ id, warm }: Task): number =>
     Number(warm.some(({ member, process }) => needy.has(process) && !member.previous.active.has(id)));
@@ -200,7 +205,7 @@ function assignStandby(all: readonly Task[], threads: readonly Thread[], replica
       else give(task, thread);
     }
   }
-  // There are more processes than replicas, so one of them lacks the task.
+  // The search always finds a thread. There are more processes than standby replicas, so at least one process does not have the task yet.
   for (const task of open) give(task, findLeastLoaded(threads, ({ process }) => !process.tasks.has(task.id))!);
 }
 

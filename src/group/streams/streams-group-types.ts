@@ -74,7 +74,10 @@ export interface Status {
   readonly statusDetail: string;
 }
 
-/** The progress of a member's local state, as sums of changelog offsets. */
+/**
+ * How far the local state stores of a member's tasks have caught up. For each task, `offsets` has the sum of the changelog offsets that
+ * were applied, and `endOffsets` the sum of the changelogs' end offsets.
+ */
 export interface TaskOffsets {
   readonly offsets: ReadonlyMap<TaskId, bigint>;
   readonly endOffsets: ReadonlyMap<TaskId, bigint>;
@@ -105,7 +108,10 @@ export interface StreamsHeartbeat extends ClientZone {
   readonly taskOffsets: readonly TaskOffset[] | undefined;
   readonly taskEndOffsets: readonly TaskOffset[] | undefined;
   readonly asksForShutdown: boolean;
-  /** The epoch of the list of endpoints that the member has. */
+  /**
+   * The epoch of the list of interactive query endpoints that the member last received. If it differs from the group's, the response has
+   * the current list.
+   */
   readonly endpointsEpoch: number;
   /**
    * True from StreamsGroupHeartbeat v1 on. The client then knows the status MISSING_CLIENT_TAGS, and can send a description of its

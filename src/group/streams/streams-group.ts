@@ -41,11 +41,14 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   initialDelay: Timer | undefined;
   /** The member that asked all others to stop. It is remembered until the group is empty. */
   shutdownBy: string | undefined;
-  /** Changes when an endpoint or its tasks change. */
+  /**
+   * The version of the group's list of interactive query endpoints. It changes when a member's endpoint changes, or the tasks of a member
+   * with an endpoint.
+   */
   endpointsEpoch = 0;
   #description: TopologyDescription | undefined;
   #descriptionBytes = 0;
-  /** The wall-clock time at which a member was last asked for the description. */
+  /** The wall-clock time at which a member was last asked to send a description of the topology. */
   descriptionAskedMs: number | undefined;
   readonly taskOffsets = new SmallMap<string, TaskOffsets>();
 
@@ -100,7 +103,10 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
     return this.taskOffsets.get(memberId) ?? NO_OFFSETS;
   }
 
-  /** Returns a view of all members except `memberIds`, for a member of the process `processId`. */
+  /**
+   * Returns lookups that tell whether a task is held by a member other than `memberIds`: as an active task anywhere, or in any role in the
+   * process `processId`.
+   */
   viewOthers(memberIds: readonly string[], processId: string): OtherMembers {
     const holders = (task: TaskId) =>
       [...(this.#holders.get(task) ?? [])].filter((id) => !memberIds.includes(id)).map((id) => this.getMember(id)!);

@@ -38,7 +38,7 @@ export interface StreamsContext {
   /** True if the initial rebalance delay is running, or begins with this heartbeat. */
   readonly isDelayed: boolean;
   readonly standbyReplicas: number;
-  /** Client tags that each member should have. */
+  /** The client tags of `streams.rack.aware.assignment.tags`. A member that lacks one gets the status MISSING_CLIENT_TAGS. */
   readonly rackTags: readonly string[];
   readonly getTopic: GetTopic;
   readonly findOwnerZone: FindOwnerZone;
@@ -49,7 +49,7 @@ export interface StreamsPlan extends Plan<StreamsWords, StreamsAnswer> {
   readonly taskOffsets: TaskOffsets;
 }
 
-/** What the steps of one heartbeat share. */
+/** The inputs of one StreamsGroupHeartbeat, and the records and statuses that are collected while it is processed. */
 interface Beat {
   readonly group: StreamsGroup;
   readonly request: StreamsHeartbeat;
@@ -118,7 +118,10 @@ function updateOffsets(before: TaskOffsets, { taskOffsets, taskEndOffsets }: Str
   return { offsets: toMap(taskOffsets) ?? before.offsets, endOffsets: toMap(taskEndOffsets) ?? before.endOffsets };
 }
 
-/** Returns the group's record for the current topics and settings, with the epoch unchanged. */
+/**
+ * Builds the value of the group's epoch record for the current topics and settings, without raising the epoch. If it differs from the
+ * stored value, the group must rebalance.
+ */
 function describeEpoch(group: StreamsGroup, topology: Topology, configured: ConfiguredTopology, context: StreamsContext): StreamsEpoch {
   const assignmentConfigs: KeyValue[] = [{ key: "num.standby.replicas", value: String(context.standbyReplicas) }];
   if (context.rackTags.length > 0) assignmentConfigs.push({ key: "rack.aware.assignment.tags", value: context.rackTags.join(",") });
@@ -168,7 +171,10 @@ function toAssigned(group: StreamsGroup, { memberId, subscription }: StreamsMemb
   return { memberId, processId: subscription.processId, previous: group.getTarget(memberId), offsets };
 }
 
-/** A topology that is not ready has no subtopologies, so all targets become empty. */
+/**
+ * Runs the sticky assignor, and returns each member's target tasks. A topology that is not ready has no subtopologies, so all members then
+ * get no tasks.
+ */
 function assignTasks(
   members: readonly AssignedMember[],
   { subtopologies }: ConfiguredTopology,
@@ -187,7 +193,7 @@ export function listInputIds(part: Subtopology, getTopic: GetTopic): string[] {
   return listInputs(part).flatMap((name) => getTopic(name)?.topicId ?? []);
 }
 
-/** Returns the targets that the members would get now. */
+/** Computes the target assignment that each member would get if the assignor ran now with `zones`. It does not change the group. */
 export function proposeTargets(group: StreamsGroup, zones: Zones, context: StreamsContext): ReadonlyMap<string, Tasks> {
   const configured = group.getConfigured(context.getTopic);
   const members = Array.from(group.members(), (member) => toAssigned(group, member));
@@ -227,13 +233,15 @@ function answerMember(beat: Beat, member: StreamsMember, owned: Tasks | undefine
   const hasOtherTasks = !isSameTasks(member.progress.assigned, before.progress.assigned);
   const changesEndpoints = !Bun.deepEquals(endpoint, before.subscription.endpoint) || (hasOtherTasks && endpoint !== undefined);
   const needsEndpoints = changesEndpoints || request.endpointsEpoch !== group.endpointsEpoch;
-  // An answer with tasks may have been lost. The member then has an older epoch, or reports other tasks than it was assigned.
+  // The assignment is sent again if the response that carried it may have been lost. The member then has an older epoch, or reports other
+  // tasks than it was assigned.
   const isUnaware = request.memberEpoch !== before.progress.epoch || (owned !== undefined && !isSameTasks(owned, member.progress.assigned));
   return {
     memberEpoch: member.progress.epoch,
     statuses,
     assigned: request.memberEpoch === 0 || hasOtherTasks || isUnaware ? member.progress.assigned : undefined,
-    // The epoch rises if this heartbeat changes the endpoints. As in Kafka, the heartbeat that creates the group is answered with epoch 0.
+    // The epoch of the list of interactive query endpoints rises if this heartbeat changes that list. As in Kafka, the heartbeat that
+    // creates the group is answered with epoch 0.
     endpointsEpoch: group.endpointsEpoch + Number(changesEndpoints && group.topology !== undefined),
     endpoints: needsEndpoints ? listEndpoints([...listOthers(beat), member], beat.topology, context.getTopic) : undefined,
     missingTopics: configured.missingTopics,
@@ -241,7 +249,10 @@ function answerMember(beat: Beat, member: StreamsMember, owned: Tasks | undefine
   };
 }
 
-/** Computes the targets at the end of the initial delay. The result is empty if the next heartbeat must raise the epoch first. */
+/**
+ * Returns the records of the first target assignment, when the group's initial rebalance delay has ended. The result is empty if no target
+ * is needed. It is also empty if topics or settings have changed, because the next heartbeat must then raise the group epoch first.
+ */
 export function planDelayedTargets(group: StreamsGroup, context: StreamsContext): StreamsChange[] {
   const changes: StreamsChange[] = [];
   const configured = group.getConfigured(context.getTopic);

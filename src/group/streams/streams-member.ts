@@ -80,8 +80,8 @@ function mayRunAny(owned: Tasks | undefined, { active, standby }: HeldTasks): bo
 }
 
 /**
- * Removes from a member's assignment the tasks that other members of its process hold. Call it for a member that rejoins from another
- * process. It runs no task yet, so nothing needs to be revoked.
+ * Removes from a joining member's stored assignment the tasks that other members of its process hold. That can happen if the member rejoins
+ * from another process than before. A joining member runs no task yet, so nothing needs to be revoked.
  */
 export function withoutNeighboursTasks(progress: StreamsProgress, others: OtherMembers): StreamsProgress {
   const { active, standby } = progress.assigned;

@@ -1,9 +1,9 @@
 /** Tasks of a streams group. A task is one partition of one subtopology. */
 
-/** `SUBTOPOLOGY_PARTITION`, as Kafka Streams prints it. */
+/** A task id in the form `SUBTOPOLOGY_PARTITION`, such as "0_3", as Kafka Streams prints it. */
 export type TaskId = string;
 
-/** Kafka 4.4 assigns no warm-up tasks, so there are two roles. */
+/** A member's tasks by role. There is no role for warm-up tasks, because Kafka 4.4 assigns none. */
 export interface Tasks {
   readonly active: ReadonlySet<TaskId>;
   readonly standby: ReadonlySet<TaskId>;

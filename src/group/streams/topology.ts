@@ -47,8 +47,9 @@ export function isSameTopology(a: Topology, b: Topology): boolean {
 }
 
 /**
- * Returns the partition count of each repartition topic. That is its own count, or else that of the largest input of its writer. A topic is
- * absent if its count cannot be derived. A loop is allowed if one of its subtopologies has an input from outside, as in a foreign-key join.
+ * Returns the partition count of each repartition topic. That is the count that the topology gives for it, or else that of the largest
+ * input of the subtopology that writes to it. A topic is absent if its count cannot be derived. Subtopologies may form a cycle, as in a
+ * foreign-key join, if one of them also has an input from outside the cycle.
  */
 export function deriveRepartitionCounts({ subtopologies }: Topology, countSource: (topic: string) => number): Map<string, number> {
   const counts = new Map<string, number>();

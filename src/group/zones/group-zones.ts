@@ -18,7 +18,7 @@ export const ZONE_REVIEW_INTERVAL_MS = 30_000;
 
 export type FindOwnerZone = (topicId: string, partition: number) => Zone;
 
-/** The zones that an assignor receives. */
+/** Tells an assignor the availability zone of each member, and of each partition's leader. */
 export interface Zones {
   ofMember(memberId: string): Zone;
   readonly ofPartition: FindOwnerZone;
@@ -29,7 +29,7 @@ export interface ZonedMember {
   readonly subscription: { readonly rackId: string | undefined };
 }
 
-/** The member whose request is being planned, and the zone of its connection. */
+/** The member whose heartbeat or JoinGroup is being processed, and the availability zone of its connection. */
 export interface Speaker {
   readonly memberId: string;
   readonly zone?: Zone;
@@ -44,11 +44,14 @@ export interface ReviewedGroup {
   /** True if the target is older than ZONE_REBALANCE_INTERVAL_MS. */
   readonly isTargetOld: boolean;
   listTargets(): Readings;
-  /** Runs the assignor. */
+  /** Runs the assignor with these zones, and returns the partitions that each member would get. It does not change the group. */
   propose(zones: Zones): Readings;
 }
 
-/** `local` of the `assigned` partitions have their leader in the member's zone. After a rebalance, `possible` would. */
+/**
+ * What a rebalance would gain in zone locality. Of the `assigned` partitions, `local` have their leader in the availability zone of their
+ * member now. After a rebalance, that number would be `possible`.
+ */
 export interface ZoneGain {
   readonly local: number;
   readonly possible: number;
@@ -69,13 +72,16 @@ export function readOwnerZones(image: Pick<ImageView, "brokers" | "getPartition"
 }
 
 export class GroupZones {
-  /** The number of assigned partitions whose leader was in another zone than the member at the last review. */
+  /** The number of assigned partitions whose leader is in another availability zone than their member, as of the last call of `review`. */
   crossing = 0;
   /** The zone of the connection of each member that this coordinator has heard from. */
   readonly #heard = new SmallMap<string, Zone>();
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #reviewedEpoch: number | undefined;
-  /** The hash of the target and zones for which the assignor last found nothing better. */
+  /**
+   * A hash of the target epoch and of the zones of all members and partitions, from the last time when the assignor could not improve zone
+   * locality. While the hash stays the same, the assignor is not run again.
+   */
   #settledHash: number | bigint | undefined;
 
   hear({ memberId, zone }: Speaker): void {
@@ -103,8 +109,8 @@ export class GroupZones {
   }
 
   /**
-   * Returns whether `review` should run. A new target assignment is reviewed at once, so that `crossing` describes it. `nowMs` is the wall
-   * clock, which may be set back.
+   * Returns whether it is time to check the group's zone locality with `review`. A new target assignment is checked at once, so that the
+   * count of cross-zone partitions is current. `nowMs` is from the wall clock, which may be set back.
    */
   isReviewDue(nowMs: number, targetEpoch: number): boolean {
     return targetEpoch !== this.#reviewedEpoch || Math.abs(nowMs - this.#reviewedMs) >= ZONE_REVIEW_INTERVAL_MS;

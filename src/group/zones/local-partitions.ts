@@ -1,7 +1,7 @@
 /**
- * Makes the assignors `uniform`, `range` and `simple` prefer partitions in a member's own availability zone. Pure. Each function names the
- * pools of partitions and members within which `zone-placement.ts` may exchange, so that its assignor's guarantees hold. Without a gain the
- * result is not changed.
+ * Makes the assignors `uniform`, `range` and `simple` prefer partitions whose leader is in a member's own availability zone. The functions
+ * are pure. Each takes its assignor's result, and lets `zone-placement.ts` swap partitions only among those members and topics for which
+ * the assignor's guarantees still hold. If no swap improves locality, the result is unchanged.
  */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
 import type { Zones } from "./group-zones.ts";
@@ -77,7 +77,7 @@ function listSubscribers<T>(all: readonly T[], listTopics: (subscriber: T) => It
   return subscribers;
 }
 
-/** One partition number of one or more topics. */
+/** The partitions with the same number in one or more topics. They are always assigned to a member together. */
 interface Partitions extends Item {
   readonly topicIds: readonly string[];
   readonly partition: number;
@@ -86,7 +86,10 @@ interface Partitions extends Item {
 class Pools {
   readonly result: Assignments;
   readonly #zones: Zones;
-  /** The assignments in `result` that were made here, and may be changed in place. */
+  /**
+   * The members' assignments that this object has already copied into `result`. Unlike the assignor's originals, they may be changed in
+   * place.
+   */
   readonly #copies = new Map<string, Map<string, readonly number[]>>();
 
   constructor(assignments: Assignments, zones: Zones) {
@@ -95,14 +98,15 @@ class Pools {
   }
 
   /**
-   * Exchanges partitions between the subscribers, so that more are in their member's zone. `bundle` lists topics whose equal partition
-   * numbers move together. If it is undefined, all partitions of the members are exchanged individually. With "even", it may change which
-   * members have one partition more than the others.
+   * Swaps partitions between the members, so that more partitions are in their member's availability zone. `bundle` lists topics whose
+   * partitions with the same number must move together. If it is undefined, all partitions of the members are swapped individually.
+   * If `counts` is "fixed", each member keeps its number of partitions. If it is "even", a different member may end up with one partition
+   * more than the others.
    */
   place(subscribers: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
     if (subscribers.length < 2) return;
-    // The members are sorted, because the periodic check of zones and a heartbeat list them in different orders. If their results differed,
-    // the group could rebalance for ever.
+    // The members are sorted, because the periodic check of zone locality and a heartbeat list them in different orders. If the two
+    // computed different assignments, the group could rebalance for ever.
     const members = subscribers.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1));
     const known = new Map<string, Partitions[]>();
     const list = (assignment: Assignment | undefined, creates: boolean): Partitions[] => {

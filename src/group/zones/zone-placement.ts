@@ -14,15 +14,15 @@ import { assert } from "../../base/assert.ts";
 export type Zone = string | undefined;
 
 export interface Item {
-  /** The zones of the leaders of its partitions. The item belongs to the most frequent one. */
+  /** The availability zones of the leaders of the item's partitions. The item counts as being in the zone that occurs most often. */
   readonly zones: readonly Zone[];
 }
 
 export interface Holder<I extends Item> {
   readonly zone: Zone;
-  /** The items that the assignor has given to this member. */
+  /** The partitions or tasks that the assignor has given to this member, before zones are considered. */
   readonly items: readonly I[];
-  /** The member's items in the previous target. Items that no holder has now are ignored. */
+  /** The member's partitions or tasks in the previous target assignment. Those that are not being redistributed now are ignored. */
   readonly before: readonly I[];
   /** The minimum number of items that the member gets. It is the length of `items`, or one less. */
   readonly least: number;
@@ -59,7 +59,10 @@ export function findHome({ zones }: Item): Zone {
   return home;
 }
 
-/** The members and items of one zone. Members without a zone have an area of their own, and so have items without one. */
+/**
+ * The members (`vacancies`) and the partitions or tasks (`lots`) of one availability zone. Members without a zone are put in an extra area,
+ * and partitions or tasks without a zone in another.
+ */
 interface Area<I extends Item> {
   readonly vacancies: Vacancy<I>[];
   readonly lots: Lot<I>[];
@@ -134,8 +137,8 @@ class Deal<I extends Item> {
   }
 
   /**
-   * Decides which members get one item more than the minimum, if the items do not divide evenly. Zones that have more items than their
-   * members take come first, and within them the members that had an extra item before.
+   * Decides which members get one partition or task more than the minimum, if those do not divide evenly. Members in a zone that has more
+   * partitions or tasks than its members can take are preferred. Among them, those that had an extra one before are preferred.
    */
   #giveExtras(): void {
     let extras = this.#vacancies.reduce((sum, { holder }) => sum + holder.items.length - holder.least, 0);
@@ -167,8 +170,8 @@ class Deal<I extends Item> {
   }
 
   /**
-   * Lets members keep their previous partitions or tasks. One of another zone is kept only if that zone has too many for its members, and
-   * the member's zone too few.
+   * Lets members keep their previous partitions or tasks. A member keeps one of another zone only if that zone has more than its own
+   * members can take, and the member's zone has too few to fill its members.
    */
   #keepBefore(): void {
     for (const vacancy of this.#vacancies) for (const lot of vacancy.before) if (lot.area === vacancy.area) take(vacancy, lot);
@@ -182,8 +185,9 @@ class Deal<I extends Item> {
   }
 
   /**
-   * Places a shared item when every member that has room already holds it. A full member takes the item, and gives one of its own to a
-   * member with room, if possible one from another zone than its own.
+   * Assigns a partition that several members share, when all members that still have room already hold it. A member without room takes it
+   * instead, and hands one of its own partitions to a member with room. It hands over a partition from outside its own zone if it can.
+   * Returns false if no such swap exists.
    */
   #makeRoom(lot: Lot<I>): boolean {
     const roomy = this.#vacancies.find(({ lots, quota }) => lots.size < quota);
@@ -202,12 +206,18 @@ class Deal<I extends Item> {
   }
 }
 
-/** Returns how many of the area's own items its members can take. A member holds each item at most once. */
+/**
+ * Returns how many of a zone's partitions or tasks the members in that zone can take. A shared partition can go to several members, but to
+ * each only once.
+ */
 function countRoom<I extends Item>({ vacancies, lots }: Area<I>): number {
   return vacancies.reduce((sum, { quota }) => sum + Math.min(quota, lots.length), 0);
 }
 
-/** Assigns round-robin, so that each topic's partitions go to many members. */
+/**
+ * Hands out the partitions or tasks that still need members, round-robin to the members that have room. So each topic's partitions are
+ * spread over many members.
+ */
 function fill<I extends Item>(vacancies: readonly Vacancy<I>[], lots: readonly Lot<I>[]): void {
   const queue = vacancies.filter((vacancy) => vacancy.lots.size < vacancy.quota);
   let next = 0;
