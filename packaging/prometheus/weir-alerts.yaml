@@ -394,13 +394,13 @@ groups:
 
   - name: weir-groups
     rules:
-      - alert: WeirClientStateFull
+      - alert: WeirApplicationStateFull
         expr: max by (job, kind) (weir_application_state_bytes / weir_application_state_limit_bytes) >= 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Client state of the kind {{ $labels.kind }} has {{ $value | humanizePercentage }} of its memory at a broker"
-          runbook: docs/alerts.md#client-state-full
+          runbook: docs/alerts.md#application-state-full
       - alert: WeirGroupLagging
         expr: max by (job, consumergroup, topic) (weir_group_lag_seconds) > 900
         for: 5m

@@ -5,7 +5,7 @@
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { ClientStateFields } from "../../protocol/stats-report.ts";
 
-/** The share of a limit from which it is reported. The alert WeirClientStateFull has the same threshold. */
+/** The share of a limit from which it is reported. The alert WeirApplicationStateFull has the same threshold. */
 const NEARLY_FULL_SHARE = 0.8;
 
 const NOUNS: Readonly<Record<string, string>> = {

@@ -101,7 +101,7 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "they crossed for a minute": [first({ [relayed("peer")]: "0+0x144 5000+0x5" })],
   "client state near its limit": [
     first({ weir_application_state_bytes: `90+0x${MINUTES}`, weir_application_state_limit_bytes: `100+0x${MINUTES}` }),
-    "WeirClientStateFull",
+    "WeirApplicationStateFull",
   ],
   "a group that falls behind": [first({ weir_group_lag_seconds: `0+60x${MINUTES}` }), "WeirGroupLagging"],
   "a warning about an application": [first({ 'weir_findings{code="group-stuck",severity="warning"}': 1 }), "WeirApplicationFinding"],
