@@ -58,7 +58,7 @@ export class RelayedProduce implements Handler {
   begin(request: ProduceRequest, context: RequestContext): Begun {
     const { metadata } = this.#services;
     const isKnown = request.topicData.every((topic) => findProducedTopic(metadata.image, topic, context.apiVersion));
-    const reading = isKnown && !this.#mayHaveChangedRoute(request, context) ? undefined : metadata.readOn();
+    const reading = isKnown && !this.#lacksPreviousBatch(request, context) ? undefined : metadata.readOn();
     if (reading === undefined) return this.#begin(request, context, isKnown);
     return beginAfter(reading, () => this.#begin(request, context, false));
   }
@@ -67,7 +67,7 @@ export class RelayedProduce implements Handler {
    * Returns whether a partition that this broker leads lacks the previous batch. Another broker may have sent the producer here because of
    * a change that this broker has not read yet, while that batch is still at a relay.
    */
-  #mayHaveChangedRoute({ topicData }: ProduceRequest, context: RequestContext): boolean {
+  #lacksPreviousBatch({ topicData }: ProduceRequest, context: RequestContext): boolean {
     const { routes } = this.#relay;
     return (
       routes.isInUse &&

@@ -41,11 +41,12 @@ export interface FetcherBudget {
   isDraining: boolean;
 }
 
-/** The callbacks of a fetcher. When it calls `retry`, `refuse`, `fetchState` or `skip`, it has already removed the partition. */
+/** The callbacks of a fetcher. When it calls `retry`, `refuse`, `assignFetcher` or `skip`, it has already removed the partition. */
 export interface FetcherOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
-  fetchState(copy: CopiedPartition, isBackfill: boolean): void;
+  /** Adds the partition to the fetcher for its leader and its kind. */
+  assignFetcher(copy: CopiedPartition, isBackfill: boolean): void;
   /** Says that the source has no batch below this offset, so the copy must continue there. */
   skip(copy: CopiedPartition, offset: number): void;
   /** Fetches on another connection. Rejects with a Trouble. */
@@ -356,7 +357,7 @@ export class Fetcher {
       copy.sourceStartOffset = Math.max(logStartOffset, copy.sourceStartOffset ?? 0);
       log.noteSourceLogStart(logStartOffset);
     }
-    if (this.#belongsElsewhere(fetchState) && this.remove(copy)) this.#owner.fetchState(copy, !this.kind.isBackfill);
+    if (this.#belongsElsewhere(fetchState) && this.remove(copy)) this.#owner.assignFetcher(copy, !this.kind.isBackfill);
   }
 
   #belongsElsewhere({ copy, position, highWatermark = 0, levelAtMs }: FetchState): boolean {

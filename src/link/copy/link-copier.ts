@@ -155,7 +155,7 @@ export class LinkCopier implements FetcherOwner {
     copy.refusedAtOffset = logEndOffset;
   }
 
-  fetchState(copy: CopiedPartition, isBackfill: boolean): void {
+  assignFetcher(copy: CopiedPartition, isBackfill: boolean): void {
     const kind = { nodeId: copy.leader.nodeId, isBackfill, hasTopicIds: copy.entry.sourceTopicId !== null };
     try {
       const open = () => new Fetcher(kind, this.#options.sources.open(this.#link), this, this.#budget, this.#options);
@@ -311,7 +311,7 @@ export class LinkCopier implements FetcherOwner {
     copy.sourceStartOffset = start;
     log.noteSourceLogStart(start);
     if (end >= logEndOffset) copy.noteSourceEnd(end, askedAtMs);
-    if (isChecking(copy)) this.fetchState(copy, copy.lagMs === undefined && end > log.logEndOffset);
+    if (isChecking(copy)) this.assignFetcher(copy, copy.lagMs === undefined && end > log.logEndOffset);
   }
 
   /**
