@@ -91,7 +91,7 @@ async function findMissingOnTopic(client: KafkaClient, name: string): Promise<Na
  * a Metadata request for an unknown topic as a producer's mistake.
  */
 async function describeTopic(connection: ClientConnection, name: string) {
-  if (connection.versions.apiKeys.some(({ apiKey }) => apiKey === describeTopicPartitionsApi.key)) {
+  if (connection.serves(describeTopicPartitionsApi)) {
     const [topic] = (await connection.request(describeTopicPartitionsApi, newDescribeTopicPartitionsRequest({ topics: [{ name }] })))
       .topics;
     if (topic?.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED || (topic?.topicAuthorizedOperations ?? NOT_TOLD) !== NOT_TOLD)

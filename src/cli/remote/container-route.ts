@@ -4,6 +4,7 @@
  */
 import type { Transport } from "../../base/transport.ts";
 import type { Place } from "../../client/client-connection.ts";
+import { getSecurityProtocol } from "../../client/settings/client-security.ts";
 import { type ClientSettings, DEFAULT_PLACES } from "../../client/settings/client-settings.ts";
 import { isLoopbackHost } from "../../config/values.ts";
 import type { LocalListener, LocalStatus } from "../../machine/status-socket.ts";
@@ -28,7 +29,7 @@ function findEntry(statuses: readonly LocalStatus[], { bootstrap, tls, login }: 
   const findAt = (toPlace: (listener: LocalListener) => Place, listeners = all) =>
     listeners.find((listener) => bootstrap.some((place) => isSame(place, toPlace(listener))));
   if (bootstrap !== DEFAULT_PLACES) return findAt(toInside) ?? findAt(({ advertised }) => advertised);
-  const protocol = `${login === undefined ? "" : "SASL_"}${tls === undefined ? "PLAINTEXT" : "SSL"}`;
+  const protocol = getSecurityProtocol({ tls, login });
   const usable = all.filter(({ securityProtocol }) => securityProtocol === protocol);
   // In a cluster of several containers, a listener that does not advertise loopback is preferred, because it also reaches the other
   // brokers.

@@ -25,6 +25,11 @@ const LOGIN_MODULES: Readonly<Record<string, readonly string[]>> = {
 const MECHANISMS = Object.values(LOGIN_MODULES).flat();
 const KERBEROS_SIGNS = ["sasl.kerberos.service.name", "sasl.kerberos.keytab", "sasl.kerberos.principal"];
 
+/** Returns the `security.protocol` of a client. */
+export function getSecurityProtocol({ tls, login }: { readonly [Key in keyof ClientSecurity]?: ClientSecurity[Key] | undefined }): string {
+  return `${login === undefined ? "" : "SASL_"}${tls === undefined ? "PLAINTEXT" : "SSL"}`;
+}
+
 /** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
 export function readClientSecurity(take: (key: string) => string | undefined, context: LoginContext): ClientSecurity {
   const named = take("security.protocol") ?? "PLAINTEXT";

@@ -14,7 +14,7 @@ import type { ReadFile } from "../../security/certificates.ts";
 import type { Place } from "../client-connection.ts";
 import type { HttpRegistry } from "../registry/over-http.ts";
 import { type Take, withDialects } from "./client-dialects.ts";
-import { type ClientSecurity, readClientSecurity } from "./client-security.ts";
+import { type ClientSecurity, getSecurityProtocol, readClientSecurity } from "./client-security.ts";
 import { type RegistryRequest, readRegistrySettings } from "./registry-settings.ts";
 import type { TokenWorld } from "./token-source.ts";
 
@@ -138,7 +138,7 @@ export function readClientSettings(input: ClientSettingsInput): ClientSettings {
   const lines = warnings.filter(([, keys]) => keys.length > 0).map(([message, keys]) => `${message}: ${keys.join(", ")}`);
   const servers = input.bootstrapServer ?? given.findLast(({ key }) => key === "bootstrap.servers")?.value ?? "";
   const named = /\b((?:SASL_)?(?:PLAINTEXT|SSL)):\/\//i.exec(servers)?.[1]?.toUpperCase();
-  const protocol = `${settings.login === undefined ? "" : "SASL_"}${settings.tls === undefined ? "PLAINTEXT" : "SSL"}`;
+  const protocol = getSecurityProtocol(settings);
   if (named !== undefined && named !== protocol)
     lines.push(`${named}:// before a broker has no effect, and security.protocol is ${protocol}`);
   return {

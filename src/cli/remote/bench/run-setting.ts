@@ -9,6 +9,7 @@ import type { RunSetting } from "../../../bench/report/render-report.ts";
 import { showBytes } from "../../../bench/result-words.ts";
 import { describeVersion } from "../../../broker/version.ts";
 import type { KafkaClientOptions } from "../../../client/kafka-client.ts";
+import { getSecurityProtocol } from "../../../client/settings/client-security.ts";
 import { showTopicValue } from "../../../config/sources/harmless-values.ts";
 import { describeMachine } from "../../../machine/describe-machine.ts";
 import type { BrokerFlags } from "../broker-session.ts";
@@ -59,11 +60,11 @@ export function describeSetting(
   { tls, login }: Pick<KafkaClientOptions, "tls" | "login">,
 ): RunSetting {
   const { cpus, cpuModel, memoryBytes, architecture, kernel } = describeMachine();
-  const protocol = tls === undefined ? "PLAINTEXT" : "SSL";
+  const protocol = getSecurityProtocol({ tls, login });
   return {
     version: describeVersion(),
     machine: `${cpus} × ${cpuModel ?? "CPU"}, ${showBytes(memoryBytes)}, ${architecture} ${kernel}`,
-    security: login === undefined ? protocol : `SASL_${protocol}, ${login.mechanism}`,
+    security: login === undefined ? protocol : `${protocol}, ${login.mechanism}`,
     command: renderCommand(load, flags),
   };
 }
