@@ -14,7 +14,8 @@ import { findLargestRegion } from "../../cluster/sides/possible-holders.ts";
 import { makeStartNoter } from "../../cluster/takeover/start-notes.ts";
 import type { Config } from "../../config/config.ts";
 import { deriveSizeLimits } from "../../config/limits.ts";
-import { getTopicValue, parseTopicValue } from "../../config/topic-settings.ts";
+import { LiveConfig } from "../../config/live-config.ts";
+import { getTopicValue } from "../../config/topic-settings.ts";
 import { getWalKind, isWalReachable, usesPeers } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
 import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
@@ -206,11 +207,10 @@ function findLargestBatch(config: Config, regionBytes: number): number {
 
 /** The highest `max.message.bytes` of any topic, or its default. `config` does not follow the dynamic settings yet. */
 function findLargestAllowedBatch(config: Config, { image, nodeId }: OpenedCluster): number {
-  const getDynamic = (name: string) => image.getConfigs(ConfigResourceType.BROKER, name).get("message.max.bytes");
-  const dynamic = parseTopicValue("max.message.bytes", getDynamic(String(nodeId)) ?? getDynamic(""));
-  let largest = dynamic ?? getTopicValue(new Map(), "max.message.bytes", config);
-  for (const { configs } of image.topics())
-    largest = Math.max(largest, parseTopicValue("max.message.bytes", configs.get("max.message.bytes")) ?? 0);
+  const live = new LiveConfig(config);
+  live.follow(image.getConfigs(ConfigResourceType.BROKER, ""), image.getConfigs(ConfigResourceType.BROKER, String(nodeId)));
+  let largest = getTopicValue(new Map(), "max.message.bytes", live);
+  for (const { configs } of image.topics()) largest = Math.max(largest, getTopicValue(configs, "max.message.bytes", live));
   return largest;
 }
 
