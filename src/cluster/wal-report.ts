@@ -2,6 +2,7 @@
 import type { WalRemoteConfig, ZoneBucket } from "../config/config.ts";
 import { findSideStore, parseObjectStore } from "../config/storage-urls.ts";
 import { tryWalKindAt } from "../config/wal-kinds.ts";
+import { describeMemoryRisk } from "../machine/memory-storage.ts";
 import { statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -83,8 +84,7 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
  * memory. A replica on another broker does not, because that broker's device may be in memory too.
  */
 function judgeMemory({ inMemory = {} }: BrokerReport, remote?: SideListing["place"]): Partial<WalReport> {
-  const describe = (what: string, name: string) =>
-    ({ caveat: `${what} is in memory (${name}), so a reboot or a power cut empties it`, needsMemory: true }) as const;
+  const describe = (what: string, name: string) => ({ caveat: describeMemoryRisk(what, name), needsMemory: true }) as const;
   if (inMemory.store !== undefined) return { ...describe("object.store", inMemory.store), ...(remote && { survives: "process" }) };
   return inMemory.wal === undefined || remote?.kind === "bucket" ? {} : describe("the WAL's device", inMemory.wal);
 }

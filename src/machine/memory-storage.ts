@@ -147,3 +147,7 @@ function readMounts(files: StorageFiles): readonly Mount[] {
     return { id, parentId, device, point: decode(point), type, source: decode(source), options: options.split(",").map(decode) };
   });
 }
+
+/** Words the risk of storage in memory. `memory` is a result of `findMemoryAt`. */
+export const describeMemoryRisk = (subject: string, memory: string): string =>
+  `${subject} is in memory (${memory}), so a reboot or a power cut empties it`;

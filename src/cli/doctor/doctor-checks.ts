@@ -14,7 +14,7 @@ import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { readVolumeTotal } from "../../config/machine-share.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
-import { findMemoryAt, isOnHiddenLayer } from "../../machine/memory-storage.ts";
+import { describeMemoryRisk, findMemoryAt, isOnHiddenLayer } from "../../machine/memory-storage.ts";
 import { findClusterId, remainsTrouble } from "../../metadata/log/cluster-id.ts";
 import { listClusterRemains } from "../../metadata/log/cluster-remains.ts";
 import type { Addon } from "../../native/addon.ts";
@@ -112,7 +112,7 @@ export async function refuseFullDisk(place: string, path: string, sizeBytes: num
 function judgeDevice(path: string, detail: string): Check {
   const memory = findMemoryAt(path);
   if (memory === undefined) return ok("device", detail);
-  return warning("device", `${detail}; it is in memory (${memory}), so a reboot or a power cut empties it`, "put the WAL on a disk");
+  return warning("device", `${detail}; ${describeMemoryRisk("it", memory)}`, "put the WAL on a disk");
 }
 
 /** Describes the measured writes for a row's detail text, such as "durable writes" or "writes to memory". */
@@ -248,7 +248,7 @@ export function warnOfMemory(row: Check, { keptIn, logDir }: StorePlace): Check 
   if (keptIn === "memory") return warning(row.check, `${row.detail}; all topics and records are lost when the process ends`, remedy);
   const memory = keptIn === "directory" ? findMemoryAt(logDir) : undefined;
   if (memory === undefined) return row;
-  return warning(row.check, `${row.detail}; it is in memory (${memory}), so a reboot or a power cut empties it`, remedy);
+  return warning(row.check, `${row.detail}; ${describeMemoryRisk("it", memory)}`, remedy);
 }
 
 export async function checkConditionalWrites(check: string, store: ObjectStore, random: World["random"]): Promise<Check> {
