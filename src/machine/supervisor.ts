@@ -30,8 +30,8 @@ export interface SupervisorParts {
   readonly logger: Logger;
   /** The node id of each broker. For a broker that chooses its own id, this is a placeholder that only the supervisor uses. */
   readonly nodeIds: readonly number[];
-  /** Returns a broker's name for log lines, which is its real node id if `nodeId` is a placeholder. The default is `nodeId` itself. */
-  readonly nameBroker?: (nodeId: number) => number | string;
+  /** Returns a broker's name for log lines, which is its real node id if `nodeId` is a placeholder. */
+  readonly nameBroker: (nodeId: number) => number | string;
   /** Throws a Trouble if the system starts no process. */
   readonly start: (nodeId: number) => BrokerProcess;
   readonly writeError: (line: string) => void;
@@ -67,7 +67,7 @@ export class Supervisor {
    */
   async run(): Promise<number> {
     const { nodeIds, logger } = this.parts;
-    const fields = { nodeIds: nodeIds.map((nodeId) => this.name(nodeId)).join(",") };
+    const fields = { nodeIds: nodeIds.map((nodeId) => this.parts.nameBroker(nodeId)).join(",") };
     logger.info("supervisor.started", "the supervisor starts the brokers, each in its own process", fields);
     await Promise.all(nodeIds.map((nodeId) => this.keepRunning(nodeId)));
     logger.info("supervisor.stopped", "the supervisor stops, because all its brokers have exited", { exitCode: this.exitCode });
@@ -110,14 +110,10 @@ export class Supervisor {
       failures = wasSteady ? 1 : failures + 1;
       const pauseMs = failures === 1 ? 0 : Math.round(drawPauseMs(RESTART, failures - 1, random));
       const { exitCode, signal } = end;
-      const facts = { broker: this.name(nodeId), processId: broker.processId, exitCode, signal, pauseMs };
+      const facts = { broker: this.parts.nameBroker(nodeId), processId: broker.processId, exitCode, signal, pauseMs };
       logger.warn("supervisor.restarts", "a broker process has exited, and the supervisor restarts it", facts);
       await clock.sleep(pauseMs, stopping).catch(() => {});
     }
-  }
-
-  private name(nodeId: number): number | string {
-    return this.parts.nameBroker?.(nodeId) ?? nodeId;
   }
 
   /**

@@ -24,8 +24,8 @@ export interface BrokerStatesParts {
   readonly logger: Logger;
   /** A broker that reports nothing for this long is killed. If it is undefined, there is no watchdog. */
   readonly watchdogMs: number | undefined;
-  /** Returns a broker's name for status texts and log lines. The default is `nodeId` itself. */
-  readonly nameBroker?: (nodeId: number) => number | string;
+  /** Returns a broker's name for status texts and log lines. */
+  readonly nameBroker: (nodeId: number) => number | string;
 }
 
 export class BrokerStates {
@@ -67,7 +67,7 @@ export class BrokerStates {
         clock.schedule(CHECK_EVERY_MS, check);
         return;
       }
-      const fields = { broker: this.#name(nodeId), processId: broker.processId, watchdogMs };
+      const fields = { broker: this.#parts.nameBroker(nodeId), processId: broker.processId, watchdogMs };
       logger.error("supervisor.watchdog", "the event loop of a broker hangs, so the supervisor kills its process", fields);
       broker.kill("SIGKILL");
     };
@@ -89,12 +89,9 @@ export class BrokerStates {
     this.#hasServed ||= brokers.some(isServing) && brokers.every((broker) => isServing(broker) || broker.hasEverEnded);
     const byStatus = Map.groupBy(this.#brokers, ([, { state }]) => state?.status ?? "not running");
     const parts = [...byStatus].map(
-      ([status, same]) => `${same.length === 1 ? "broker" : "brokers"} ${same.map(([nodeId]) => this.#name(nodeId)).join(", ")}: ${status}`,
+      ([status, same]) =>
+        `${same.length === 1 ? "broker" : "brokers"} ${same.map(([nodeId]) => this.#parts.nameBroker(nodeId)).join(", ")}: ${status}`,
     );
     return { phase: this.#hasServed ? "serving" : "starting", status: parts.join("; ") };
-  }
-
-  #name(nodeId: number): number | string {
-    return this.#parts.nameBroker?.(nodeId) ?? nodeId;
   }
 }

@@ -25,6 +25,7 @@ class Command {
       random: { nextFloat: () => 1 } as never,
       logger: new RecordingLogger(),
       nodeIds,
+      nameBroker: (nodeId) => nodeId,
       start: (nodeId) => {
         this.events.push(`start ${nodeId}`);
         if (this.refusesProcesses) throw new Trouble({ code: "process-not-started", message: "EAGAIN", retryable: true });

@@ -8,7 +8,7 @@ const SERVING = renderStateLine({ phase: "serving", status: "serving" });
 
 function supervise(watchdogMs: number | undefined) {
   const [clock, killed] = [new ManualClock(), [] as number[]];
-  const states = new BrokerStates([1, 2], { clock, logger: new RecordingLogger(), watchdogMs });
+  const states = new BrokerStates([1, 2], { clock, logger: new RecordingLogger(), watchdogMs, nameBroker: (nodeId) => nodeId });
   const start = (nodeId: number) => {
     const ended = Promise.withResolvers<BrokerEnd>();
     const end = (): Promise<void> => {
