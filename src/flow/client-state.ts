@@ -6,25 +6,26 @@
  */
 
 import type { Clock } from "../base/clock.ts";
+import { getStateNoun } from "../telemetry/state-nouns.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { StateBudget } from "./state/state-budget.ts";
 import { joinNames, MAX_OWNERS, type OwnerName, type StateClient, type StateOwner, StateOwners, toFamily } from "./state/state-owners.ts";
 
-/** The kinds with a budget, each with its name in messages and what an application should do about a rejection. */
+/** The kinds with a budget, each with what an application should do about a rejection. */
 const BUDGETED_KINDS = {
-  producers: ["producer entries", "Reuse one producer instead of creating one for each request"],
-  transactional_ids: ["transactional ids", "Reuse transactional ids instead of creating one for each transaction"],
-  groups: ["groups", "Reuse group ids, and delete the groups that are no longer used"],
-  members: ["group members", "Close the consumers that are no longer used"],
-  offsets: ["committed offsets", "Reuse group ids, and delete the groups that are no longer used"],
-  share_state: ["partitions of share groups", "Reuse share groups, and delete those that are no longer used"],
+  producers: "Reuse one producer instead of creating one for each request",
+  transactional_ids: "Reuse transactional ids instead of creating one for each transaction",
+  groups: "Reuse group ids, and delete the groups that are no longer used",
+  members: "Close the consumers that are no longer used",
+  offsets: "Reuse group ids, and delete the groups that are no longer used",
+  share_state: "Reuse share groups, and delete those that are no longer used",
 } as const;
 
 /** The kinds whose budget counts items. They end with their clients, so no takeover adds them, and they are not part of the sum. */
 const COUNTED_KINDS = {
-  connections: ["connections", "Reuse clients, and close those that are no longer used"],
-  share_sessions: ["share sessions", "Close the consumers that are no longer used"],
-  fetch_partitions: ["partitions of fetch sessions", "Close the consumers that are no longer used"],
+  connections: "Reuse clients, and close those that are no longer used",
+  share_sessions: "Close the consumers that are no longer used",
+  fetch_partitions: "Close the consumers that are no longer used",
 } as const;
 
 const KINDS = { ...BUDGETED_KINDS, ...COUNTED_KINDS };
@@ -219,7 +220,7 @@ export class ClientState {
   }
 
   #explain(kind: BudgetedKind | CountedKind, owner: StateOwner): string {
-    const [noun, remedy] = KINDS[kind];
+    const [noun, remedy] = [getStateNoun(kind), KINDS[kind]];
     const counted = this.#counted.get(kind);
     const count = (counted ?? this.budgets[kind as BudgetedKind]).itemsByOwner[owner];
     const added = count === 0 ? "" : `, and this application has added ${count} of them`;

@@ -4,18 +4,10 @@
  */
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { ClientStateFields } from "../../protocol/stats-report.ts";
+import { getStateNoun } from "../../telemetry/state-nouns.ts";
 
 /** The share of a limit from which it is reported. The alert WeirApplicationStateFull has the same threshold. */
 const NEARLY_FULL_SHARE = 0.8;
-
-const NOUNS: Readonly<Record<string, string>> = {
-  producers: "producer entries",
-  members: "group members",
-  offsets: "committed offsets",
-  share_state: "partitions of share groups",
-  fetch_partitions: "partitions in fetch sessions",
-  total: "items of client state",
-};
 
 /** What happens at the limit, and the remedy, for each kind of state that is limited by count and not by memory. */
 const OUTLOOKS: Readonly<Record<string, string>> = {
@@ -53,7 +45,7 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
     if (kind === "applications" && application === undefined) return [];
     const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
     const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";
-    const message = `Broker ${broker} has ${items} ${NOUNS[kind] ?? kind.replaceAll("_", " ")}, ${limit}.${shared}${describe(application)}`;
+    const message = `Broker ${broker} has ${items} ${getStateNoun(kind)}, ${limit}.${shared}${describe(application)}`;
     // Below the limit nobody is harmed, and a steady rate of new producers keeps a broker there. At the limit it rations all applications.
     const isRationed = getShare(usage) >= 1 || application?.isRejected === true || (limitBytes !== undefined && isTotalFull);
     const isHarmful = isRationed && (limitBytes !== undefined || kind === "share_sessions" || kind === "connections");
