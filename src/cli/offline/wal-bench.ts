@@ -9,7 +9,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { invalidValue, mistake, type Trouble } from "../../base/trouble.ts";
+import { codeOf, invalidValue, mistake, type Trouble } from "../../base/trouble.ts";
 import { parseAmount } from "../../base/units.ts";
 import { parseSize } from "../../config/values.ts";
 import type { WriteMethod } from "../../native/addon.ts";
@@ -184,7 +184,14 @@ async function open(args: WalBenchArguments, plan: Plan, world: WalBenchWorld, s
   }
   const writeDepth = Math.max(...plan.depths);
   const size = inspection.exists ? {} : { createSizeBytes: plan.fileBytes };
-  const device = world.openDevice(path, { readOnly, writeDepth, writeMethod: plan.writeMethod, ...size });
+  let device: WalDevice;
+  try {
+    device = world.openDevice(path, { readOnly, writeDepth, writeMethod: plan.writeMethod, ...size });
+  } catch (error) {
+    // The addon creates the file before it can fail, for example at AIO. A file that is locked belongs to another process.
+    if (!inspection.exists && codeOf(error) !== "wal-device-busy" && world.inspectDevice(path).exists) world.unlink(path);
+    throw error;
+  }
   try {
     if (!inspection.exists) world.unlink(path);
     if (device.capacityBytes < LEAST_BYTES)
@@ -236,6 +243,9 @@ async function measureAll(
   for (const [index, { sizeBytes, depth }] of cases.entries()) {
     const what = `${showBytes(sizeBytes)} ${nameOperations(args, world)}, ${depth} in flight`;
     say(`${what}: ${plan.seconds} s (${index + 1} of ${cases.length})`);
+    const neededBytes = sizeBytes * depth + 2 * KEPT_BYTES;
+    if (neededBytes > device.capacityBytes)
+      say(`warning: these overlap, so this row may be wrong; it needs a file or device of ${showBytes(neededBytes)}`);
     const operate = args.readOnly
       ? async (offset: number): Promise<void> => void (await device.read(offset, sizeBytes))
       : (offset: number) => device.write(bytes.subarray(0, sizeBytes), offset);

@@ -1,5 +1,6 @@
 /** `weir wal bench`: what it refuses, what it leaves on a device, and that its figures add up. Over a memory device with a clock that each operation moves. */
 import { beforeEach, describe, expect, test } from "bun:test";
+import { mistake } from "../../../../src/base/trouble.ts";
 import { runWalBench, type WalBenchArguments, type WalBenchRow, type WalBenchWorld } from "../../../../src/cli/offline/wal-bench.ts";
 import { runWalCommand } from "../../../../src/cli/offline/wal-command.ts";
 import type { DeviceInspection } from "../../../../src/native/addon.ts";
@@ -146,9 +147,31 @@ describe("what it leaves alone", () => {
     expect((await run()).stderr).toContain("the folder of");
     expect((await run({ device: "/dev/nvme9n9" })).stderr).toContain("(wal-device-missing)");
   });
+
+  test.each([
+    ["wal-aio-refused", [`unlink ${PATH}`]],
+    ["wal-device-busy", []],
+  ])("a new file that cannot be opened is removed, unless another process has it: %s", async (code, expected) => {
+    inspection = { ...inspection, exists: false, kind: "other" };
+    world.openDevice = () => {
+      inspection = { ...inspection, exists: true, kind: "file" };
+      throw mistake(code, "it cannot be opened", "try again");
+    };
+    expect((await run()).stderr).toContain(code);
+    expect(events).toEqual([...expected]);
+  });
 });
 
 describe("figures", () => {
+  test("a row whose writes in flight overlap gets a warning", async () => {
+    expect((await run({ sizes: "2MiB", depths: "19,20", seconds: "0.001" })).exitCode).toBe(0);
+    expect(said).toEqual([
+      expect.stringContaining("19 in flight"),
+      expect.stringContaining("20 in flight"),
+      expect.stringMatching(/^warning: .*overlap.* 42 MiB$/),
+    ]);
+  });
+
   test("each size with each depth; latencies are those of single operations", async () => {
     const result = await run({ sizes: "4KiB,1MiB", depths: "1,2", seconds: "0.1" });
     const rows = rowsOf(result.stdout);
