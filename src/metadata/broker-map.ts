@@ -1,4 +1,7 @@
-/** The brokers of a metadata image that is being built, and the details that each broker's process has registered (`MemberState`). */
+/**
+ * The mutable table of brokers that is used while a metadata log entry is applied. It has each broker's registration, and the details of
+ * its process, such as its address for other brokers (`MemberState`).
+ */
 import { assert } from "../base/assert.ts";
 import { type BrokerState, ENTITY, type MemberState } from "./entities.ts";
 import type { ImageHash } from "./image-hash.ts";

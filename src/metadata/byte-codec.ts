@@ -25,8 +25,8 @@ export class ByteWriter {
   #view: DataView;
   #length = 0;
   /**
-   * Caches views of the buffer's first bytes, indexed by their length. Recording an upload in the metadata hashes three short values for
-   * each partition, and creating a new view costs more than hashing it.
+   * Caches views of the buffer's first bytes, indexed by their length. When an upload is recorded in the metadata, three short values are
+   * encoded and hashed for each partition. Creating a new view for each value would cost more than hashing it.
    */
   #shortViews: (Uint8Array | undefined)[] = [];
   /** The UUID that was written last is cached with its bytes, because the same topic id is often written many times in a row. */

@@ -21,7 +21,10 @@ export const FIRST_FORMAT = 1;
  * release share one version (`cluster/releases.ts`).
  */
 export const FORMAT_LEVELS = {
-  /** Cluster format 2 allows several brokers. It adds the metadata record types 18 to 21, and the item `member` in metadata snapshots. */
+  /**
+   * Cluster format 2 allows several brokers. It adds the types 18 to 21 to the records of the metadata log, and the details of each
+   * broker's process (`member`) to metadata snapshots.
+   */
   members: 2,
   /** Cluster format 3 allows ACLs, which an older release would not check. */
   acls: 3,
@@ -31,8 +34,8 @@ export const FORMAT_LEVELS = {
    */
   merging: 4,
   /**
-   * Cluster format 5 allows log compaction to be undone, and adds the metadata record types 26 to 28. An older release would also report
-   * aborted transactions to consumers after compaction has removed their markers.
+   * Cluster format 5 allows log compaction to be undone, and adds the metadata record types 26 to 28. From this format on, compaction may
+   * also remove the markers of aborted transactions. An older release would still list those transactions in Fetch responses.
    */
   uncleaned: 5,
   /** Cluster format 6 allows remote WAL replicas and failover between machines. It adds the metadata record types 29 to 34. */
@@ -83,8 +86,8 @@ export const FORMAT_LEVELS = {
   /** Cluster format 16 allows ACLs for groups of users. An older release would ignore a DENY rule for a group. */
   groupAcls: 16,
   /**
-   * A release that can read cluster format 16 keeps the Iceberg table of a deleted topic. If the controller runs an older release, it drops
-   * that table.
+   * From cluster format 16 on, every broker runs a release that keeps the Iceberg table of a deleted topic. A controller that runs an older
+   * release would drop that table.
    */
   keptTables: 16,
   /**
@@ -96,12 +99,12 @@ export const FORMAT_LEVELS = {
   schemaCheck: 16,
   /**
    * Cluster format 17 lets a tenant share topics with another tenant. An older release would reject the other tenant's consumers, and would
-   * translate the topics' names wrongly.
+   * map the shared topics' names wrongly between the two tenants.
    */
   sharedTopics: 17,
   /**
-   * Cluster format 17 allows a tenant's identity groups, OAuth clients, connection limit and deletion. An older release would ignore them
-   * all.
+   * Cluster format 17 lets a tenant have groups from an identity provider, OAuth clients and a connection limit, and lets a tenant be
+   * deleted. An older release would ignore all of these.
    */
   tenantLogins: 17,
   /**
@@ -116,8 +119,8 @@ export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
 
 /**
- * Anything that has a version of the metadata format. A metadata image has the version that the cluster uses, and a broker has the newest
- * version that its release can read.
+ * An object with a version of the metadata format (the cluster format). For the cluster's metadata, that is the version in use. For a
+ * broker, it is the newest version that its release can read.
  */
 export interface FormatSource {
   readonly formatLevel: number;

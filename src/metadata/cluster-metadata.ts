@@ -62,8 +62,8 @@ export interface HiddenState {
   readonly sizeBytes: number;
   /**
    * The timestamp that decides when retention would first delete records, if this deleted topic were restored. Retention deletes a stored
-   * offset range as a whole, by the range's newest timestamp. For example, if two ranges have the newest timestamps 100 and 250, the value
-   * is 100. It is undefined if no range has a timestamp.
+   * offset range as a whole, once the range's newest record has expired. So this is the lowest of the ranges' newest timestamps: for two
+   * ranges whose newest records are from 100 and 250, it is 100. It is undefined if no range has a timestamp.
    */
   readonly oldestMs: number | undefined;
 }
@@ -102,7 +102,7 @@ export interface PartitionView {
 }
 
 export interface CompactionView {
-  /** From this offset on, log compaction has removed nothing. */
+  /** The offset from which the partition still has every record. Log compaction has removed records only below it. */
   readonly completeFromOffset: number;
   /**
    * The offset up to which log compaction has run. It is set only if a compaction run has ended inside a transaction. In that case it is
@@ -123,7 +123,10 @@ export interface BrokerView {
   /** The broker's advertised listeners. */
   readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number; readonly securityProtocol: string }[];
   readonly isFenced: boolean;
-  /** The sequence number of the broker's last request to the controller that the metadata log has recorded, or 0 if there is none. */
+  /**
+   * Each broker numbers its requests to the controller. This is the number of its last request that the metadata log has recorded, or 0 if
+   * there is none.
+   */
   readonly lastSequence: number;
 }
 
@@ -158,15 +161,15 @@ export interface ImageView {
    */
   findCompactionMs(topicId: string, partition: number, offset: number): number | undefined;
   /**
-   * Lists, in ascending order, the topic's partitions that may have been changed, added or deleted since the image `before`. The list is
-   * short if only one metadata log entry lies between the two images, and that entry only records uploads. A partition that goes offline or
-   * online with its broker does not count as changed.
+   * Lists, in ascending order, the topic's partitions that may have been changed, added or deleted since the older metadata `before`. The
+   * list is exact only if `before` is one metadata log entry older and the partition count is unchanged. Otherwise it has all partitions. A
+   * partition that goes offline or online with its broker does not count as changed.
    */
   listChangedPartitions(before: ImageView, topicId: string): readonly number[];
   topics(): Iterable<TopicView>;
   hiddenTopics(): Iterable<HiddenTopic>;
   brokers(): readonly BrokerView[];
-  /** The highest node id whose broker registration was removed, or 0. */
+  /** The highest node id among the brokers that have left the cluster and were removed from the metadata, or 0 if there is none. */
   readonly removedNodeId: number;
   /** Lists the WALs that have a remote replica. A WAL that is no longer used stays listed until its replicas have been deleted. */
   remoteWals(): Iterable<RemoteWalView>;
@@ -222,15 +225,16 @@ export interface TopicFork {
   /** If true, the clone also gets the records that log compaction has removed, as far as they are still kept (`uncleaned.ts`). */
   readonly isUncleaned?: boolean;
   /**
-   * A deleted topic is restored by cloning a hidden copy of it. This field is set only for such a clone, and says what becomes of the copy.
-   * - "removed": The copy is removed.
-   * - "kept": The copy stays, because the restored topic's retention would delete records at once.
-   * - "protected": The copy stays, because the client is not allowed to delete it.
+   * A deleted topic is restored by cloning the hidden copy that was kept of it. This field is set only for such a restore, and says what
+   * then happens to the hidden copy:
+   * - "removed": It is removed.
+   * - "kept": It stays, because retention would at once delete records from the restored topic.
+   * - "protected": It stays, because the client is not authorized to delete it.
    */
   readonly hiddenSource?: "removed" | "kept" | "protected";
   /**
-   * Says whether a topic that is restored after its deletion takes over the deleted topic's Iceberg table, if there is one. The topic is
-   * restored from a hidden copy. If it does not take over the table, that copy is kept.
+   * Applies when a deleted topic is restored from its hidden copy. If true, the restored topic takes over the deleted topic's Iceberg
+   * table, if there is one. If the table is not taken over, the hidden copy is kept.
    */
   readonly takesTable?: boolean;
 }
@@ -301,11 +305,11 @@ export interface ClusterMetadata {
   onChange(listener: (topicIds: ReadonlySet<string>) => void): void;
 
   /**
-   * Catches up with the metadata log. Call it before telling a client that something does not exist, because another broker may just have
+   * Reads the metadata log to its end. Call it before telling a client that something does not exist, because another broker may just have
    * created it.
    *
-   * The promise resolves with true once the image has every change that was committed before the call. It resolves with false if the object
-   * store did not respond. The method returns undefined if this is the only broker, whose image is always current.
+   * The promise resolves with true once `image` has every change that was in the log before the call. It resolves with false if the object
+   * store did not respond. The method returns undefined if this is the only broker, whose metadata is always current.
    */
   readOn(): Promise<boolean> | undefined;
 

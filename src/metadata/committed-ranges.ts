@@ -1,4 +1,7 @@
-/** Tells storage which segment objects hold a partition's log. It always reads the newest metadata image. */
+/**
+ * Answers the storage module's questions about which segment objects in the bucket hold a partition's records. It always uses this broker's
+ * newest metadata.
+ */
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, StreamOwner } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import { findCheckpointEnd, findForkedEnd, findSharedEnd, findSourceId } from "./edits/topic-fork.ts";

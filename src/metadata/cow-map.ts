@@ -37,7 +37,7 @@ class Leaf {
 
 class Branch {
   readonly owner: number;
-  /** The subtrees of this node of the hash trie. The array's length is a power of two. */
+  /** The subtrees of this node of the hash trie. The array's length is a power of two, so some bits of a key's hash select the subtree. */
   readonly children: (Node | undefined)[];
 
   constructor(owner: number, children: (Node | undefined)[]) {
@@ -111,8 +111,8 @@ export class CowMap<V> {
 export class CowMapEdit<V> {
   readonly #number = ++editCount;
   /**
-   * The hash trie's leaves that have grown during this batch of changes to the map. When the batch ends, their arrays are copied to free
-   * the unused capacity.
+   * The leaves of the hash trie to which this batch of changes has added entries. `done` copies their arrays, to free the spare capacity
+   * that a growing array allocates.
    */
   readonly #grown = new Set<Leaf>();
   #root: Branch;

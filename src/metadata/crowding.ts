@@ -13,9 +13,14 @@ import type { ClusterImage } from "./image.ts";
  */
 const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 
-/** The limits that apply to a crowded cluster, which has over 10,000 partitions and over a million stored offset ranges. */
+/**
+ * The settings that keep the metadata small in a crowded cluster, which has over 10,000 partitions and over a million stored offset ranges.
+ */
 export const CROWDED = {
-  /** The uploads of all brokers together should create at most this many offset ranges per second. Each broker has an equal share. */
+  /**
+   * Each upload adds one offset range to the metadata for each partition in it. In a cluster with very many partitions, all brokers
+   * together should add at most this many per second. Each broker has an equal share.
+   */
   rangesPerSecond: 10_000,
   /** In a cluster with very many partitions, the job that merges uploaded objects runs this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
@@ -24,7 +29,10 @@ export const CROWDED = {
    * so that the metadata of a partition's older data need not stay in memory.
    */
   pageWidth: 8,
-  /** The metadata of this many of a partition's oldest offset ranges stays in memory, because retention deletes those ranges next. */
+  /**
+   * In a cluster with very many partitions, most metadata about a partition's old offset ranges is moved from memory to the bucket. This
+   * many of the oldest ranges stay in memory, because retention deletes them next.
+   */
   keptCount: 2,
 };
 

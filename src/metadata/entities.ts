@@ -31,13 +31,13 @@ export type ResourceConfig = ValueOf<typeof ENTITY.config>;
 export interface ObjectState {
   readonly object: SegmentObject;
   /**
-   * The number of offset ranges and checkpoints in the object that are still used. Ranges that are kept to undo log compaction count too.
-   * An object with 0 references is garbage.
+   * How many offset ranges and producer state checkpoints in this segment object are still in use. Ranges that are kept to undo log
+   * compaction count too. An object with 0 references may be garbage-collected.
    */
   readonly references: number;
   /**
-   * The time at which merging or log compaction replaced the last used part of the object. Such an object is kept for a while before it is
-   * deleted. Snapshots store the field as a separate entity.
+   * Is set if the segment object became unused because merging or log compaction copied its data to another object. It is the time of that
+   * copy. Such an object is kept for a while before it is deleted. Metadata snapshots store this field separately from the object.
    */
   readonly replacedAtMs?: number;
 }
@@ -51,7 +51,10 @@ export interface PartitionState {
   readonly committedEndOffset: number;
   readonly ranges: RangeRun;
   readonly checkpoint: { readonly object: SegmentObject; readonly endOffset: number } | undefined;
-  /** The offset up to which log compaction has run. Snapshots store the field separately from its partition. */
+  /**
+   * The offset up to which log compaction has run. Metadata snapshots store this field as an item of its own, not with the rest of the
+   * partition.
+   */
   readonly compactedEndOffset?: number;
   /**
    * Log compaction removes a record if a later one has the same key. A clone of the partition that ended between the two would have
@@ -60,8 +63,9 @@ export interface PartitionState {
    */
   readonly forkLimitOffset?: number;
   /**
-   * The old offset ranges that log compaction has replaced, grouped by replacement and oldest first. They are kept so that compaction can
-   * be undone. The field is absent instead of empty. Snapshots store each group separately.
+   * The partition's old offset ranges from before log compaction, which are kept so that compaction can be undone. There is one group for
+   * each new range that compaction has written, oldest first. The field is absent if there is none. Metadata snapshots store each group as
+   * an item of its own.
    */
   readonly uncleaned?: readonly UncleanedStep[];
 }
@@ -104,7 +108,10 @@ export type ForkSource = ValueOf<typeof FORK_SOURCE>;
 
 export interface TopicState extends TopicView {
   readonly partitions: readonly PartitionState[];
-  /** The topics that this topic was cloned from. The field is absent if the topic is not a clone. Snapshots store it separately. */
+  /**
+   * The topics that this topic was cloned from. The field is absent if the topic is not a clone. Metadata snapshots store it as an item of
+   * its own, not with the rest of the topic.
+   */
   readonly fork?: ForkState;
   /**
    * Set only on a topic that is hidden from clients and kept so that an operator can undo a deletion or a shortened retention. It says
@@ -195,8 +202,8 @@ const TOPIC = struct({
 });
 
 /**
- * The binary encoding of a data object's metadata. Like the encodings of partitions and offset ranges, it is written by hand for speed. All
- * three run for every partition of every upload that is recorded in the metadata log.
+ * The binary encoding of a segment object's metadata. It is written by hand for speed, instead of being declared with `struct`. So are the
+ * encodings of partitions and offset ranges, because they run for every partition of every upload that the metadata log records.
  */
 const OBJECT: Layout<ObjectState> = {
   minBytes: 6,
@@ -228,7 +235,10 @@ export const ENTITY = {
   topic: entity(7, TOPIC),
   partition: ofPartition(8, writePartition),
   range: ofPartition(9, writeRangeEntry),
-  /** The settings of one resource other than a topic, such as a broker or a group. Nothing is stored for a resource without settings. */
+  /**
+   * Encodes the settings of one Kafka config resource other than a topic, such as a broker or a consumer group. Nothing is stored for a
+   * resource without settings.
+   */
   config: entity(10, struct({ resourceType: VARINT, resourceName: STRING, configs: CONFIGS })),
   member: entity(11, MEMBER),
   /**
@@ -245,7 +255,10 @@ export const ENTITY = {
   remoteWal: entity(17, REMOTE_WAL),
   suspicion: entity(18, SUSPICION),
   removedNodeId: entity(19, VARINT),
-  /** Stores the summary of a metadata page, which is an object that lists other objects (`SegmentObject.page`). */
+  /**
+   * Encodes the summary of a page (`SegmentObject.page`). A page is an object in the bucket that lists old segment objects, so that their
+   * metadata need not stay in memory.
+   */
   page: entity(20, struct({ objectNumber: VARINT, note: PAGE_NOTE })),
   hidden: entity(21, struct({ topicId: UUID, hidden: HIDDEN })),
   retention: entity(22, struct({ topicId: UUID, retention: RETENTION })),
@@ -288,7 +301,10 @@ function writePartition(w: ByteWriter, partition: PartitionState): void {
   w.varint(partition.checkpoint.endOffset);
 }
 
-/** Decodes a partition's state from a metadata snapshot. The list of where its records are stored comes later in the snapshot. */
+/**
+ * Decodes a partition's state from a metadata snapshot. `ranges`, the list of objects that hold its records, is left empty here, because it
+ * comes later in the snapshot.
+ */
 export function readPartition(r: ByteReader, findObject: FindObject): PartitionState {
   return {
     ownerNodeId: r.varint(),

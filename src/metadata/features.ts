@@ -58,7 +58,7 @@ export function findQueuesFormatError(image: FormatSource): string | undefined {
   return allows(image, "queues") ? undefined : describeFormatNeed("queues", "A share group or a streams group");
 }
 
-/** Kafka never allows a downgrade of this feature. */
+/** The name of the feature `kraft.version`. It gets special treatment, because Kafka never allows a downgrade of it. */
 export const KRAFT_VERSION = "kraft.version";
 
 /**

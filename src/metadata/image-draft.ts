@@ -107,12 +107,15 @@ export class ImageDraft {
     return this.#brokers.all();
   }
 
-  /** The cluster format, which says which features the cluster may store (`cluster-format.ts`). */
+  /** The version of the cluster's metadata format, which says which of Weir's features may be used (`cluster-format.ts`). */
   get formatLevel(): number {
     return formatLevelOf(this.#features);
   }
 
-  /** Returns the details of the broker's process. They may describe an earlier registration, so compare their `brokerEpoch`. */
+  /**
+   * Returns the details of a broker's process, such as its address for other brokers. They may be left from before the broker's last
+   * restart. So the caller must compare their `brokerEpoch` with the broker's current epoch.
+   */
   getMember(nodeId: number): MemberState | undefined {
     return this.#brokers.members.get(nodeId);
   }
@@ -170,7 +173,10 @@ export class ImageDraft {
     return this.#topics.allAndHidden();
   }
 
-  /** Counts the partitions that are assigned to the broker, including those that still depend on one of its former WALs. */
+  /**
+   * Counts the partitions that are assigned to the broker. That includes partitions whose records are still in a WAL that the broker used
+   * before its current one.
+   */
   countPartitionsOf(nodeId: number): number {
     let count = 0;
     for (const [walId, ofWal] of this.#partitionCounts) if (this.#wals.get(walId)?.nodeId === nodeId) count += ofWal;
@@ -442,8 +448,9 @@ export class ImageDraft {
   }
 
   /**
-   * Appends one uploaded offset range to its partition, and returns how many references `object` gains. If the range brings a new
-   * checkpoint of producer state, the reference that the previous checkpoint's object loses is added to `released`.
+   * Appends one uploaded offset range to its partition. Returns by how much the reference count of the new segment object `object` must
+   * rise. If the object also has a new checkpoint of the partition's producer state, the object with the previous checkpoint loses a
+   * reference. That is counted in `released`, for the caller to apply.
    */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
@@ -531,9 +538,9 @@ export class ImageDraft {
   }
 
   /**
-   * Removes a partition's stored offset ranges that end at or below `offset`. Each range holds one reference to the bucket object with its
-   * records, and that reference is released here. References to the object `counted` are the exception. The method only returns how many of
-   * those there were, and the caller must release them.
+   * Removes a partition's stored offset ranges that end at or below `offset`, and lowers the reference counts of their segment objects. The
+   * count of the object `counted` is not changed. The method returns how many of the removed ranges were in that object, and the caller
+   * must lower its count by that number.
    */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);

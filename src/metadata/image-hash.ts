@@ -1,6 +1,6 @@
 /**
- * The hash of a metadata image that is being changed. It is the sum of the hashes of all entities, such as topics and objects. So a change
- * subtracts the old entity's hash and adds the new one's, and need not visit the rest.
+ * The checksum of the cluster's metadata while a metadata log entry is being applied. It is the sum of the hashes of all items, such as
+ * topics and objects. So a change subtracts the old item's hash and adds the new one's, and need not visit the rest.
  */
 import { type Entity, hashEntity } from "./entities.ts";
 

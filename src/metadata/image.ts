@@ -84,7 +84,7 @@ export interface ImageParts {
   readonly partitionCounts: ReadonlyMap<string, number>;
 }
 
-/** Returns the contents of an empty image, as it is before the first entry of the metadata log. */
+/** Returns the empty metadata of a new cluster, as it is before the first entry of the metadata log. */
 export function emptyParts(clusterId: string): ImageParts {
   return {
     clusterId,
@@ -127,7 +127,7 @@ export class ClusterImage implements ImageView {
     return this.parts.clusterId;
   }
 
-  /** Returns a copy of the image with another cluster id. The hash stays valid, because it does not cover the id. */
+  /** Returns a copy of this metadata with another cluster id. The metadata's checksum stays valid, because it does not cover the id. */
   withClusterId(clusterId: string): ClusterImage {
     return new ClusterImage({ ...this.parts, clusterId });
   }
@@ -298,7 +298,10 @@ export class ClusterImage implements ImageView {
     return this.parts.takeovers.suspicions.get(nodeId);
   }
 
-  /** The highest node id whose broker registration was removed, or 0. Removals are recorded from cluster format 6 on. */
+  /**
+   * The highest node id among the brokers that have left the cluster and were removed from the metadata, or 0. Removals are counted only
+   * from version 6 of the cluster's metadata format on.
+   */
   get removedNodeId(): number {
     return this.parts.takeovers.removedNodeId;
   }
@@ -320,7 +323,7 @@ export class ClusterImage implements ImageView {
     return this.parts.objects.values();
   }
 
-  /** Returns whether any partition still uses an offset range or a checkpoint in the object. */
+  /** Returns whether any partition still uses records or a producer state checkpoint in this segment object. */
   isReferenced(key: string): boolean {
     return (this.getObject(key)?.references ?? 0) > 0;
   }

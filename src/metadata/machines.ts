@@ -20,7 +20,7 @@ export function listNeighbours(image: Image, nodeId: number): readonly BrokerSta
 }
 
 export interface MachineName {
-  /** The id that the machine's kernel has drawn at boot, or undefined if it is unknown. */
+  /** The machine's Linux boot id, a random id that the kernel generates at each boot. It is undefined if it is unknown. */
   readonly id: string | undefined;
   /**
    * A name for the machine, which is the host name or address of its first running broker. One broker is chosen because Kubernetes pods on

@@ -1,4 +1,7 @@
-/** Lists the parts of segment objects that the metadata image still refers to. */
+/**
+ * Lists the parts of segment objects that the cluster's metadata still refers to. A part is one partition's offset range or producer state
+ * checkpoint.
+ */
 import type { UsedPart } from "../storage/segment/live-bytes.ts";
 import type { StreamId } from "../storage/types.ts";
 import { findCheckpointEnd, findSourceId } from "./edits/topic-fork.ts";
@@ -15,8 +18,8 @@ export interface ObjectUse extends UsedPart {
   /** The partition whose data is in the object. */
   readonly stream: StreamId;
   /**
-   * If true, these are records from before a log compaction, kept only so that it can be undone. They cannot be rewritten to another
-   * object.
+   * If true, these are records from before a log compaction, which are kept only so that the compaction can be undone. Such records are
+   * never copied to another object.
    */
   readonly isUncleaned: boolean;
   readonly baseOffset: number;

@@ -23,7 +23,7 @@ export const OwnResourceType = {
   REPLICA_ASSIGNMENT: 206,
   /** Stores the last location of each WAL that its broker no longer uses (`maps/wal-places.ts`). */
   FORMER_WAL: 207,
-  /** Stores for each WAL which of its obsolete replicas have been deleted (`takeovers/sweep-notes.ts`). */
+  /** Stores for each WAL which of its former remote replicas have been deleted from the bucket (`takeovers/sweep-notes.ts`). */
   WAL_SWEEP: 208,
   /** Stores why a broker is cordoned, which keeps new partitions away from it (`balance/marks.ts`). */
   BROKER_MARK: 209,

@@ -1,14 +1,15 @@
 /**
- * A run is the immutable list of one partition's uploaded offset ranges, in offset order. Each range names the object with its records.
+ * `RangeRun` is the immutable list of one partition's uploaded offset ranges, in offset order. Each range names the object with its
+ * records.
  *
- * A run is a window [from, to) over arrays that later versions of the run share. For example, a run covers the indexes 0 to 4. An append
- * writes index 5 and returns a run that covers 0 to 5, so a reader of the old run sees no change. The arrays are copied when the dropped
- * ranges outnumber the remaining ones, which frees the memory of the dropped ranges.
+ * A list is a window [from, to) over arrays that later versions of the list share. For example, a list covers the indexes 0 to 4. An append
+ * writes index 5 and returns a new list that covers 0 to 5, so a reader of the old list sees no change. The arrays are copied when the
+ * dropped ranges outnumber the remaining ones, which frees the memory of the dropped ranges.
  */
 import { AssertionFailure, assert } from "../base/assert.ts";
 import { findFirstIndex } from "../base/collections/lists.ts";
 
-/** Describes an object in the bucket that holds records, as the metadata image knows it. */
+/** What the cluster's in-memory metadata stores about a segment object, which is an object in the bucket that holds records. */
 export interface SegmentObject {
   /**
    * A number that identifies this object of the bucket within the cluster's metadata. Metadata snapshots and checksums use it because it is
@@ -40,7 +41,10 @@ export interface PageNote {
   readonly hash: string;
   readonly objectCount: number;
   readonly storedBytes: number;
-  /** If true, at least one of the objects that this metadata page lists holds records that Weir uploaded without compressing them. */
+  /**
+   * True if at least one segment object that this metadata page lists was uploaded uncompressed for lack of CPU time, and has not been
+   * compressed since.
+   */
   readonly hasYielded: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The structures that several metadata records and snapshot entities share, with their binary encoding (`layout.ts`). */
+/** The structures that are used both in records of the metadata log and in metadata snapshots, with their binary encoding (`layout.ts`). */
 import { FLAG, I64, type Layout, optional, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
 
 /**
@@ -69,14 +69,14 @@ export type ReplacementRecord = ValueOf<typeof REPLACEMENT>;
 const MEMBER_INFO = struct({
   /** The newest cluster format that the broker's release can read. */
   formatLevel: VARINT,
-  /** The id that the kernel of the broker's machine has drawn at boot. It is empty if it is unknown. */
+  /** The Linux boot id of the broker's machine, a random id that the kernel generates at each boot. It is empty if it is unknown. */
   machineId: STRING,
   /** The location of the broker's WAL, which is `file:/absolute/path`, `block:/dev/...` or `memory:`. */
   walPlace: STRING,
   processId: VARINT,
   /**
-   * The start time of the process in ticks after boot, and its PID namespace. Together they tell the process from others with the same PID.
-   * The text is empty if they are unknown.
+   * The start time of the broker's process, in clock ticks after boot, and its PID namespace. Together they distinguish the process from
+   * others with the same PID. The text is empty if they are unknown.
    */
   processStart: STRING,
   /** The host and port at which the process listens for other brokers. Port 0 means that it has no such listener. */
@@ -87,7 +87,10 @@ const MEMBER_INFO = struct({
 });
 export type MemberInfo = ValueOf<typeof MEMBER_INFO>;
 
-/** Describes the process that registered under `brokerEpoch`. The broker may have registered again since (`ClusterImage.getMember`). */
+/**
+ * Encodes the details of a broker's process, such as its address, with the broker epoch under which that process registered. If the broker
+ * has restarted since, its current epoch is higher and the details are outdated.
+ */
 export const MEMBER = struct({ nodeId: VARINT, brokerEpoch: VARINT, member: MEMBER_INFO });
 
 /** Encodes settings as a list of names and values. The list is sorted by name, so that equal settings have equal bytes. */

@@ -128,8 +128,9 @@ const RECORDS = {
    */
   config: record(16, { resourceType: VARINT, resourceName: STRING, name: STRING, value: optional(STRING) }),
   /**
-   * Drops a partition's references to the stored record batches that end at or below `offset`, which must not be above the log start
-   * offset. It does so even if those batches would be needed to rebuild the state of idempotent and transactional producers.
+   * Drops a partition's references to its stored offset ranges that end at or below `offset`, which must not be above the log start offset.
+   * Normally such ranges are kept until a checkpoint has saved the state of the producers that wrote them. This record drops them
+   * regardless.
    */
   "ranges-released": record(17, { ...PARTITION, offset: VARINT }),
   /**
@@ -167,8 +168,8 @@ const RECORDS = {
    */
   "fork-limit": record(25, { ...PARTITION, offset: VARINT }),
   /**
-   * Keeps a partition's data at the offsets [baseOffset, endOffset), which is about to be rewritten. Log compaction can later be undone
-   * from that data (`uncleaned.ts`).
+   * Is written just before log compaction or a merge replaces a partition's offsets [baseOffset, endOffset). It keeps the references to the
+   * old objects, so that log compaction can later be undone (`uncleaned.ts`).
    */
   "uncleaned-kept": record(26, { ...PARTITION, baseOffset: VARINT, endOffset: VARINT, replacedAtMs: I64 }),
   /**
@@ -181,7 +182,10 @@ const RECORDS = {
    * compaction.
    */
   "topic-restored": record(28, FORKED_TOPIC),
-  /** Deletes a topic, but keeps it under the same id as a hidden copy that can be undeleted. */
+  /**
+   * Deletes a topic for clients. Its data is kept under the same topic id as a hidden copy, from which `weir topic undelete` can restore
+   * it.
+   */
   "topic-hidden": record(40, { topicId: UUID, hidden: HIDDEN }),
   /**
    * Clones a topic whose retention was shortened, so that `weir topic undelete` can bring back the records that now expire. The clone has

@@ -23,10 +23,10 @@ export function isRegistryTopic({ name, configs }: Pick<TopicView, "name" | "con
 
 /**
  * The counters that the schema registry keeps in the metadata log. The first two only increase.
- * - "reserved-id": No higher schema id was ever assigned. The value survives the deletion of a schema and the loss of a WAL.
- * - "purges": This is the number of permanent deletions. When it changes, brokers discard what they have cached of the registry.
- * - "ids-to-skip": The failover of a cluster link sets this value. The next schema id skips that number of ids, and the value is then
- *   cleared.
+ * - "reserved-id": An upper bound for all schema ids that were ever assigned. It survives the deletion of a schema and the loss of a WAL.
+ * - "purges": The number of permanent deletions of schemas. When it changes, brokers discard what they have cached of the registry.
+ * - "ids-to-skip": The number of ids to skip when the next schema id is assigned. It is set when this cluster takes over from the source of
+ *   a cluster link, and is cleared after use.
  */
 export type RegistryNote = "reserved-id" | "purges" | "ids-to-skip";
 

@@ -1,4 +1,4 @@
-/** The settings of resources other than topics, such as brokers and groups, as the metadata image holds them. */
+/** The in-memory settings of Kafka config resources other than topics, such as brokers and consumer groups. */
 import type { ResourceConfig } from "./entities.ts";
 import type { RecordBodies } from "./records.ts";
 
@@ -19,9 +19,9 @@ export interface ChangedResource {
 }
 
 /**
- * The settings of each resource type, such as groups, are in one Map, which is copied when it changes. This remembers, for each such copy,
- * the Map that it was copied from and the names of the resources that have changed since. The original is referenced weakly, so that it can
- * be garbage-collected.
+ * The settings of each resource type, such as consumer groups, are in one Map, which is copied when it changes. For each such copy, this
+ * remembers the Map that it was copied from, and the names of the resources that differ. So a cache can update only those resources. The
+ * original is referenced weakly, so that it can be garbage-collected.
  */
 const copies = new WeakMap<object, { readonly original: WeakSet<object>; readonly changed: Set<string> }>();
 

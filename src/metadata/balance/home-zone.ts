@@ -9,7 +9,10 @@ import type { BrokerState } from "../entities.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { hasMark, isFaulty, isLeaving } from "./marks.ts";
 
-/** Returns the topic's home zone, or undefined if its leaders may be in any zone. */
+/**
+ * Returns the availability zone in which the topic's leaders should be, from its setting `weir.zone`. Returns undefined if they may be in
+ * any zone.
+ */
 export function getHomeZone({ configs }: { readonly configs: ReadonlyMap<string, string> }): string | undefined {
   return getTopicValue(configs, "weir.zone") || undefined;
 }
@@ -23,7 +26,10 @@ export function holdsZone(source: ConfigSource, broker: BrokerState): boolean {
   return !isLeaving(source, broker) && !hasMark(source, broker, "operator") && !isFaulty(source, broker);
 }
 
-/** Returns the zones that have a broker that can lead partitions. A topic's home zone is enforced only if it is one of them. */
+/**
+ * Returns the availability zones that have a broker that can lead partitions. A topic can ask for its leaders to be in one zone
+ * (`weir.zone`). That is enforced only if the zone is in this set.
+ */
 export function listHeldZones(source: ConfigSource & { brokers(): Iterable<BrokerState> }): ReadonlySet<string> {
   const holders = [...source.brokers()].filter((broker) => isServing(broker) && holdsZone(source, broker));
   return new Set(holders.flatMap(({ rack }) => rack ?? []));

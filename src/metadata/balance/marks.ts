@@ -99,8 +99,8 @@ export function markNote({ nodeId, brokerEpoch }: Registration, mark: Mark, unti
 }
 
 /**
- * Returns the metadata records that uncordon a broker. A broker that forwards requests to leaders in other zones also stores which of those
- * leaders it cannot reach (`unreached.ts`). The records remove that list too.
+ * Returns the metadata records that remove all cordons of a broker. A broker that forwards requests to other zones also stores a list of
+ * the leaders that it cannot reach (`unreached.ts`). That list is stored with the cordons, so the records remove it too.
  */
 export function markRemovals(source: ResourceSource, nodeId: number): MetadataRecord[] {
   return BROKER_MARKS.listRemovals(source, (resource) => resource === String(nodeId));

@@ -1,6 +1,7 @@
 /**
- * A pin keeps the balancer from moving a partition that an operator has moved. Pins need cluster format 7. The metadata log entry that
- * moves the partition also writes the pin, and the partition's next change of leader removes it.
+ * After an operator has moved a partition by hand, a *pin* keeps the load balancer from moving it again. The metadata log entry that moves
+ * the partition also writes the pin, and the partition's next change of leader removes it. Pins need version 7 of the cluster's metadata
+ * format.
  */
 
 import { getTopicValue } from "../../config/topic-settings.ts";

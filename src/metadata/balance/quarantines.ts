@@ -44,7 +44,10 @@ export function readQuarantine(source: ConfigSource, broker: Addressed): Quarant
   return QUARANTINES.get(source, addressOf(broker));
 }
 
-/** Returns the change that stores the quarantine of a broker's address, or that removes it if `quarantine` is undefined. */
+/**
+ * Returns the metadata change that keeps a broker's host and port cordoned across restarts, because the broker could not write to the
+ * object store. If `quarantine` is undefined, the change lifts that cordon.
+ */
 export function changeQuarantine(source: ConfigSource, broker: Addressed, quarantine: Quarantine | undefined): ConfigChange {
   const own = addressOf(broker);
   const forgotten = [...QUARANTINES.getTexts(source, RESOURCE)]

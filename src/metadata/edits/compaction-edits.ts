@@ -27,9 +27,9 @@ export class CompactionEdits {
   }
 
   /**
-   * Records that a clone (a copy of this partition up to some offset) must not end below `offset`. Log compaction has removed records in
-   * favor of newer ones, so a shorter clone could lack a key entirely. The limit only rises, and may be above the partition's committed end
-   * offset.
+   * Records that a clone of this partition, which is a copy up to some offset, must not end below `offset`. Log compaction has removed
+   * records in favor of newer ones, so a shorter clone could lack a key entirely. The limit only rises, and may be above the end of the
+   * partition's uploaded records.
    */
   limitForks(before: PartitionState, { topicId, partition: index, offset }: RecordBodies["fork-limit"]): PartitionState {
     const { forkLimitOffset = 0 } = before;

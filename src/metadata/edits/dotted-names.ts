@@ -14,7 +14,9 @@ export interface DottedNames {
    * can be several, because the controller accepts names that collide.
    */
   readonly byUnified: CowMap<readonly string[]>;
-  /** Counts partitions by their topic's `tenantName`. For example, `shop.orders` counts for `shop`. */
+  /**
+   * Maps a tenant's name to the total number of partitions of its topics. For example, the partitions of `shop.orders` count for `shop`.
+   */
   readonly partitionCounts: CowMap<number>;
 }
 

@@ -1,4 +1,7 @@
-/** Tracks the segment objects and their reference counts in a metadata image that is being built, and updates the image's hash. */
+/**
+ * The mutable table of segment objects that is used while a metadata log entry is applied. It keeps each object's reference count, and
+ * updates the checksum of the cluster's metadata.
+ */
 import { assert } from "../../base/assert.ts";
 import type { CowMapEdit } from "../cow-map.ts";
 import { ENTITY, type ObjectState, type PartitionState } from "../entities.ts";
@@ -32,7 +35,7 @@ export class ObjectEdits {
     return state;
   }
 
-  /** Adds a new object, which has no references yet. */
+  /** Adds a new segment object to the metadata, with a reference count of 0. */
   add(object: SegmentObject): void {
     assert(this.#objects.get(object.key) === undefined, "an object enters the image twice", object.key);
     this.#hash.replace(ENTITY.page, undefined, pageEntityOf(object));
@@ -73,8 +76,8 @@ export class ObjectEdits {
   }
 
   /**
-   * Removes `count` references from a data object whose records were copied to a new object by merging or log compaction. If no reference
-   * is left, `replacedAtMs` is stored with the old object.
+   * Removes `count` references from a segment object whose records were copied to a new object by merging or log compaction. If no
+   * reference is left, the time `replacedAtMs` is stored with the old object, which is kept for a while from then on.
    */
   release(object: SegmentObject, count: number, replacedAtMs: number): void {
     this.refer(object, -count);

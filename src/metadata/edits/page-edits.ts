@@ -67,9 +67,9 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // A metadata page is an object that lists some of a partition's offset ranges. When the list is loaded back into memory, ranges below
-      // the log start offset are dropped, but only if no range comes before the page. An undeleted topic may still have such earlier
-      // ranges, and dropping later ones would leave a hole in its offsets.
+      // The offset ranges that an index object in the bucket (a page) lists are moved back into memory here. Ranges below the log start
+      // offset are dropped on the way, but only if the page held the partition's first ranges. A topic that was restored after its deletion
+      // may still have ranges before the page. Dropping later ones would then leave a hole in its offsets.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
       const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -11,8 +11,9 @@ import { type ForkState, findForkLimit, type PartitionState, type TopicState } f
 import type { SegmentObject } from "../range-run.ts";
 
 /**
- * Returns a clone of the partition `source` that ends at `endOffset`. `created` is the empty partition of the new topic that the clone
- * fills. The clone's leader epoch is one above the source's, because the clone holds batches with the source's epochs.
+ * Returns the state of a clone of the partition `source` that ends at `endOffset`. `created` is the state of the new topic's still empty
+ * partition, which becomes the clone. The clone's leader epoch is one above the source's, because the clone holds batches with the source's
+ * epochs.
  */
 export function forkPartition(source: PartitionState, created: PartitionState, endOffset: number): PartitionState {
   const { logStartOffset, committedEndOffset, checkpoint, compactedEndOffset, forkLimitOffset } = source;

@@ -1,6 +1,6 @@
 /**
- * The topics of a metadata image that is being built, including the hidden copies that are kept for undeletion. The class updates the
- * image's hash for topics, partitions and offset ranges.
+ * The mutable table of topics that is used while a metadata log entry is applied. It includes the hidden copies that are kept for
+ * undeletion. The class also updates the checksum of the cluster's metadata when topics, partitions or offset ranges change.
  */
 import { assert } from "../../base/assert.ts";
 import type { HiddenState } from "../cluster-metadata.ts";
@@ -153,7 +153,10 @@ export class TopicMap {
     this.set({ ...this.require(topicId), partitionCount: partitions.length });
   }
 
-  /** Replaces a partition's state. If its offset ranges have changed, the caller must also pass the changed ones to `rehashRanges`. */
+  /**
+   * Replaces a partition's state. If its offset ranges have changed, the caller must also pass the removed and added ones to
+   * `rehashRanges`, which updates the checksum of the cluster's metadata.
+   */
   setPartition(topicId: string, index: number, partition: PartitionState): void {
     const partitions = this.#ownPartitions(topicId);
     this.#hash.replace(ENTITY.partition, { topicId, index, value: partitions[index]! }, { topicId, index, value: partition });

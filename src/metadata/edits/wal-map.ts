@@ -1,6 +1,6 @@
 /**
- * The WALs of a metadata image that is being built. The class asserts that a WAL always belongs to the same node id, and that its epoch and
- * its committed position never decrease.
+ * The mutable table of the brokers' WALs that is used while a metadata log entry is applied. The class asserts that a WAL always belongs to
+ * the same node id. It also asserts that the WAL's epoch, and the position up to which it is uploaded, never decrease.
  */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type WalState } from "../entities.ts";

@@ -1,4 +1,7 @@
-/** Maps each client operation that is rejected while a cluster link copies the topic to the advice that the error message gives. */
+/**
+ * Some client operations are rejected while a cluster link copies a topic from another cluster. This maps each of them to the advice in its
+ * error message. To promote a topic is to stop copying it and make it writable.
+ */
 import type { TopicView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { findTenantOfName } from "../maps/tenants.ts";
@@ -19,7 +22,10 @@ export function mayNameLink(source: ConfigSource, topic: string): boolean {
   return findTenantOfName(source, topic) === undefined;
 }
 
-/** Returns how an error message about the topic refers to its cluster link. */
+/**
+ * Returns the words with which an error message about a topic refers to the cluster link that copies it: "the link NAME", or just "a link"
+ * if the topic belongs to a tenant.
+ */
 export function nameLink(source: ConfigSource, topic: string, link: string): string {
   return mayNameLink(source, topic) ? `the link ${link}` : "a link";
 }

@@ -16,8 +16,9 @@ export function isFollowed(state: GroupTopicState | undefined): boolean {
 
 export function getGroupState(source: ConfigSource, entry: LinkedGroup | undefined, topicId: string): GroupTopicState | undefined {
   if (entry?.topics !== undefined) return entry.topics[topicId];
-  // Release 0.1.3 stores one state per mirrored consumer group, not one per topic. The state "moved" says that the group now consumes from
-  // this cluster, but not which topics. So no state is returned for it, and only the group's committed offsets can tell.
+  // Release 0.1.3 stores one state for each consumer group that a cluster link copies, not one for each of the group's topics. Its state
+  // "moved" says that the group now consumes from this cluster, but not which topics. So undefined is returned in that case, and the caller
+  // must look at the group's committed offsets.
   if (entry?.state !== "copying" || LINKED_TOPICS.get(source, topicId)?.link !== entry.link) return undefined;
   return entry.mayRewind ? "resynced" : "copying";
 }

@@ -12,8 +12,9 @@ export interface LinkedTopicEdit {
    */
   readonly revision: number;
   /**
-   * The fields to change in the metadata of a topic that a cluster link copies. Changing `state` also increases `revision`, the counter
-   * that detects concurrent edits. It also replaces or clears `stop`, the reason why copying has stopped.
+   * The fields to change in the metadata of a topic that a cluster link copies. If `state` is given, the topic's revision number rises,
+   * which makes concurrent edits fail. The stored reason why copying has stopped (`stop`) is then also replaced, or cleared if none is
+   * given.
    */
   readonly set: Partial<Pick<LinkedTopic, "followingAtMs" | "sourceEnds" | "stop" | "endOffsets" | "startOffsets">> & {
     readonly state?: LinkedState;
@@ -99,8 +100,8 @@ export type LinkEdit =
       "link" | "sourceTopicId" | "firstTerm"
     >)
   /**
-   * Atomically changes the state of several topics that cluster links copy. After a change to "promoted" or "failed-over", the topic's link
-   * stops copying changes of ACLs.
+   * Atomically changes the state of several topics that cluster links copy. The states "promoted" and "failed-over" make a topic writable
+   * in this cluster. Once one of its topics is in such a state, a link stops copying changes of ACLs from the source cluster.
    */
   | { readonly op: "change-topics"; readonly edits: readonly LinkedTopicEdit[]; readonly nowMs: number };
 

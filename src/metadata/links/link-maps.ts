@@ -32,16 +32,16 @@ export interface Link {
    */
   readonly tenant?: string;
   /**
-   * The tenants whose topics, consumer groups and users a cluster-wide link may change. The field is not used for a link that belongs to
-   * one tenant. Each listed tenant either exists in the source cluster too, or has adopted topics that the link copies.
+   * For a cluster link that is not confined to one tenant, this lists the tenants whose topics, consumer groups and users the link may
+   * change. A tenant is listed if it also exists in the source cluster, or if it has taken over topics that the link was already copying.
    */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
   /** True once the cluster link has copied the ACLs and quotas of the source cluster. The link copies no topic before that. */
   readonly hasCopiedRights: boolean;
   /**
-   * This becomes true once any topic of the cluster link was promoted or failed over. From then on, the link no longer copies changes of
-   * the source's ACLs, even in the mode "follow".
+   * Becomes true once any topic of the cluster link was made writable in this cluster, by promotion or failover. From then on, the link no
+   * longer copies changes of the source cluster's ACLs, even if `acls` is "follow".
    */
   readonly hasSwitched: boolean;
 }
@@ -93,9 +93,9 @@ export interface LinkedTopic {
    */
   readonly sourceEnds?: readonly number[];
   /**
-   * Says that a gap in the offsets of a topic copied by a cluster link may mean lost records. The flag is set when a broker's WAL is
-   * declared lost after clients have produced to the topic in this cluster. Without the flag, every gap is harmless: it was copied from the
-   * source cluster, or the link's failover skipped those offsets.
+   * If true, a gap in the offsets of this topic, which a cluster link copies or has copied, may mean lost records. The flag is set when a
+   * broker's WAL is declared lost after clients have produced to the topic in this cluster. Without the flag, every gap is harmless: either
+   * the source topic has it too, or a failover to this cluster skipped those offsets.
    */
   readonly hasLostWal?: true;
   /** Says why the cluster link has stopped copying the topic. It applies only while the topic's link state is "stopped". */
@@ -123,7 +123,7 @@ export interface LinkedTopic {
  */
 export type GroupTopicState = "copying" | "resynced" | "moved";
 
-/** A consumer group whose offsets a cluster link copies or has copied. `group-states.ts` reads and changes its states. */
+/** The metadata of a consumer group whose offsets a cluster link copies or has copied. `group-states.ts` reads and changes it. */
 export interface LinkedGroup {
   readonly link: string;
   /**
@@ -133,14 +133,14 @@ export interface LinkedGroup {
    */
   readonly state: "copying" | "moved";
   /**
-   * Whether the consumer group's offsets are still copied, for each topic id. Release 0.1.3 does not read this field, and drops it when it
-   * rewrites the group's state.
+   * Maps each topic id to whether the cluster link still copies this consumer group's offsets for that topic. Release 0.1.3 does not know
+   * this field, and drops it when it rewrites the group's entry.
    */
   readonly topics?: Readonly<Record<string, GroupTopicState>>;
   /**
-   * A version number of the consumer group's link state. It increases each time that one of the group's topics is replaced by a new copy of
-   * its source, and each time that the group returns to consuming from the source cluster. Offsets that were read from the source under an
-   * older revision are rejected. An absent revision counts as 0.
+   * A version number that protects a consumer group from stale offsets which a cluster link has read from the source cluster. Offsets that
+   * were read under an older version are rejected. The number rises when one of the group's topics is replaced by a new copy of its source,
+   * and when the group returns to consuming from the source cluster. If it is absent, it counts as 0.
    */
   readonly revision?: number;
   /**
@@ -160,7 +160,8 @@ export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
 /**
  * A cluster link stores the end offset of each source partition rounded down to a multiple of this number, so that the stored value rarely
- * changes. The rounding is safe, because a failover from the source to this cluster skips about four times as many offsets.
+ * changes. After a failover to this cluster, new records must get offsets above the source's true end. The rounding does not endanger that,
+ * because the failover skips about four times this many offsets.
  */
 export const SOURCE_END_STEP = 2 ** 30;
 
@@ -208,8 +209,8 @@ export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; rea
 });
 
 /**
- * Keeps the link state of topics that a user has deleted after their promotion or failover, so that `weir topic undelete` can restore that
- * state. The entries are removed when the cluster link is deleted.
+ * When a cluster link's topic has been made writable by promotion or failover, a user may delete it. This map keeps the link's metadata of
+ * such topics, so that `weir topic undelete` can restore it with the topic. The entries are removed when the link is deleted.
  */
 export const DELETED_ENTRIES = new MetadataMap<
   { readonly link: string; readonly topic: string },
@@ -234,15 +235,18 @@ export function isCopy(entry: LinkedTopic | undefined): entry is LinkedTopic {
   return entry !== undefined && entry.state !== "promoted" && entry.state !== "failed-over";
 }
 
-/** Returns the link state of a topic that is still a copy of its source, or undefined for an ordinary topic. */
+/**
+ * Returns the cluster link's metadata for a topic that is still a read-only copy of a topic in another cluster. Returns undefined for any
+ * other topic.
+ */
 export function findCopy(source: ConfigSource, topicId: string): LinkedTopic | undefined {
   const entry = LINKED_TOPICS.get(source, topicId);
   return isCopy(entry) ? entry : undefined;
 }
 
 /**
- * Returns whether all records of the topic were copied by its cluster link, and none was produced here. While a topic is stopped to become
- * a copy again (a resync), it may still have its own records, so its state before the resync decides.
+ * Returns whether all records of the topic were copied by its cluster link, and none was produced in this cluster. During a resync, which
+ * turns a writable topic back into a copy, the topic may still have locally produced records. So its state from before the resync is used.
  */
 export function hasOnlyCopies(entry: LinkedTopic | undefined): boolean {
   return isCopy(entry?.resync === undefined ? entry : (entry.resync.before ?? undefined));

@@ -1,12 +1,12 @@
 /**
- * Records which ACLs and quotas a cluster link has copied. When the link follows later changes in its source cluster, it changes or removes
- * only those.
+ * Stores which ACLs and quotas in this cluster a cluster link has copied from its source cluster. When the source's ACLs or quotas change
+ * later, the link updates or removes only those that it has copied.
  */
 
 import { MetadataMap, type ResourceSource, TEXT } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
-/** Identifies the `config` entry under which the metadata log stores one ACL or one quota. */
+/** Identifies one ACL or one quota. The metadata stores both like configs, under a resource type, a resource name and a config name. */
 export interface RightKey {
   readonly type: number;
   readonly resource: string;

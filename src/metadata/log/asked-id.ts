@@ -31,7 +31,10 @@ export interface AskedId {
   readonly isFromFounding: boolean;
 }
 
-/** Reads the recorded `cluster.id`, or returns undefined if there is none. `store` is the cluster's folder. Rejects with a Trouble. */
+/**
+ * Reads the value of the setting `cluster.id` that is stored in the bucket, or returns undefined if there is none. `store` must be scoped
+ * to the cluster's key prefix. Rejects with a Trouble.
+ */
 export function tryReadAskedId(store: ObjectStore, crc32c: Crc32c): Promise<AskedId | undefined> {
   return rereadIfDamaged(async () => {
     const bytes = await store.get(ASKED_ID_KEY);

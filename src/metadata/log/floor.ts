@@ -45,8 +45,9 @@ export class Floor {
   }
 
   /**
-   * The objects in `meta/floor/` are numbered 1, 2, 3 and so on, and each states below which entry the metadata log is obsolete. This is
-   * the number of the newest one that this broker knows, or 0 if it knows none.
+   * The metadata log's entries below a certain number are obsolete. Each increase of that number is stored in a new object in
+   * `meta/floor/`, and those objects are numbered 1, 2, 3 and so on. This is the number of the newest such object that this broker knows,
+   * or 0 if it knows none.
    */
   get step(): number {
     return this.#step;
@@ -79,8 +80,8 @@ export class Floor {
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);
       if (bytes === undefined) return this.#value;
-      // Each numbered object in `meta/floor/` says which metadata log entries are obsolete. If a concurrent call has applied this object
-      // during the GET, skip to the next unread one.
+      // A concurrent call may already have read and applied this `meta/floor/` object while the GET was in flight. The loop then continues
+      // with the first object that is still unread.
       if (step <= this.#step) continue;
       try {
         this.startFrom(step, this.#decode(bytes, key, step));

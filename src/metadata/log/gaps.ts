@@ -10,8 +10,8 @@ import { DATA_PREFIX, LOG_PREFIX, slotKey, writerEpochOf } from "./keys.ts";
 import type { MetadataLog } from "./metadata-log.ts";
 
 /**
- * Rejects with the Trouble "metadata-slot-missing" if the metadata log has lost an entry. `store` is the cluster's folder. The check
- * usually costs one LIST request with an empty result. It also rejects if the object store fails.
+ * Rejects with the Trouble "metadata-slot-missing" if the metadata log has lost an entry. `store` must be scoped to the cluster's key
+ * prefix. The check usually costs one LIST request with an empty result. It also rejects if the object store fails.
  */
 export async function refuseGap(store: ObjectStore, log: MetadataLog): Promise<void> {
   const { objects: slots } = await store.list(LOG_PREFIX, slotKey(log.image.slot));

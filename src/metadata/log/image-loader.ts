@@ -1,6 +1,8 @@
 /**
- * Builds the metadata image from the entities of a snapshot, and makes three checks. The hash of all entities must be the one in the
- * manifest. Every reference must name an object that exists. Each object's stored reference count must match the references found.
+ * Builds the in-memory cluster metadata from a snapshot's items, such as topics, partitions and segment objects. It makes three checks:
+ * - The checksum over all items equals the one that the snapshot's manifest states.
+ * - Every reference to a segment object names an object that is in the snapshot.
+ * - Each object's stored reference count equals the number of references that were found.
  */
 import { type ByteReader, DamagedBytes } from "../byte-codec.ts";
 import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";

@@ -29,7 +29,7 @@ import { type SlotOutcome, SlotWriter } from "./slot-writer.ts";
 import { Snapshots } from "./snapshots.ts";
 
 export interface MetadataLogDependencies {
-  /** The object store, with keys that are relative to the cluster's folder. */
+  /** The object store, scoped to the cluster's key prefix. */
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -56,7 +56,10 @@ export interface Proposal {
   readonly nodeId: number;
 }
 
-/** A position of the metadata log that a broker has seen. The broker later checks that the bucket has not lost that part of the log. */
+/**
+ * How far a broker has seen the metadata log: the number of the last entry (`slot`), and of the newest object in `meta/floor/`
+ * (`floorStep`). The broker later checks that the bucket has not lost those objects.
+ */
 export interface LogMark {
   readonly slot: number;
   readonly floorStep: number;
@@ -190,11 +193,11 @@ export class MetadataLog {
   }
 
   /**
-   * Polls for new metadata log entries when the object store is slow. It fetches them with GET at once instead of checking with HEAD first,
-   * which saves a round trip.
+   * Polls for new metadata log entries when the object store is slow. It fetches them with GET at once, instead of checking with HEAD
+   * first, which saves a round trip.
    *
-   * A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. The caller need not wait for that PUT, because
-   * `onEnd` first receives a preview of the metadata with the newest entry applied.
+   * A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. So that the caller need not wait for that PUT,
+   * `onEnd` is first called with a copy of the metadata to which the newest entry is applied.
    */
   pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
     return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
@@ -256,8 +259,8 @@ export class MetadataLog {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
-      // If a poll of the bucket finds no new metadata log entry, it returns here. That saves the request that checks whether the entry was
-      // deleted after a snapshot. `pollFloor` makes that check separately.
+      // A poll that finds no new metadata log entry ends here. In theory the entry may be missing because it was deleted after a snapshot.
+      // Checking that would cost another request in every poll, so `pollFloor` does it separately.
       if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
       // The bucket stores the number of the oldest valid metadata log entry (the floor). Older entries are replaced by a snapshot and must
       // not be applied. The floor is read after the entries were fetched, because only that order proves that they were valid when fetched.
@@ -287,8 +290,8 @@ export class MetadataLog {
   }
 
   /**
-   * Catches up to a metadata log entry that is known to exist. If this broker is writing an entry, it waits for that write first, because
-   * it is often the same entry.
+   * Reads the metadata log at least up to the entry `slot`, which is known to exist. If this broker is writing an entry, it waits for that
+   * write first. That is often the very same entry, and then nothing needs to be read.
    */
   async #readFrom(slot: number): Promise<void> {
     await this.#queueTail;

@@ -1,7 +1,8 @@
 /**
- * The format of a metadata snapshot, which is the image after one log entry. A snapshot consists of chunks of entities (entities.ts), and a
- * manifest that lists the chunks. A chunk's content depends only on the image, so writing it twice is harmless. If a chunk has not changed
- * since the last snapshot, the new manifest lists the existing object.
+ * The format of a metadata snapshot, which stores the cluster's metadata as of one log entry. A snapshot consists of several objects,
+ * called chunks, and a manifest that lists them. A chunk holds encoded items, such as topics and partitions (`entities.ts`). Its content
+ * depends only on the metadata, so writing it twice is harmless. If a chunk has not changed since the last snapshot, the new manifest lists
+ * the existing object.
  *
  * Both kinds of object begin with 8 bytes of magic, the format version 1 as a u32, and the CRC32C of the rest as a u32.
  *
@@ -49,9 +50,15 @@ const OBJECTS_PER_CHUNK = 16_384;
  */
 const ENTITIES_PER_TOPIC_CHUNK = 16_384;
 const MAX_TOPIC_CHUNKS = 256;
-/** When a snapshot chunk of topics reaches this size, another chunk begins, even within a topic. A topic may have 100,000 partitions. */
+/**
+ * A metadata snapshot is split into objects (chunks). When a chunk with topics reaches this size, the next chunk begins. That may be in the
+ * middle of a topic, because a topic can have 100,000 partitions.
+ */
 const TOPIC_CHUNK_BYTES = 2 * 1024 * 1024;
-/** The snapshot encoder yields after about this many entities, so that it does not block the event loop. */
+/**
+ * The encoder of a metadata snapshot yields after about this many items, such as partitions or offset ranges, so that it does not block the
+ * event loop.
+ */
 const STEP_ENTITIES = 128;
 
 /** The snapshot encoder yields the bytes of each finished snapshot object, or undefined when it only pauses to let other work run. */
@@ -61,7 +68,10 @@ export function chunkHash(bytes: Uint8Array): bigint {
   return Bun.hash.xxHash64(bytes);
 }
 
-/** Yields the chunks of a snapshot in the order in which they must be read. At each yield, the caller can let other work run. */
+/**
+ * Encodes a metadata snapshot, and yields the bytes of its objects (chunks) in the order in which they must be read. In between it yields
+ * undefined, so that the caller can let other work run.
+ */
 export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Steps {
   yield sealChecked(yield* encodeCluster(image), crc32c);
   yield* encodeObjects(image, crc32c);
@@ -70,7 +80,8 @@ export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Steps {
 }
 
 /**
- * Calls `visit` for each entity of a snapshot chunk, with a reader at the entity's body. A damaged chunk throws a Trouble that names `key`.
+ * Decodes one object (chunk) of a metadata snapshot. Calls `visit` for each item in it, such as a topic or a partition, with a reader that
+ * is positioned at the item's data. Throws a Trouble that names `key` if the chunk is damaged.
  */
 export function decodeChunk(bytes: Uint8Array, key: string, crc32c: Crc32c, visit: (kind: number, reader: ByteReader) => void): void {
   try {

@@ -1,4 +1,7 @@
-/** Reads the metadata image that a snapshot's manifest names, in a cluster's folder or in a backup. */
+/**
+ * Loads the cluster's metadata from a snapshot, which is in the cluster's bucket or in a backup. A snapshot consists of several objects
+ * (chunks), and a manifest that lists them.
+ */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { DamagedBytes } from "../byte-codec.ts";
@@ -8,7 +11,7 @@ import { manifestKey } from "./keys.ts";
 import { troubleOf } from "./log-batch.ts";
 import { chunkHash, decodeChunk, type SnapshotChunkRef, type SnapshotManifest } from "./snapshot-format.ts";
 
-/** While a snapshot chunk is decoded, about this many bytes of further chunks are prefetched. */
+/** A metadata snapshot consists of several objects. While one is decoded, about this many bytes of the following ones are prefetched. */
 const READ_AHEAD_BYTES = 32 * 1024 * 1024;
 
 /**

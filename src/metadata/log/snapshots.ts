@@ -48,7 +48,10 @@ export interface SnapshotsDependencies {
  * that lists them.
  */
 interface Listing {
-  /** The log entry numbers of the snapshots that have a manifest, in ascending order. */
+  /**
+   * The snapshots that have a manifest, in ascending order. A snapshot is identified by the number of the last metadata log entry that it
+   * includes.
+   */
   readonly manifestSlots: readonly number[];
   readonly chunkKeys: ReadonlySet<string>;
 }
@@ -70,7 +73,7 @@ export class Snapshots {
     this.#deps = dependencies;
   }
 
-  /** The log entry number of the newest snapshot that this broker knows, or 0 if it knows none. */
+  /** The number of the last metadata log entry in the newest snapshot that this broker knows, or 0 if it knows no snapshot. */
   get newestSlot(): number {
     return this.#newest?.slot ?? 0;
   }
@@ -95,7 +98,10 @@ export class Snapshots {
     await this.#findNewestOf(await this.#list());
   }
 
-  /** Writes a snapshot of `image`. The manifest is written last, so a failure (a Trouble) never leaves a manifest with unwritten chunks. */
+  /**
+   * Writes a snapshot of the metadata `image` to the bucket. The manifest, which lists the snapshot's other objects, is written last. So a
+   * failure never leaves a manifest that lists a missing object. Rejects with a Trouble.
+   */
   async write(image: ClusterImage): Promise<void> {
     const { store, floor, crc32c } = this.#deps;
     const listing = await this.#list();
@@ -233,7 +239,10 @@ export class Snapshots {
     }
   }
 
-  /** Deletes the snapshots before log entry `slot`. The manifests are deleted first, so that no manifest lists a missing chunk. */
+  /**
+   * Deletes the metadata snapshots that are older than log entry `slot`, except for objects that a snapshot in `staying` still uses. The
+   * manifests are deleted first, so that no manifest lists a missing object.
+   */
   async #deleteSnapshotsBefore(slot: number, { manifestSlots, chunkKeys }: Listing, staying: readonly SnapshotManifest[]): Promise<void> {
     const { store } = this.#deps;
     const named = new Set(staying.flatMap((manifest) => manifest.chunks.map((chunk) => chunk.key)));

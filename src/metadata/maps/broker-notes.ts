@@ -1,4 +1,7 @@
-/** Small facts about each broker in the metadata log, by node id, such as that it has stopped with an empty WAL. */
+/**
+ * Small facts about each broker that the metadata log stores by node id. One example is that the broker has stopped with all records of its
+ * WAL uploaded.
+ */
 import { ByteReader, ByteWriter } from "../byte-codec.ts";
 import type { BrokerState, MemberState } from "../entities.ts";
 import { OwnResourceType } from "../own-resources.ts";

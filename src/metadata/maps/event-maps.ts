@@ -1,6 +1,7 @@
 /**
- * The history of broker events, such as failures, in the metadata log (decision 0036). Only reports read these maps, so they need no new
- * cluster format. The maps share one resource type, and their values are JSON. A reader ignores fields that it does not know.
+ * The history of broker events, such as failures, in the metadata log (decision 0036). Only reports for operators read it, so it needs
+ * no new cluster format. The maps below share one config resource type, and their values are JSON. A reader ignores fields that it does not
+ * know.
  *
  * | Resource                        | Name         | Value                                |
  * |---------------------------------|--------------|--------------------------------------|
@@ -27,7 +28,10 @@ export interface TakeoverFacts {
   readonly partitions: number;
   /** The time from the broker's failure to the end of the failover. */
   readonly tookMs: number;
-  /** This flag is set if no broker could take the failed broker's partitions. Their records are safe in the object store. */
+  /**
+   * Is set if no broker was available to lead the failed broker's partitions after the failover. Their records are safe in the object
+   * store.
+   */
   readonly isUnassigned?: true | undefined;
 }
 

@@ -11,7 +11,10 @@
 import type { ConfigChange } from "../cluster-metadata.ts";
 import type { MetadataRecord } from "../records.ts";
 
-/** Anything from which stored settings can be read. Both a metadata image and the draft of the next image qualify. */
+/**
+ * Read access to the configs in the cluster's metadata. Both the current metadata (`ClusterImage`) and a version that is still being
+ * changed (`ImageDraft`) implement it.
+ */
 export interface ConfigSource {
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string> | undefined;
 }

@@ -3,13 +3,13 @@
  * object of the broker with a lower number is either recorded in the metadata log or marked for deletion. So none of those objects is an
  * orphan, which is an uploaded object that the metadata log has never recorded.
  *
- * The count protects old objects whose metadata has moved from memory to a list in the bucket, called a page (`../pages/README.md`):
- * 1. A broker's settled count is 500. Only its objects below 500 may move to a page, and object 120 does.
- * 2. The broker fails, and the controller searches the bucket for its orphans. The image has neither object 120 nor object 503.
- * 3. The controller skips object 120, because it is below the count. It deletes object 503 as an orphan.
+ * The counter protects old objects whose metadata has moved from memory to a list in the bucket, called a page (`../pages/README.md`):
+ * 1. A broker's counter is 500. Only its objects below 500 may move to a page, and object 120 does.
+ * 2. The broker fails, and the controller searches the bucket for its orphans. It finds objects 120 and 503. Neither is in memory.
+ * 3. The controller skips object 120, because it is below the counter. It deletes object 503 as an orphan.
  *
- * A count never decreases. It is removed after the last search for orphans, and is never stored again. Brokers that register in the same
- * log entry share a broker epoch but number their objects independently, so an epoch has one count for each of its brokers.
+ * A counter never decreases. It is removed after the last search for orphans, and is never stored again. Brokers that register in the same
+ * log entry share a broker epoch, but number their objects independently. So an epoch has one counter for each of its brokers.
  */
 import { toWalPart } from "../../storage/upload/object-keys.ts";
 import type { BrokerState } from "../entities.ts";
@@ -80,7 +80,8 @@ export function isBelowSettled(source: ConfigSource, key: string): boolean {
 
 /**
  * Returns whether the object `key` is safe from the cleanup that deletes objects which were uploaded but never recorded in the metadata
- * log. The result is meaningful only in cluster format 11 or later.
+ * log. It is safe if its sequence number is below its broker's upload counter, or if no counter is stored for its broker epoch any more.
+ * The result is meaningful only in cluster format 11 or later.
  */
 export function isSettled(source: ConfigSource, key: string): boolean {
   return findSettledCount(source, key) === undefined || isBelowSettled(source, key);

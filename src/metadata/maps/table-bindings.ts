@@ -1,7 +1,7 @@
 /**
- * Records which Iceberg table belongs to a topic. The broker that commits to the table writes this entry before it creates the table. So a
- * later change of settings cannot start a second table unnoticed. The entry stays while the table is turned off, and while the deleted
- * topic can be undeleted. `weir table drop` removes it.
+ * Stores which Iceberg table belongs to a topic. The broker that writes the table stores this entry before it creates the table. So a later
+ * change of the topic's settings cannot start a second table unnoticed. The entry stays while the table is turned off, and after the
+ * topic's deletion for as long as the topic can be restored. `weir table drop` removes it.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";

@@ -8,9 +8,9 @@ import { MetadataMap } from "./metadata-map.ts";
 import { BY_PARTITION } from "./partition-key.ts";
 
 /**
- * Expired records are kept while they are not yet copied to the topic's Iceberg table. A list of these pairs says since when they have been
- * expired. For example, `[[100, t1], [250, t2]]` means that the offsets below 100 expired at about t1, and 100 to 249 at about t2. The true
- * time may be slightly later.
+ * Expired records are kept while they are not yet copied to the topic's Iceberg table. A list of these pairs says when those records
+ * expired. For example, `[[100, t1], [250, t2]]` means that the offsets below 100 expired at about t1, and 100 to 249 at about t2. They may
+ * really have expired slightly later.
  */
 export type HoldMark = readonly [endOffset: number, sinceMs: number];
 

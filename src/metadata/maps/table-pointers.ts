@@ -6,7 +6,10 @@ import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";
 
-/** The `Catalog.identity` of the built-in Iceberg catalog. A topic's `TableBinding` stores this text. */
+/**
+ * Each topic's metadata names the Iceberg catalog that has its table (`TableBinding.catalog`). This is the name for Weir's built-in
+ * catalog.
+ */
 export const BUILT_IN_IDENTITY = "built-in";
 
 /** The built-in catalog's entry for one Iceberg table. The value is stored as JSON. */
@@ -17,9 +20,9 @@ export interface TablePointer {
   /** The path of the table's current Iceberg metadata file, relative to `location`. */
   readonly metadataFile: string;
   /**
-   * Identifies the cluster that created this Iceberg table, by that cluster's `object.store` location. A cluster that runs on a copy of the
-   * bucket has another location, so it knows that it must not change the table. The field is absent if the tables (`table.store`) were
-   * stored inside `object.store`.
+   * The value of `object.store` in the cluster that created this Iceberg table. A cluster that runs on a copy of the bucket has another
+   * value, so it knows that it must not change the table. The field is absent if the tables' location (`table.store`) was inside
+   * `object.store`.
    */
   readonly home?: string | undefined;
 }

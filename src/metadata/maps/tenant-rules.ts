@@ -13,7 +13,7 @@ import { findTenantOfName, listTenants, TENANTS, type Tenant, toTenantPrefix } f
  */
 type RuleSource = ResourceSource & Pick<ImageView, "topics" | "hiddenTopics" | "countTenantPartitions">;
 
-/** The value of Kafka's ConfigResource.Type for groups. */
+/** The value of Kafka's ConfigResource.Type for the configs of consumer groups and other client groups. */
 const GROUP_SETTINGS = 32;
 
 /** An existing topic, group or principal that blocks the creation of a tenant, because its name already has the tenant's prefix. */

@@ -1,7 +1,7 @@
 /**
- * Stores the two facts about a topic's history that its Iceberg table needs: the names of the topics that it was cloned from, and the last
- * increase of its partition count. The controller writes both as JSON, and a clone inherits them. Controllers up to release 0.1.3 wrote
- * neither.
+ * Stores two facts about a topic's past, which are needed to write its Iceberg table. One is the names of the topics that it was cloned
+ * from. The other is the last increase of its partition count. The controller writes both as JSON, and a clone inherits them. Controllers
+ * up to release 0.1.3 wrote neither.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { TopicState } from "../entities.ts";

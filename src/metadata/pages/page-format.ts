@@ -22,7 +22,10 @@ export function encodePage(members: readonly PageMember[], crc32c: Crc32c): Uint
   return sealChecked(writer, crc32c);
 }
 
-/** Returns the objects that a metadata page lists. Throws DamagedBytes for invalid bytes, and UnknownRecord for a newer format. */
+/**
+ * Decodes a metadata page, which is an object in the bucket that lists old segment objects, and returns that list. Throws DamagedBytes for
+ * invalid bytes, and UnknownRecord for a newer format.
+ */
 export function decodePage(bytes: Uint8Array, crc32c: Crc32c): readonly PageMember[] {
   const reader = openChecked(bytes, MAGIC, VERSION, crc32c);
   const members = PAGE_LIST.read(reader);

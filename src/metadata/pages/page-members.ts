@@ -1,6 +1,7 @@
 /**
- * A metadata page is an object in the bucket that lists old objects, its members. This file encodes that list, and the summary of it that
- * the image keeps. The page and the log record "paged-in" use the same encoding of the list.
+ * A metadata page is an object in the bucket that lists old segment objects, its *members*, so that their metadata need not stay in memory.
+ * This file encodes that list, and the summary of it that brokers do keep in memory. The metadata log record "paged-in" uses the same
+ * encoding of the list.
  */
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 import { ByteWriter } from "../byte-codec.ts";

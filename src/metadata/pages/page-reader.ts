@@ -1,4 +1,7 @@
-/** Reads metadata pages, which list old objects, on demand into a bounded cache. A page never changes, so the cache is never stale. */
+/**
+ * Reads metadata pages on demand, and caches them in bounded memory. A page is an object in the bucket that lists old segment objects. It
+ * never changes, so the cache is never stale.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,6 +1,7 @@
 /**
- * Decides whether offset ranges may move from the in-memory image to a metadata page in the bucket, and finds the cloned topics that share
- * them. A partition leader checks this before it writes a page, and the controller checks it again. `README.md` has the rules P1 to P5.
+ * Decides whether the metadata of a partition's old offset ranges may move from memory to an index object in the bucket (a page). It also
+ * finds the cloned topics that share those ranges. A partition leader checks this before it writes a page, and the controller checks it
+ * again. `README.md` has the rules.
  */
 import type { StreamId } from "../../storage/types.ts";
 import type { ObjectState, PartitionState, TopicState } from "../entities.ts";

@@ -1,4 +1,7 @@
-/** The rules about WALs that have a remote replica. The controller, recovering brokers and starting brokers must all apply them alike. */
+/**
+ * Helper functions that say whether a WAL with a remote replica is still in use, and when an attempt to recover it has timed out. The
+ * controller, recovering brokers and starting brokers all use them, because they must agree.
+ */
 import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";

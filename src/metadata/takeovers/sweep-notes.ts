@@ -1,9 +1,9 @@
 /**
- * Records how far the obsolete replicas (sides) of a WAL have been deleted from their buckets (`controller/gc/wal-sweep.ts`). The deletion
- * makes two passes (sweeps). The progress is in the metadata log, because the broker that made the first pass may be gone before the
+ * Stores how far the former remote replicas (sides) of a WAL have been deleted from their buckets (`controller/gc/wal-sweep.ts`). Each
+ * replica is deleted in two passes. The progress is in the metadata log, because the broker that made the first pass may be gone before the
  * second.
  *
- * Between the two passes, the stored text is `BELOW_SIDE;FIRST_AT_MS`, from the two fields below. After the second pass, it is
+ * Between the two passes, the stored text is `BELOW_SIDE;FIRST_AT_MS`, from the fields of `SweepNote`. After the second pass, it is
  * `BELOW_SIDE`.
  */
 
@@ -30,8 +30,9 @@ export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 const NOTHING_TO_SWEEP: SweepNote = { belowSide: 1, firstAtMs: undefined };
 
 /**
- * Returns the number below which a WAL's replicas (sides) may be deleted. If the metadata log names replica 3, then 1 and 2 are obsolete.
- * Replica 4 must stay, because the broker may be filling it right now. All replicas of a retired WAL are obsolete.
+ * A WAL's successive remote replicas (sides) are numbered 1, 2, 3 and so on. Returns the number below which they may be deleted. If the
+ * metadata log names replica 3, then 1 and 2 are obsolete. Replica 4 must stay, because the broker may be filling it right now. If the WAL
+ * is no longer used (retired), all its replicas are obsolete.
  */
 export function getDeadSideLimit({ side, retiredSlot }: RemoteWal): number {
   return retiredSlot === undefined ? side.number : ALL_SIDES;

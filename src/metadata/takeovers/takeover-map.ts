@@ -1,8 +1,8 @@
 /**
- * The failover state (`TakeoverState`) of a metadata image that is being built. The class asserts three rules:
- * - A WAL's remote replicas (sides) get increasing numbers. After replica 3, the log cannot name replica 2.
+ * The mutable failover state (`TakeoverState`) that is used while a metadata log entry is applied. The class asserts three rules:
+ * - A WAL's successive remote replicas (sides) get increasing numbers. After replica 3, the log cannot name replica 2.
  * - A WAL's replica cannot change once a failover has begun. So every attempt recovers from the same replica.
- * - A retired WAL is never used again.
+ * - A WAL that was retired, after all its records were uploaded, is never used again.
  */
 import { assert } from "../../base/assert.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";

@@ -58,12 +58,13 @@ export const REMOTE_WAL = struct({
   /** All buckets that have ever held a replica of this WAL, except the cluster's own bucket. */
   stores: list(STRING),
   /**
-   * The newest attempt to recover this WAL after its broker has failed. The metadata also stores the position up to which the WAL is
-   * uploaded to the bucket. Once the first attempt has begun, uploads no longer advance that position.
+   * The newest attempt to recover this WAL after its broker has failed. It is undefined until a failover begins. From then on, the position
+   * up to which the metadata counts this WAL as uploaded no longer advances.
    */
   attempt: optional(ATTEMPT),
   /**
-   * The number of the log entry that retired the WAL. From then on all its records are in segment objects, and nobody reads or writes it.
+   * The number of the metadata log entry that took this WAL out of use (retired it), or undefined while it is in use. All records of a
+   * retired WAL are in segment objects, and nobody reads or writes it.
    */
   retiredSlot: SLOT_OR_NONE,
 });

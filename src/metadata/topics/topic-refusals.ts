@@ -1,5 +1,6 @@
 /**
- * Rejects client operations on topics that a broker feature owns. Those are the `_schemas` of Weir's registry, and a topic being restored.
+ * Rejects client operations on two kinds of special topics: the `_schemas` topic of Weir's built-in schema registry, and a topic that is
+ * being restored from a backup.
  */
 
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";

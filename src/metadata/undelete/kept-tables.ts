@@ -38,7 +38,7 @@ export function keepTable(source: ResourceSource, topicId: string): MetadataReco
 
 /**
  * Returns an error message if deleting the given topics might also drop their Iceberg tables, and otherwise undefined. That can happen
- * while a broker runs a release before 0.2.0, which drops the tables of deleted topics as soon as it becomes the controller.
+ * while any broker runs a release before 0.2.0. If such a broker becomes the controller, it drops the tables of deleted topics.
  */
 export function findKeepingObstacle(
   image: ResourceSource & Pick<ClusterImage, "brokers" | "getMember" | "isGone">,
@@ -64,7 +64,7 @@ export function listKeepingTables(image: ResourceSource): ReadonlySet<string> {
   return new Set(TABLE_POINTERS.resources(image).flatMap((name) => name.split("@").slice(1)));
 }
 
-/** Lists the tables in the built-in catalog whose topic no longer exists, and that no undeletion can bring back. */
+/** Lists the Iceberg tables in the built-in catalog whose topic was deleted and can no longer be restored with that table. */
 export function listOrphanedTables(image: ResourceSource & Pick<ImageView, "getTopicById" | "hiddenTopics">): string[] {
   let hiddenIds: ReadonlySet<string> | undefined;
   const isOrphan = (name: string): boolean => {
