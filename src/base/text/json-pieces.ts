@@ -56,7 +56,7 @@ export function findStringEnd(json: Buffer, from: number): number {
     for (const near = Math.min(at + NEAR_BYTES, json.length); at < near; at += json[at] === BACKSLASH ? 2 : 1)
       if (json[at] === QUOTE) return at;
     if (at >= json.length) break;
-    const found = json.indexOf(QUOTE, at);
+    const found = json.indexOf(QUOTE!, at);
     const end = found < 0 ? json.length : found;
     let backslashes = 0;
     while (end - backslashes > at && json[end - backslashes - 1] === BACKSLASH) backslashes++;
