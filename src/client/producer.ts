@@ -35,7 +35,7 @@ export interface ProducerOptions {
   readonly onThrottle?: (throttleMs: number) => void;
 }
 
-interface ProducerIdentity {
+export interface ProducerIdentity {
   readonly producerId: bigint;
   readonly producerEpoch: number;
 }
@@ -49,6 +49,13 @@ const RECORD_OVERHEAD_BYTES = 32;
 const SEQUENCE_MASK = 0x7fffffff;
 
 export const isTooLarge = (error: unknown): boolean => error instanceof Trouble && error.code === "message-too-large";
+
+/** A sequence number wraps around to 0 after 2^31 - 1. */
+export const advanceSequence = (sequence: number, count: number): number => (sequence + count) & SEQUENCE_MASK;
+
+/** Describes a Produce request for its error messages. */
+export const describeWriting = (topic: string, partition: number) =>
+  task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]);
 
 export class Producer {
   readonly #options: ProducerOptions;
@@ -88,7 +95,7 @@ export class Producer {
       ...(codec === 0 ? {} : { codec: { id: codec, compress: (payload: Uint8Array) => compress(codec, payload, blocks) } }),
       ...(this.#identity === undefined ? {} : { ...this.#identity, baseSequence: sequence }),
     };
-    this.#sequences.set(partition, (sequence + records.length) & SEQUENCE_MASK);
+    this.#sequences.set(partition, advanceSequence(sequence, records.length));
     return buildBatch(options, crc32c);
   }
 
@@ -104,10 +111,7 @@ export class Producer {
       const result = answer.responses[0]?.partitionResponses[0];
       // An earlier try of this batch has been written, and its response was lost.
       if (result?.errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
-      expectSuccess(
-        result,
-        task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]),
-      );
+      expectSuccess(result, describeWriting(topic, partition));
     } catch (error) {
       this.#leaders = undefined;
       throw error;

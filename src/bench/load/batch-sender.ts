@@ -11,7 +11,7 @@
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
-import { task } from "../../client/plain-errors.ts";
+import { advanceSequence, describeWriting } from "../../client/producer.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { newProduceRequest, newTopicProduceData, type PartitionProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
 import { ABANDON_MS, type LeaderConnection, LeaderConnections, RETRY_MS } from "./leader-connections.ts";
@@ -23,7 +23,6 @@ const MAX_IN_FLIGHT = 5;
 const MAX_REQUEST_BYTES = 2 * 1024 * 1024;
 /** From version 12 on, a transaction follows the rules of KIP-890, which older servers lack. */
 const PRODUCE_VERSIONS = { min: 3, max: 11 };
-const SEQUENCE_MASK = 0x7fffffff;
 
 export interface BatchSenderOptions {
   readonly format: BatchFormat;
@@ -182,7 +181,7 @@ export class BatchSender {
   #seal(queue: PartitionQueue, batch: OutgoingBatch): void {
     const { memoryBytes, plannedMs } = batch;
     batch.seal(queue.nextSequence);
-    queue.nextSequence = (queue.nextSequence + plannedMs.length) & SEQUENCE_MASK;
+    queue.nextSequence = advanceSequence(queue.nextSequence, plannedMs.length);
     this.memoryBytes += batch.memoryBytes - memoryBytes;
     this.unsentBytes -= plannedMs.length * this.#options.format.values.sizeBytes;
   }
@@ -229,11 +228,8 @@ export class BatchSender {
       return;
     }
     // The errors of later batches only follow from that of the first.
-    if (isFirst && result !== undefined) {
-      const { topic } = leaders;
-      const writing = task(`records were not written to ${topic}-${batch.partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]);
-      this.#noteTrouble(kafkaTrouble(result.errorCode, writing, result.errorMessage, true));
-    }
+    if (isFirst && result !== undefined)
+      this.#noteTrouble(kafkaTrouble(result.errorCode, describeWriting(leaders.topic, batch.partition), result.errorMessage, true));
     queue.hasFailed = queue.inFlight > 0;
     queue.retryMs = queue.sentMs + RETRY_MS;
   }

@@ -5,7 +5,7 @@
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { TimerHandle } from "../../base/clock.ts";
 import { codeOf, keepTrouble, type Trouble } from "../../base/trouble.ts";
-import { requestProducerId } from "../../client/producer.ts";
+import { type ProducerIdentity, requestProducerId } from "../../client/producer.ts";
 import { Codec } from "../../protocol/compression.ts";
 import type { BenchLoad, BenchWorld } from "../bench-options.ts";
 import type { AcknowledgedBatch } from "../check/offset-ledger.ts";
@@ -14,7 +14,7 @@ import type { WriteCounts, Writer } from "../check/write-counts.ts";
 import type { Measurements } from "../measure/measurements.ts";
 import { BatchSender } from "./batch-sender.ts";
 import type { Leaders } from "./leaders.ts";
-import { findMaxBatchBytes, measureStoredBytes, type OutgoingBatch, type ProducerIdentity } from "./outgoing-batch.ts";
+import { findMaxBatchBytes, measureStoredBytes, type OutgoingBatch } from "./outgoing-batch.ts";
 import { PatientClient } from "./patient-client.ts";
 import { RecordPlan } from "./record-plan.ts";
 import { Transactions } from "./transactions.ts";

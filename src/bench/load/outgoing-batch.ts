@@ -1,5 +1,6 @@
 /** One batch of a producer, from its first record until its acknowledgement. Records are written straight into pooled memory. */
 import type { BufferPool } from "../../base/buffer-pool.ts";
+import type { ProducerIdentity } from "../../client/producer.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import { compress } from "../../protocol/compression.ts";
 import * as header from "../../protocol/record-batch.ts";
@@ -29,11 +30,6 @@ export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs" | "batchB
 /** Returns the maximum size of a batch in a log. A broker may store it without compression. */
 export function measureStoredBytes({ recordBytes, transactions }: Pick<BenchLoad, "recordBytes" | "transactions">, count: number): number {
   return header.BATCH_HEADER_BYTES + (transactions ? MARKER_BYTES : 0) + count * (recordBytes + MAX_KEY_BYTES + MAX_RECORD_OVERHEAD_BYTES);
-}
-
-export interface ProducerIdentity {
-  readonly producerId: bigint;
-  readonly producerEpoch: number;
 }
 
 export interface BatchFormat extends ProducerIdentity {

@@ -2,12 +2,12 @@
 import type { ClientConnection } from "../../client/client-connection.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ProducerIdentity } from "../../client/producer.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { addPartitionsToTxnApi, newAddPartitionsToTxnRequest } from "../../protocol/messages/add-partitions-to-txn.ts";
 import { endTxnApi, newEndTxnRequest } from "../../protocol/messages/end-txn.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../protocol/messages/find-coordinator.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../../protocol/messages/init-producer-id.ts";
-import type { ProducerIdentity } from "./outgoing-batch.ts";
 
 const TRANSACTION_KEY = 1;
 export const TRANSACTION_TIMEOUT_MS = 60_000;
