@@ -23,8 +23,8 @@ export interface Sources {
 }
 
 /**
- * A leader's report of how far it has copied a partition from the source. A null means that the source has not responded since the
- * partition was opened.
+ * A partition leader's report of how far it has copied a partition from the link's source cluster. A field is null while its value is
+ * unknown, for example because the source has not responded since the partition was opened.
  */
 export interface PartitionCopy extends StreamId {
   readonly logStartOffset: number;
@@ -36,21 +36,26 @@ export interface PartitionCopy extends StreamId {
    */
   readonly gaps?: readonly Gap[];
   /**
-   * The time since the copy was last known to have all of the source's records. It counts from the newest Fetch whose reported end offset
-   * is durable here.
+   * The copy's lag in time: how long ago the newest Fetch was sent whose reported source end offset is now durable here. Records that the
+   * source received since then may be missing.
    */
   readonly lagMs: number | null;
   readonly bytesLeft: number | null;
   readonly bytesPerSecond: number;
   readonly skippedOffsets: number;
   /**
-   * The time since a producer last wrote directly to the source, as seen from a copied batch that this broker had not forwarded. It is null
-   * if there was none within `watchedMs`.
+   * The time since a producer last wrote directly to the source cluster, instead of through this cluster. Such a write shows as a copied
+   * batch that this broker had not forwarded. It is null if this leader has seen none.
    */
   readonly directWriteAgeMs: number | null;
-  /** How long this leader has been following the source. */
+  /**
+   * The time since this leader first read the source partition's end offset. It cannot know about direct writes to the source before that.
+   */
   readonly watchedMs: number;
-  /** How long a forwarded batch of the topic may still arrive at the source. This is absent if none can. */
+  /**
+   * For how long a produced batch that was forwarded to the source without a clear result may still be appended there. A promotion waits
+   * for that time. It is absent if the topic has no such batch.
+   */
   readonly doubtMs?: number;
   readonly hasOpenTransaction: boolean;
   /** Why the copy does not advance at present. */
@@ -70,7 +75,10 @@ export function isFollowing({ lagMs }: PartitionCopy): boolean {
 /** The interface to the linked partitions that this broker leads and copies. */
 export interface LocalCopies {
   isFollowing(id: StreamId): boolean;
-  /** Notes that a batch is being sent to the source. Its copy may arrive before its acknowledgement. */
+  /**
+   * Notes that a produced batch is being forwarded to the source cluster. The batch may be copied back before the source's Produce response
+   * arrives, and must then not be mistaken for a direct write to the source.
+   */
   noteForwarding(id: StreamId): void;
   /**
    * Notes that the source has acknowledged a batch that this broker forwarded. The batch then does not count as a producer's direct write
@@ -83,9 +91,10 @@ export interface LocalCopies {
    */
   awaitCopied(id: StreamId, endOffset: number, deadlineMs: number): Promise<boolean>;
   /**
-   * Registers the forwarder's callbacks. For a topic in the state "promoting", `catchUp` first awaits `settle`, which resolves with true
-   * when none of the topic's forwarded batches lacks a response. `getDoubtMs` returns how long a forwarded batch may still arrive at the
-   * source.
+   * Registers two callbacks with which a promotion checks for produced batches that are being forwarded to the source cluster:
+   * - `settle` waits for a topic's forwarded batches, and resolves with true if none is left without a response. `ClusterCopies.catchUp`
+   *   awaits it first for a topic in the state "promoting".
+   * - `getDoubtMs` returns for how long a forwarded batch may still arrive at the source.
    */
   beforePromotion(settle: (topicId: string) => Promise<boolean>, getDoubtMs: (topicId: string) => number): void;
 }
@@ -97,9 +106,9 @@ export interface LocalCopies {
 export interface ClusterCopies {
   report(link: string, deadlineMs: number): Promise<readonly PartitionCopy[]>;
   /**
-   * Waits until the topics are copied up to the source's current end offsets. Each leader first reads the metadata log as far as the caller
-   * has. It then reports a partition once it durably has an end offset that it requested from the source after this call. A partition that
-   * has not got there by the deadline is missing from the result.
+   * Waits until the topics are copied up to the source's current end offsets, and returns a report for each partition that has got there by
+   * the deadline. Each leader first catches up with the caller's cluster metadata. It then asks the source for the end offset, and waits
+   * until its copy is durable up to there.
    */
   catchUp(topicIds: readonly string[], deadlineMs: number): Promise<readonly PartitionCopy[]>;
 }
@@ -114,7 +123,9 @@ export interface TaskReport {
  * A periodic task of the link controller, which runs on the cluster's controller broker. For a short time two brokers can run it at once.
  */
 export interface LinkTask {
-  /** Called for each link every 5 s, never twice at once. A Trouble becomes a problem in the link's status. */
+  /**
+   * Runs the task once for a link. It is called every 5 s, never twice at once. A Trouble that it throws is shown in `weir link status`.
+   */
   poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport>;
 }
 

@@ -2,7 +2,7 @@
 import { keepTrouble, nonRetryable, type Trouble } from "../base/trouble.ts";
 import type { LinkProblem } from "../protocol/links/link-reports.ts";
 
-/** Any other error than a Trouble is a bug, and is thrown again. */
+/** Returns the code, message and remedy of a Trouble, for a link's status. Any other error is a bug, and is rethrown. */
 export function toProblem(error: unknown): LinkProblem {
   const { code, message, remedy } = keepTrouble(error);
   return remedy === undefined ? { code, message } : { code, message, remedy };

@@ -18,7 +18,10 @@ export interface LinkCommands {
    * undefined at once if no link's patterns match any of them.
    */
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
-  /** Returns why a link keeps this tenant from being created. */
+  /**
+   * Returns the reason why a tenant of this name must not be created, or undefined if it may. A link prevents it if it has copied ACLs,
+   * quotas or a schema registry that would also apply to the tenant.
+   */
   findTenantObstacle(tenant: string): Promise<LinkProblem | undefined>;
 }
 
@@ -27,17 +30,17 @@ export interface LinkServices {
   readonly forwarder: Forwarder;
 }
 
-/** What the link controller and the commands use of the other parts. */
+/** The dependencies of the link controller and of the `weir link` commands on the other parts of cluster linking. */
 export interface LinkPorts {
   readonly sources: Sources;
   /**
-   * The link controller's tasks besides the one that copies topics. They run independently of each other. The one for ACLs and quotas sets
-   * the link's `hasCopiedRights`.
+   * The link controller's periodic tasks, except the one that copies topics. They run independently of each other. The task for ACLs and
+   * quotas sets the link's `hasCopiedRights`, and no topic is copied before that.
    */
   readonly tasks: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;
   readonly switchedGroups: SwitchedGroups;
-  /** Returns what `create` and `update` would do. Rejects with a Trouble. */
+  /** Returns the plan of `weir link create` or `update`: the topics and groups to copy, warnings, and obstacles. Rejects with a Trouble. */
   plan(link: PlannedLink, isDryRun: boolean): Promise<LinkPlan>;
   /** Runs `weir link resync` for those of the link's topics that match `patterns`. Rejects with a Trouble if the whole command fails. */
   resync(link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<readonly TopicResult[]>;

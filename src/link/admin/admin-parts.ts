@@ -30,8 +30,8 @@ export interface NamedTopic {
 }
 
 /**
- * The timeout for status reports from the link controller and from partition leaders. They respond from memory, without asking the source
- * cluster.
+ * How long `weir link` waits for status reports from the controller and from partition leaders. It can be short, because they respond from
+ * memory, without asking the link's source cluster.
  */
 export const REPORT_DEADLINE_MS = 1_500;
 
@@ -78,8 +78,9 @@ export function groupCopies(copies: readonly PartitionCopy[]): Map<string, Parti
 }
 
 /**
- * Returns the log start offsets to record in the metadata entry of a promotion or failover. With them the leaders finish deleting the
- * records that the source cluster has deleted. The result is empty if the metadata already has those offsets.
+ * Returns a linked topic's log start offsets, as its partition leaders have reported them, for the metadata entry of its promotion or
+ * failover. Copying ends with that entry, so the leaders need these offsets to finish deleting the records that the source cluster has
+ * deleted. The result is `{}` if the metadata already has those offsets.
  */
 export function findStarts(image: ImageView, { topicId, partitionCount }: NamedTopic, copies: readonly PartitionCopy[]) {
   const startOffsets = Array.from({ length: partitionCount }, () => 0);

@@ -1,6 +1,6 @@
 /**
- * Failover of a cluster link: turns its copied topics into ordinary ones without contacting the source cluster. The partition leaders then
- * skip a range of offsets and abort open transactions.
+ * Failover of a cluster link: turns its copied topics into ordinary, writable ones without contacting the source cluster. Each partition
+ * leader then aborts the open transactions, and skips 2^32 offsets, so that new records do not reuse offsets of the source.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -34,8 +34,8 @@ export async function failOver(parts: AdminParts, link: Link, patterns: readonly
 }
 
 /**
- * Switches the consumer groups over to this cluster after their topics were promoted or failed over. A failure here is only logged, and
- * does not undo that. Repeating the command repeats this step.
+ * Switches consumer groups over to this cluster after their topics were promoted or failed over. A failure here is only logged, and the
+ * topics stay promoted or failed over. Running the `weir link` command again retries the groups.
  */
 export async function moveGroups(
   { ports, metadata, clock, logger }: AdminParts,

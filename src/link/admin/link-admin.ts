@@ -36,8 +36,9 @@ export class LinkAdmin implements LinkCommands {
       return topics.length === 0 ? [] : [{ op: "find", link: link.name, topics } as const];
     });
     if (asked.length === 0) return undefined;
-    // Asks the link controller which of the names the source cluster has. Without a response, the name counts as free and the topic is
-    // created. If the source has it after all, the link later shows a conflict.
+    // A client wants to create topics whose names match a link's patterns. Those names are reserved if the link's source cluster has such
+    // topics, so the link controller is asked. Without a response, a name counts as free. If the source has it after all, the link later
+    // shows a conflict.
     const finding = asked.map(async (question) => {
       const answer = await askLinkController(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);
       return (answer?.found ?? []).map((topic) => [topic, question.link] as const);

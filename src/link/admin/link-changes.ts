@@ -23,8 +23,8 @@ import { findCopyProblem } from "./link-status.ts";
 const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
 const DELETED_TOGETHER = 500;
 /**
- * How many times the deletion of a link deletes its copied topics before it gives up. Once may not be enough, because a poll of the source
- * that is in progress can link further topics.
+ * How many times `weir link delete --delete-topics` deletes the link's topics before it gives up. Once may not be enough, because the link
+ * controller may be adding newly found source topics at the same time.
  */
 const DELETE_ROUNDS = 5;
 
@@ -35,8 +35,8 @@ const FOLLOWING_ENDED: LinkProblem = {
 };
 
 /**
- * Picks a random number between 2^44 and 2^52, from which this cluster assigns producer ids once it has a link. That is far from the ids of
- * any other cluster, whose batches the link copies.
+ * Picks a random number between 2^44 and 2^52. Once this cluster has a link, it assigns producer ids from that number upwards. So its ids
+ * do not collide with those in the batches that are copied from another cluster.
  */
 export function drawProducerIdFloor(random: Random): number {
   return 2 ** 44 + random.nextInt(2 ** 28 - 2 ** 20) * 2 ** 24;
@@ -96,8 +96,8 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   if ((definition.tenant ?? link.tenant) !== link.tenant)
     throw nonRetryable("link-tenant-fixed", "the tenant of a link cannot be changed", "delete the link, and create another one");
   const wanted = { ...link, ...toSettings(definition) };
-  // Opening a client validates the new address. It throws if the link has a file in `link.dir`, whose credentials are only for the address
-  // in that file.
+  // A client for the new source address is opened and closed only to validate the address. That throws if the link has a settings file in
+  // `link.dir`, because the credentials in that file may only be sent to the address in the same file.
   if (definition.from) parts.ports.sources.open({ name, from: definition.from }).close();
   const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);
@@ -126,7 +126,10 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   return { kind: "plan", plan, isApplied: true };
 }
 
-/** Asks the link controller to poll the source now. If it misses this request, it polls within 5 s anyway. */
+/**
+ * Asks the link controller to poll the link's source cluster for topic changes now. If the request is lost, the controller still polls
+ * within 5 s.
+ */
 export async function pollNow(parts: AdminParts, link: string, topics: readonly string[] = []) {
   const report = await parts.askLinkController({ op: "poll", link, topics }, POLL_WAIT_MS + REPORT_DEADLINE_MS).catch(ignoreTrouble);
   await readOnBriefly(parts);
@@ -154,8 +157,8 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
     const copies = listCopies();
     for (let first = 0; first < copies.length; first += DELETED_TOGETHER) {
       const some = copies.slice(first, first + DELETED_TOGETHER);
-      // The copies are stopped before they are deleted. A stopped topic cannot be promoted, so no topic that has taken writes of its own is
-      // deleted.
+      // The copied topics are set to the state "stopped" before they are deleted. A stopped topic cannot be promoted. So a concurrent
+      // promotion cannot make one writable here just before it is deleted.
       const stop = {
         code: "link-deleted",
         message: "the link is being deleted",
@@ -164,7 +167,8 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
       const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
       if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
       const topicIds = some.map(({ topicId }) => topicId);
-      // `prepareUndelete` is called again, to upload the records that were copied since the first call.
+      // `prepareUndelete` uploads the topics' records from the WAL, so that the deletion can be undone. It is called a second time here,
+      // for the records that were copied since the first call.
       const canUndelete = obstacle === undefined && (await parts.ports.prepareUndelete(topicIds)) === undefined;
       const outcomes = await metadata.deleteTopics(topicIds, EDIT_DEADLINE_MS);
       for (const [index, topic] of some.entries()) if (outcomes[index]?.kind === "done") deleted.set(topic.name, canUndelete);
@@ -176,8 +180,9 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
 }
 
 /**
- * Throws if deleting the link's topics would destroy data that the source cluster may lack. A healthy copy has only records that its source
- * has too. A stopped or failing copy may have more, and so may a topic's Iceberg table.
+ * Throws if deleting a link's topics would permanently destroy data that the source cluster may lack. A topic that is being copied normally
+ * has only records that the source has too. If its copying has stopped or is failing, it may have records that the source has lost. So may
+ * a topic's Iceberg table.
  */
 async function expectNoLastCopy(parts: AdminParts, link: Link, topics: readonly NamedTopic[], obstacle: string): Promise<void> {
   const reports = await reportCopies(parts, link);

@@ -22,7 +22,8 @@ const UNKNOWN: CopyProgress = {
 const UNUSED = { skippedOffsets: 0, directWriteAgeSeconds: null };
 
 /**
- * Sums the progress of the partitions. `partitionCount` is the expected number of reports. A figure is null unless every partition has it.
+ * Sums up the copy progress, such as lag and throughput, that the leaders have reported for some partitions. `partitionCount` is the
+ * expected number of reports. A total is null unless every partition has reported that value.
  */
 export function sumProgress(copies: readonly PartitionCopy[], partitionCount: number): CopyProgress {
   const bytesPerSecond = copies.reduce((sum, copy) => sum + copy.bytesPerSecond, 0);
@@ -82,7 +83,7 @@ export async function readStatus(parts: AdminParts, link: Link): Promise<LinkSta
   ]);
   const isKept = !(answer instanceof Trouble);
   const { problems, warnings, groups, unlinked } = isKept ? answer : reportSilence(answer);
-  // The link controller may have linked topics that this broker does not know yet.
+  // The link controller's report may name topics that it has just created. This broker catches up with the metadata log to see them too.
   await readOnBriefly(parts);
   const linked = listTopics(parts.metadata.image, link);
   const names = new Set(linked.map((topic) => topic.name));

@@ -37,7 +37,10 @@ export interface PromotionRequest {
 }
 
 const QUIET_MS = 10_000;
-/** The timeout for the source's responses and for the leaders to catch up, in the phase before the promotion pauses any producer. */
+/**
+ * The timeout for each step of a promotion's preparation: querying the source cluster, and waiting for the leaders to copy up to its end
+ * offsets. Producers are not paused during these steps.
+ */
 const PREPARE_MS = 4_000;
 /**
  * How long a promotion waits for the leaders to reach the source's end offsets while producers are paused. Together with the two writes to
@@ -83,8 +86,8 @@ export class Promotion {
   }
 
   /**
-   * Returns the topics to promote. It first has the source polled, so that their partition counts and settings are current. A matching
-   * topic that is not linked yet is reported as refused, so that `--all` never skips one silently.
+   * Returns the topics to promote. First the link controller polls the source cluster, so that the topics' partition counts and settings
+   * are current. A matching source topic that has no copy here yet is reported as refused, so that `--all` never skips one silently.
    */
   async #choose(): Promise<NamedTopic[]> {
     const { metadata } = this.#parts;
@@ -94,11 +97,11 @@ export class Promotion {
     if (report === undefined)
       throw nonRetryable("link-controller-silent", "the controller has not reported on the link", "repeat the command");
     const linked = listTopics(metadata.image, link);
-    // A topic may have been linked since the report.
+    // The controller's report lists source topics that have no copy here. Those whose copy was created since the report are filtered out.
     const linkedNames = new Set(linked.map(({ name }) => name));
     const unlinked = report.unlinked.flatMap(({ topic, problem }) => (linkedNames.has(topic) ? [] : { name: topic, problem }));
-    // The topic of a schema registry is not promoted while its schemas conflict with those here. The source's records would then be decoded
-    // with the wrong schemas.
+    // The schema registry's `_schemas` topic is not promoted while the source's schemas conflict with those here, unless the promotion is
+    // forced. Records from the source would otherwise be decoded with the wrong schemas.
     const conflict = this.#request.isForced ? undefined : report.problems.find(({ code }) => code === SCHEMAS_CONFLICT);
     return chooseTopics(link, [...unlinked, ...linked], this.#request.topics).flatMap((topic) => {
       const { name } = topic;
@@ -151,8 +154,10 @@ export class Promotion {
   }
 
   /**
-   * Whether the promotion must wait longer. It must if a forwarded batch may still arrive at the source. Without `--force` it also must if
-   * a leader has watched the source for less than 10 s, and so cannot tell yet that nobody writes there.
+   * Returns whether the promotion must wait longer, for one of two reasons:
+   * - A produced batch that this cluster has forwarded may still arrive at the source cluster.
+   * - A partition leader has been copying for less than 10 s, and so cannot tell yet that no producer writes to the source. `--force` skips
+   *   this check.
    */
   #isTooEarly(topics: readonly NamedTopic[], all: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
     const copies = topics.flatMap(({ topicId }) => all.get(topicId) ?? []);
@@ -196,7 +201,8 @@ export class Promotion {
   #findObstacle(topic: NamedTopic, all: ReadonlyMap<string, readonly PartitionCopy[]>): LinkProblem | undefined {
     const copies = all.get(topic.topicId) ?? [];
     const partitionCount = this.#parts.metadata.image.getTopicById(topic.topicId)?.partitionCount;
-    // An owner may know of a new partition before this broker does.
+    // Each partition must have been reported, and no other. A partition leader may already report a newly added partition that this
+    // broker's metadata lacks.
     if (copies.length !== partitionCount || copies.at(-1)!.partition >= partitionCount) {
       return { code: "link-not-following", message: "the copy has not reached the source's end in time", remedy: REPEAT };
     }
@@ -210,8 +216,8 @@ export class Promotion {
   }
 
   /**
-   * Pauses the producers, waits until the leaders have reached the source's end offsets, and marks the topics as promoted. These are the
-   * steps 2 to 4 at the top of this file.
+   * Performs the promotion: sets the topics to "promoting", which pauses their producers, waits until the leaders have copied up to the
+   * source's end offsets, and sets the topics to "promoted".
    */
   async #switch(topics: readonly NamedTopic[]): Promise<void> {
     const { clock } = this.#parts;
@@ -235,8 +241,8 @@ export class Promotion {
       for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "done", pauseMs });
     } catch (error) {
       const { code, message } = keepTrouble(error);
-      // The topics are set back to "copying" one by one, because a single edit for all would fail if one of them has changed its state. The
-      // link controller later aborts any promotion that is left.
+      // The promotion has failed, so the topics are set back to "copying". That is done one by one, because a single edit for all would
+      // fail if any of them has changed its state meanwhile. If a topic stays "promoting", the link controller resets it after 10 s.
       if (isHeld) await Promise.all(topics.map((topic) => change([topic], 1, () => ({ state: "copying" })).catch(ignoreTrouble)));
       this.#sift(topics, () => ({ code, message, remedy: "check the topic's state with `weir link status`, and repeat the command" }));
     }

@@ -21,7 +21,7 @@ export interface ControlledLinkOptions extends TopicTaskOptions {
 }
 
 const POLL_MS = 5_000;
-/** How long a caller waits for a poll. After that the poll continues in the background. */
+/** How long a `weir link` command waits for the controller to poll the source cluster. After that the poll continues in the background. */
 export const POLL_WAIT_MS = 4_000;
 export const FIND_WAIT_MS = 1_000;
 
@@ -52,8 +52,8 @@ export class ControlledLink {
   }
 
   /**
-   * Takes over the link's changed settings. Returns false, and changes nothing, if the link was recreated or its source address has
-   * changed.
+   * Applies the changed settings of the cluster link to its running tasks. Returns false, and changes nothing, if the link was recreated or
+   * its source address has changed. The caller then restarts the tasks.
    */
   tryFollow(link: Link): boolean {
     const before = this.#link;
@@ -98,7 +98,8 @@ export class ControlledLink {
 
   #joinReports(): Omit<LinkControllerReport, "unlinked"> {
     const reports = [this.#topics.report ?? { problems: [STARTING] }, ...this.#others.flatMap(({ report }) => report ?? [])];
-    // Problems with the same message are reported once, because a source that is down fails every task in the same way.
+    // Problems with the same message are reported once. When the source cluster is down, each of the link's periodic tasks reports the same
+    // error.
     const problems = new Map(reports.flatMap((report) => report.problems ?? []).map((problem) => [problem.message, problem]));
     return {
       problems: [...problems.values()],

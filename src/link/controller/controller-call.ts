@@ -4,7 +4,7 @@ import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-r
 
 export type LinkControllerRequest =
   | { readonly op: "report"; readonly link: string }
-  /** Polls the source now, and then reports. The settings of `topics` are compared in this poll. */
+  /** Makes the controller poll the source cluster now, and then report. That poll also copies any changed settings of `topics`. */
   | { readonly op: "poll"; readonly link: string; readonly topics: readonly string[] }
   /** Asks which of these topics the source has. */
   | { readonly op: "find"; readonly link: string; readonly topics: readonly string[] };
@@ -22,7 +22,7 @@ export interface LinkControllerReport {
   readonly warnings: readonly LinkProblem[];
   readonly groups: readonly LinkedGroupStatus[];
   readonly unlinked: readonly UnlinkedTopic[];
-  /** This is set only in the response to "find". */
+  /** The topics of a "find" request that exist in the source cluster. It is absent for other requests. */
   readonly found?: readonly string[];
 }
 

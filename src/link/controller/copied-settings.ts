@@ -21,7 +21,10 @@ export interface CopiedSettings {
 /** Matches the topic settings that concern the source cluster's own brokers and disks. They are not copied. */
 const OF_THE_SOURCE = /^(weir\.|remote\.|local\.retention\.|internal\.)|\.throttled\.replicas$/;
 
-/** Whether the link sets and removes this setting. The other settings of a copy are left to clients. */
+/**
+ * Returns whether a cluster link keeps this topic setting equal to that of the source topic. Clients may change the other settings of a
+ * copied topic.
+ */
 export function isCopiedSetting(name: string): boolean {
   return !OF_THE_SOURCE.test(name) && getTopicSetting(name) !== undefined;
 }

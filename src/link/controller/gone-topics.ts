@@ -2,8 +2,9 @@
  * Stops copying a topic that was deleted in a link's source cluster. Otherwise the copying of consumer group offsets would wait for that
  * topic, and nobody could delete its copy.
  *
- * A broker of the source may only have had outdated metadata. So copying resumes if the source lists the topic again, and the partition
- * leaders then compare its topic id. If the source has no topic ids, a topic that reappears counts as recreated.
+ * The topic may only seem deleted, because a source broker had outdated metadata. So copying resumes if the source lists the topic again.
+ * The partition leaders then check by its topic id that it is the same topic. If the source has no topic ids, a topic that reappears counts
+ * as recreated, and stays stopped.
  */
 import type { Clock } from "../../base/clock.ts";
 import { groupBySize } from "../../base/collections/lists.ts";
@@ -31,7 +32,10 @@ export class GoneTopics {
     this.#options = options;
   }
 
-  /** Call it after each listing of the source's topics. Rejects with a Trouble. */
+  /**
+   * Stops the copies of topics that the source cluster has deleted, and resumes those that have reappeared. Call it after each listing of
+   * the source's topics. Rejects with a Trouble.
+   */
   async follow(link: string, isListed: (topic: string) => boolean): Promise<void> {
     const { metadata, ports, clock } = this.#options;
     const { image } = metadata;
@@ -42,8 +46,8 @@ export class GoneTopics {
     const unlisted = topics.filter(({ name, entry }) => entry.state === "copying" && !isListed(name));
     const lasting = unlisted.filter(({ topicId }) => this.#unlisted.has(topicId));
     this.#unlisted = new Set(unlisted.map(({ topicId }) => topicId));
-    // A topic is also missing from the listing if the link's user has lost DESCRIBE on it. The partition leaders report a different problem
-    // then, so their reports must confirm the deletion.
+    // A topic is also missing from the source's Metadata response if the link's user has lost the DESCRIBE permission on it. So a topic
+    // counts as deleted only if a partition leader that fetches it also reports it as missing, and not as denied.
     const reported = lasting.length === 0 ? [] : await ports.clusterCopies.report(link, REPORT_MS);
     const missing = new Set(reported.flatMap(({ topicId, problem }) => (problem?.code === MISSING_AT_SOURCE ? topicId : [])));
     const gone = missing.intersection(new Set(lasting.map(({ topicId }) => topicId)));
@@ -56,7 +60,8 @@ export class GoneTopics {
       return gone.has(topicId) ? [{ topicId, revision, set: { state: "stopped", stop: deletedAtSource(link, name) } }] : [];
     });
     for (const some of groupBySize(edits, TOPICS_AT_ONCE, () => 1)) {
-      // The change is rejected if a topic has changed its state. The next poll tries again.
+      // The edit is rejected if one of its topics has changed its state meanwhile. That is ignored, because the next poll of the source
+      // tries again.
       await metadata.editLinks({ op: "change-topics", edits: some, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS);
     }
   }

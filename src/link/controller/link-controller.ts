@@ -32,7 +32,10 @@ export class LinkController {
   readonly #options: LinkControllerOptions;
   readonly #controlled = new Map<string, ControlledLink>();
   #states: StateWatch | undefined;
-  /** The change tokens of the last metadata image that was processed. */
+  /**
+   * Tokens that identify the versions of the links and of the linked topics in the metadata, as last processed. If both are unchanged after
+   * a metadata update, there is nothing to do.
+   */
   #tokens: { readonly links: object; readonly topics: object } | undefined;
   #isRunning = false;
 

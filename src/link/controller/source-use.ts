@@ -1,6 +1,6 @@
 /**
- * Detects clients that still use a link's source cluster after a promotion or failover. The source is not fenced, so they can only be
- * reported.
+ * Detects clients that still produce to or consume from a link's source cluster after a promotion or failover. Weir cannot block them
+ * there, so it only reports them as warnings.
  */
 import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -19,8 +19,9 @@ export class SourceUseTask implements LinkTask {
   readonly #metadata: Pick<ClusterMetadata, "image">;
   readonly #ports: Pick<LinkPorts, "switchedGroups">;
   /**
-   * The source's end offsets when this link controller first saw them, by topic id and partition. A promotion records the source's end
-   * offsets, but a failover cannot. So after a failover, new writes at the source are counted from these.
+   * For failed-over topics, the source cluster's end offsets when this controller first read them, by topic id and partition. Growth beyond
+   * them shows that producers still write to the source. A promotion records the source's end offsets in the metadata instead, but a
+   * failover cannot, because the source may be down.
    */
   readonly #firstEnds = new Map<string, Map<number, number>>();
 
@@ -49,7 +50,8 @@ export class SourceUseTask implements LinkTask {
       let written = 0;
       for (const [partition, end] of ends.get(topic) ?? []) {
         if (endOffsets === undefined && !first.has(partition)) this.#firstEnds.set(topicId, first.set(partition, end));
-        // A Weir source that returns from its failure may have skipped a large range of offsets. Those are not counted as written records.
+        // If the source is a Weir cluster that has recovered from a failure, its end offset may have jumped by billions without any
+        // records. `dropWholeGaps` subtracts such jumps, so that they do not count as written records.
         written += dropWholeGaps(Math.max(0, end - ((endOffsets === undefined ? first.get(partition) : endOffsets[partition]) ?? 0)));
       }
       if (written > 0) {
@@ -62,8 +64,8 @@ export class SourceUseTask implements LinkTask {
       }
     }
     if (warnings.length === 0) return {};
-    // The source may now have a link that copies a topic back from this cluster. Such a topic grows there with this cluster's records, and
-    // its consumers get them. So it needs no warning.
+    // The source cluster may now have a reverse link, which copies a topic from this cluster. Such a topic grows there with this cluster's
+    // records, and its consumers there receive them. So its warnings are dropped.
     const copiedBack = await readCopiedBack(source, image.clusterId).catch(ignoreTrouble);
     return { warnings: warnings.filter(({ topic = "" }) => copiedBack?.has(topic) !== true) };
   }

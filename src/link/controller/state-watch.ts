@@ -17,8 +17,9 @@ export interface StateWatchOptions {
 }
 
 /**
- * How long a topic may stay in the state "promoting" before the promotion is aborted. The time counts from when this link controller saw
- * that state. Aborting too early or too late is harmless, because each change of the state must name the current revision.
+ * How long a topic may stay in the state "promoting", in which its producers are paused, before the controller aborts the promotion. The
+ * time counts from when this controller first saw that state. An abort that races with the promotion's completion is safe. Each state
+ * change names the revision that it expects, so only one of the two succeeds.
  */
 const PROMOTION_LIMIT_MS = 10_000;
 const RETRY_MS = 1_000;

@@ -14,7 +14,7 @@ export interface TaskRunnerOptions {
 }
 
 export class TaskRunner {
-  /** The report is undefined until the first poll has ended. */
+  /** The result of the task's latest poll of the source cluster. It is undefined until the first poll has ended. */
   report: TaskReport | undefined;
   readonly #task: LinkTask;
   readonly #options: TaskRunnerOptions;
@@ -35,7 +35,7 @@ export class TaskRunner {
     return this.#source;
   }
 
-  /** Resolves when a poll that began after this call has ended. */
+  /** Runs the task, and resolves when a run that began after this call has ended. Calls during a run share the next run. */
   readonly run = shareNextRun(() => this.#poll());
 
   async #poll(): Promise<void> {
@@ -46,12 +46,14 @@ export class TaskRunner {
       source = this.source;
       this.report = await this.#task.poll(getLink(), source, signal);
     } catch (error) {
-      // The previous report is kept, so that an outage of the source does not clear an alert.
+      // The error replaces only the problems of the task's previous report. Its other fields, such as warnings, are kept, so that an outage
+      // of the source cluster does not clear an alert.
       if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(error)] };
-      // The client is closed, so that the next poll opens a new one and reads the link's file in `link.dir` again.
+      // The Kafka client is closed after a failure. So the next poll opens a new one, which reads the link's address and credentials from
+      // `link.dir` again.
       this.#disconnect();
     }
-    // The client is closed again here, because the task may have reconnected it after the abort.
+    // If the link was closed during the poll, its Kafka client is closed a second time, because the running task may have reconnected it.
     if (signal.aborted) source?.close();
     else onReport();
   }

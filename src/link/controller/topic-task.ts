@@ -33,15 +33,21 @@ export interface TopicTaskOptions extends GoneTopicsOptions {
   readonly config: Config;
   readonly random: Random;
   readonly metadata: ClusterMetadata & LinkEditor;
-  /** Returns why a client could not create this topic. */
+  /** Validates a new topic as CreateTopics would. Returns the error message, or undefined if the topic is valid. */
   findTopicError(topic: NewTopic): string | undefined;
 }
 
 /** The maximum number of topics that are created together. */
 const NEW_TOPICS = 50;
-/** The number of linked topics whose settings are compared in one poll. The polls rotate through the topics. */
+/**
+ * The maximum number of linked topics whose settings are compared with the source cluster's in one poll. With more topics, consecutive
+ * polls take turns through them.
+ */
 const COMPARED_TOPICS = 500;
-/** The highest source leader epoch that can be linked. Leader epochs have 31 bits, and must have room to rise. */
+/**
+ * A source topic whose leader epoch exceeds this is not copied. The copy's leader epochs start above the source's, and must still have room
+ * to rise within 31 bits.
+ */
 const MAX_SOURCE_EPOCH = 2 ** 30;
 const MAX_PARTITIONS = 100_000;
 const SHOWN_EXCLUDES = 10;
@@ -53,11 +59,11 @@ export class TopicTask implements LinkTask {
   #listed = new Map<string, SourceTopic>();
   #hasListed = false;
   /**
-   * The topics that the source cluster itself copies from this cluster. They are not linked, because the link would recreate such a topic
-   * after its deletion here.
+   * The topics that the source cluster itself copies from this cluster, through a reverse link. This link ignores them. Otherwise it would
+   * recreate such a topic after its deletion here.
    */
   #copiedBack: ReadonlyMap<string, string> = new Map();
-  /** Why a topic could not be linked. */
+  /** For each source topic whose copy could not be created, the reason, by topic name. */
   readonly #refusals = new Map<string, LinkProblem>();
   readonly #settingWarnings = new Map<string, readonly LinkProblem[]>();
   readonly #urgent = new Set<string>();
@@ -76,7 +82,9 @@ export class TopicTask implements LinkTask {
     return this.#copiedBack.has(name);
   }
 
-  /** Makes the next poll compare the settings of these topics, ahead of the rotation. */
+  /**
+   * Makes the next poll copy any changed settings of these topics from the source cluster. Normally a poll checks only 500 topics, in turn.
+   */
   compareSoon(names: readonly string[]): void {
     for (const name of names) this.#urgent.add(name);
   }
@@ -96,9 +104,9 @@ export class TopicTask implements LinkTask {
   }
 
   /**
-   * Warns of topics that match a forwarding link but exist only in this cluster. Producers that have moved here rely on all their records
-   * being forwarded to the source, and those of such a topic are not. The warnings end when all the link's topics are promoted or failed
-   * over.
+   * Warns of topics that match the patterns of a link with `--forward`, but exist only in this cluster. Producers that have moved here rely
+   * on all their records being forwarded to the source cluster, and the records of such a topic are not. The warnings end when all the
+   * link's topics are promoted or failed over.
    */
   warnOfOwnTopics(link: Link): LinkProblem[] {
     const { image } = this.#options.metadata;
@@ -138,8 +146,8 @@ export class TopicTask implements LinkTask {
   }
 
   /**
-   * Returns the topics that the source cluster copies from this cluster. The source is asked only if some matching topic is not linked yet.
-   * If it refuses the request, it counts as having no links.
+   * Returns the topics that the source cluster copies from this cluster, through a reverse link. The source is asked only if some topic
+   * that matches this link has no copy here yet. A source that rejects the request counts as having no links.
    */
   async #readCopiedBack(link: Link, source: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const { image } = this.#options.metadata;
@@ -241,7 +249,7 @@ export class TopicTask implements LinkTask {
         const sets = copy !== undefined && this.#isFollowed(copy) ? this.#listDifferences(copy, settings.get(name)!) : [];
         return sets.length === 0 ? [] : [{ resource: { kind: "topic", topicId } as const, sets }];
       });
-      // A change of settings that conflicts with another one is retried in the next poll that compares this topic.
+      // The result is ignored. If this update fails because of a concurrent change, a later poll finds the same difference and tries again.
       if (changes.length > 0 && !signal.aborted) await metadata.alterConfigs(changes, EDIT_DEADLINE_MS);
     }
   }

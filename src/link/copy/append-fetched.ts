@@ -14,13 +14,16 @@ export interface AppendHooks extends GapHooks {
   /** This is awaited after about each MiB of batches, so that other work can run on the event loop. */
   pause(): Promise<void>;
   countBytes(bytes: number): void;
-  /** Identifies who waits for space in the WAL, as in `Storage.reserve`. */
+  /** Identifies the writer for the queue of those who wait for space in the WAL (`Storage.reserve`). */
   readonly sender: object | undefined;
   readonly signal: AbortSignal;
 }
 
 const SHARE_BYTES = 1024 * 1024;
-/** The minimum size with which a batch counts towards the `SHARE_BYTES` between two pauses. So many tiny batches lead to a pause too. */
+/**
+ * Appending yields to the event loop after each MiB of batches (`SHARE_BYTES`). A smaller batch counts as this many bytes, so it also
+ * yields after at most 512 tiny batches.
+ */
 const LEAST_BATCH_BYTES = 2_048;
 
 /**
@@ -103,8 +106,8 @@ function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, cop
   const topic = metadata.image.getTopicById(copy.topicId);
   const rules = topic === undefined ? undefined : topicRules.get(topic);
   if (rules?.isCompacted !== true) return undefined;
-  // The time behind the source counts only from the first copied record. Before that, the copy has no record that a missed tombstone should
-  // delete.
+  // The time that this copy has lagged behind the source is counted only from its first copied record. An empty copy has no record that a
+  // missed tombstone should have deleted.
   if (copy.log!.logEndOffset <= (copy.sourceStartOffset ?? 0)) copy.begunAtMs = clock.monotonicMs();
   const { followingAtMs, changedAtMs } = copy.entry;
   const backfillMs = copy.begunAtMs === undefined ? undefined : clock.monotonicMs() - copy.begunAtMs;

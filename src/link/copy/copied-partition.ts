@@ -1,6 +1,6 @@
 /**
- * The leader's state of a partition that a cluster link copies. None of it is stored, because the log end offset already says how far the
- * copy is.
+ * The partition leader's in-memory state for a partition that a cluster link copies. None of it is persisted, because after a restart
+ * copying resumes at the log end offset.
  */
 
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -13,8 +13,8 @@ import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
 import { DirectWrites } from "./direct-writes.ts";
 
 /**
- * An end offset that the source reported for a request that was sent at `askedAtMs`. Once the copy has that offset, it has all records from
- * before that time.
+ * A sample of the source partition's end offset, for measuring the lag in time. It was reported for a request that was sent at `askedAtMs`.
+ * Once the copy has reached that offset, it has all records that were written before that time.
  */
 interface Mark {
   readonly endOffset: number;
@@ -41,14 +41,21 @@ export class CopiedPartition implements StreamId {
   /** The partition's leader at the source. */
   leader = { nodeId: -1, epoch: -1 };
   /**
-   * In the phase "due", the partition waits until `dueAtMs`. Its log is then compared with the source's ("checking"), and then fetched. In
-   * "ended", this object is no longer used.
+   * The state of copying this partition:
+   * - "due": it waits until `dueAtMs`, for example after a failure.
+   * - "checking": its log is compared with the source's, to detect truncation.
+   * - "fetching": it is being fetched from the source.
+   * - "stopped": an error has stopped the copying.
+   * - "ended": this object is no longer used.
    */
   phase: "due" | "checking" | "fetching" | "stopped" | "ended" = "due";
   dueAtMs = 0;
   failures = 0;
   problem: LinkProblem | null = null;
-  /** The error for which this broker has stopped copying the partition. It may not be written to the metadata log yet. */
+  /**
+   * The error that has made this broker stop copying the partition. It is set before the topic's state "stopped" is written to the metadata
+   * log.
+   */
   stop: LinkStop | undefined;
   /** The log end offset at which a fetched batch was last rejected as invalid. A second rejection at the same offset stops the topic. */
   refusedAtOffset = -1;
@@ -58,7 +65,8 @@ export class CopiedPartition implements StreamId {
   sourceGaps: Gaps;
   skippedOffsets = 0;
   /**
-   * The source's end offset when this leader first saw it. Batches below it are older, so they do not count as recent writes at the source.
+   * The source partition's end offset when this leader first saw it. Only batches from this offset on show that a producer is still writing
+   * to the source, which blocks a promotion.
    */
   watchedFromOffset = Number.POSITIVE_INFINITY;
   /** When the first record was copied into an empty log, by the monotonic clock. */
@@ -66,7 +74,10 @@ export class CopiedPartition implements StreamId {
 
   readonly #clock: Clock;
   readonly #waiters = new Set<Waiter>();
-  /** The source's reported end offsets that are not durable here yet. */
+  /**
+   * The samples of the source's end offset that the copy has not reached durably yet, oldest first. They are used to compute the lag in
+   * time.
+   */
   readonly #marks: Mark[] = [];
   #currentAtMs: number | undefined;
   #watchedSinceMs: number | undefined;
@@ -88,14 +99,16 @@ export class CopiedPartition implements StreamId {
     return `${this.topic}-${this.partition}`;
   }
 
-  /** The lag as measured by this leader's own fetches. */
+  /**
+   * How far the copy is behind the source in time, as measured by this leader's own fetches. It is undefined until it has caught up once.
+   */
   get ownLagMs(): number | undefined {
     return this.#currentAtMs === undefined ? undefined : this.#clock.monotonicMs() - this.#currentAtMs;
   }
 
   /**
-   * The lag behind the source. Until this leader has caught up once, it is an upper bound, derived from the time at which the link
-   * controller last recorded the topic as caught up.
+   * How far the copy is behind the source in time. A new leader has no measurement until it has caught up once. Until then this is an upper
+   * bound, derived from the last time at which the metadata log records the topic as caught up.
    */
   get lagMs(): number | undefined {
     const { followingAtMs } = this.entry;
@@ -124,7 +137,8 @@ export class CopiedPartition implements StreamId {
       this.#currentAtMs = Math.max(askedAtMs, this.#currentAtMs ?? askedAtMs);
       return;
     }
-    // If the list is full, or its last entry has the same offset, that entry is replaced. Dropping an entry can only overstate the lag.
+    // The newest sample of the source's end offset is replaced if it has the same offset, or if the list is full. Losing a sample can only
+    // overstate the lag, never understate it.
     if (this.#marks.length >= MAX_MARKS || this.#marks.at(-1)?.endOffset === endOffset) this.#marks.pop();
     this.#marks.push({ endOffset, askedAtMs });
   }
@@ -184,8 +198,8 @@ export class CopiedPartition implements StreamId {
     const endOffset = log?.highWatermark ?? stored.committedEndOffset;
     const watchedMs = nowMs - (this.#watchedSinceMs ?? nowMs);
     const isSizeKnown = sourceEndOffset !== null && (lagRecords === 0 || this.#copiedOffsets > 0);
-    // The rate is an exponential moving average. The divisor is smaller while less than a whole window has been observed, so that the rate
-    // is not too low at first.
+    // The copy's throughput is an exponential moving average over 5 s. Shortly after the start, the bytes are divided by a shorter window,
+    // so that the rate is not understated.
     const windowMs = RATE_WINDOW_MS * (1 - Math.exp(-Math.max(watchedMs, 100) / RATE_WINDOW_MS));
     return {
       ...{ topicId, partition, endOffset, sourceEndOffset, skippedOffsets },

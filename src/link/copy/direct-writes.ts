@@ -11,19 +11,22 @@ interface Range {
 }
 
 /**
- * How long a copied batch does not count as a direct write if this broker has just forwarded batches, because its Produce response may
- * still come.
+ * A copied batch may be one that this broker has forwarded to the source, and whose Produce response has not arrived yet. So if this broker
+ * has just forwarded batches, a copied batch counts as a direct write to the source only after this time.
  */
 const ANSWER_GRACE_MS = 2_000;
 /**
- * The maximum sizes of `#unclaimed` and `#acknowledged`. A batch whose entry is dropped counts as a direct write, which errs towards
- * refusing a promotion.
+ * The maximum sizes of the two lists that match copied batches with forwarded ones. If an entry is dropped, its batch counts as written
+ * directly to the source. That is the safe error, because it can only delay a promotion.
  */
 const MAX_UNCLAIMED = 256;
 const MAX_ACKNOWLEDGED = 4_096;
 
 export class DirectWrites {
-  /** The copied offset ranges that match no Produce response for a forwarded batch so far, in offset order. */
+  /**
+   * The offset ranges that were copied from the source and match no batch that this broker has forwarded there, in offset order. They are
+   * direct writes to the source, unless a matching Produce response still arrives.
+   */
   readonly #unclaimed: Range[] = [];
   /** The base offsets of forwarded batches that the source has acknowledged, and that are not copied back yet. */
   readonly #acknowledged = new Set<number>();
@@ -61,7 +64,9 @@ export class DirectWrites {
     this.#unclaimed.splice(index, 1, ...rests.filter((rest) => rest.baseOffset < rest.endOffset));
   }
 
-  /** Returns the time since the last direct write, or null if none was seen. */
+  /**
+   * Returns the time since this broker last copied a batch that a producer had written directly to the source, or null if it has seen none.
+   */
   getAgeMs(nowMs: number): number | null {
     const isUndecided = ({ copiedAtMs }: Range) =>
       nowMs - copiedAtMs < ANSWER_GRACE_MS && copiedAtMs - this.#forwardedAtMs < ANSWER_GRACE_MS;

@@ -11,13 +11,15 @@ export interface FetchState {
   readonly stableEnds: StableEnds;
   /** The next fetch's offset. It is above the log's end while fetched batches wait for their append. */
   position: number;
-  /** All that was fetched below this offset is in the log. */
+  /** All batches that were fetched below this offset have been appended to the local log. */
   appendedOffset: number;
-  /** The offset of the last request, or -1 if there was none. */
+  /** The fetch offset that was last sent to the source for this partition, or -1 if none was sent yet. */
   askedOffset: number;
-  /** The source's high watermark, as it was last reported to this fetch state. */
+  /** The high watermark in the source's latest Fetch response for this partition. It is undefined until this fetcher has received one. */
   highWatermark: number | undefined;
-  /** When the partition joined the fetcher, or was last at the source's end offset. */
+  /**
+   * The monotonic time at which the fetch position last reached the source's high watermark, or else when the partition joined the fetcher.
+   */
   levelAtMs: number;
   emptyAnswers: number;
 }
@@ -53,7 +55,10 @@ export class FetchSession {
     this.#epoch = sessionId === 0 ? OPENING_EPOCH : nextSessionEpoch(this.#epoch);
   }
 
-  /** `fetchStates` is keyed by `CopiedPartition.name`. */
+  /**
+   * Builds the next Fetch request. Within a fetch session it names only the partitions whose offset has changed. The keys of `fetchStates`
+   * are "TOPIC-PARTITION".
+   */
   makeRequest(fetchStates: ReadonlyMap<string, FetchState>, { maxWaitMs, maxBytes, partitionMaxBytes }: FetchLimits): FetchRequest {
     const isFull = this.#epoch === OPENING_EPOCH;
     const session = this.#isWanted ? { sessionId: this.#id, sessionEpoch: this.#epoch } : { sessionId: 0, sessionEpoch: CLOSING_EPOCH };
@@ -64,8 +69,8 @@ export class FetchSession {
       if (fetchState.askedOffset < 0) request.maxWaitMs = 0;
       fetchState.askedOffset = fetchState.position;
       const { topic, partition, leader, entry } = fetchState.copy;
-      // The partitions keep their order, because the source serves them in the order of the request. So a topic may appear in the request
-      // twice.
+      // The partitions are not regrouped by topic, because the source fills its response in the order of the request, and that order
+      // ensures fairness. So a topic may appear in the request twice.
       if (request.topics.at(-1)?.topic !== topic) request.topics.push({ topic, topicId: entry.sourceTopicId ?? ZERO_UUID, partitions: [] });
       const fields = { partition, currentLeaderEpoch: leader.epoch, fetchOffset: BigInt(fetchState.position), partitionMaxBytes };
       request.topics.at(-1)!.partitions.push(newFetchPartition(fields));

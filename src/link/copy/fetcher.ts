@@ -1,9 +1,9 @@
 /**
  * Fetches partitions from one broker of a link's source cluster, on its own connection. The next fetch is sent before the batches of the
- * previous one are appended, and nothing waits for their durability. So a fetcher holds at most two responses.
+ * previous one are appended, and the fetcher does not wait for them to become durable. So it holds at most two responses in memory.
  *
- * Invariant: a partition's log assumes that any gap between appended batches exists at the source too. So if a batch of a partition is not
- * appended, the partition leaves the fetcher, and its later batches are dropped.
+ * Invariant: no fetched batch is left out, because the local log would take the missing offsets for a gap that the source has too. So if a
+ * batch cannot be appended, its partition is removed from the fetcher, and the partition's later batches are dropped.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -41,7 +41,10 @@ export interface FetcherBudget {
   isDraining: boolean;
 }
 
-/** The callbacks of a fetcher. When it calls `retry`, `refuse`, `assignFetcher` or `skip`, it has already removed the partition. */
+/**
+ * The callbacks from a fetcher to the `LinkCopier` that created it. Before the fetcher calls `retry`, `refuse`, `assignFetcher` or `skip`
+ * for a partition, it has stopped fetching that partition.
+ */
 export interface FetcherOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
@@ -49,7 +52,10 @@ export interface FetcherOwner {
   assignFetcher(copy: CopiedPartition, isBackfill: boolean): void;
   /** Says that the source has no batch below this offset, so the copy must continue there. */
   skip(copy: CopiedPartition, offset: number): void;
-  /** Fetches on another connection. Rejects with a Trouble. */
+  /**
+   * Fetches some batches of the partition from the source, from `offset` on. It uses another connection than the fetcher's. Rejects with a
+   * Trouble.
+   */
   fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array>;
   countBytes(bytes: number): void;
   onEnded(fetcher: Fetcher): void;
@@ -73,10 +79,16 @@ const MEBIBYTE = 1024 * 1024;
 /** The `maxWaitMs` of a fetch. The lag of an idle partition is up to twice this. */
 const MAX_WAIT_MS = 400;
 const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
-/** The limit for the size of one Fetch response, summed over all fetchers of this broker. Each fetcher gets an equal share. */
+/**
+ * The budget for the `maxBytes` of all Fetch requests that this broker has in flight to source clusters. Each fetcher gets an equal share,
+ * but between 1 and 8 MiB.
+ */
 const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
 const LEAST_LIMITED_BYTES = 16 * 1024;
-/** The pause between empty fetches, if the source does not wait itself. */
+/**
+ * The minimum interval between fetches that return no records. It prevents a busy loop if the source responds at once instead of waiting
+ * for `maxWaitMs`.
+ */
 const IDLE_PAUSE_MS = 50;
 const WAL_PAUSE_MS = 10;
 const VERSIONS = { withoutReplicas: 10, withoutTopicIds: 12, withCheckedSessions: 13, highest: 16 };
@@ -89,9 +101,15 @@ export class Fetcher {
   readonly #owner: FetcherOwner;
   readonly #budget: FetcherBudget;
   readonly #session: FetchSession;
-  /** The fetch states by `CopiedPartition.name`. The most recently served partitions come last. */
+  /**
+   * The state of each partition of this fetcher, by "TOPIC-PARTITION". Requests follow this order. A partition that has just received
+   * records moves to the end, so that all get their turn.
+   */
   readonly #fetchStates = new Map<string, FetchState>();
-  /** Maps the way a Fetch response identifies a topic, by the source's topic id or by name, to the topic's name. */
+  /**
+   * Maps each source topic id to the topic's name, because newer Fetch responses have only ids. Without topic ids, it maps a name to
+   * itself.
+   */
   readonly #topicNames = new Map<string, string>();
   readonly #closing = new AbortController();
   #maxVersion: number;
@@ -220,7 +238,8 @@ export class Fetcher {
       return [];
     }
     if (response.errorCode !== ErrorCodes.NONE) throw kafkaTrouble(response.errorCode, "a fetch from the source");
-    // A throttled response is empty even if the partitions have records, and Kafka may not have applied its request to the fetch session.
+    // When the source throttles a fetch, its response is empty even if the partitions have records. Kafka may then not have applied the
+    // request to the fetch session either, so the session is reset.
     const isThrottled = response.throttleTimeMs > 0 && response.responses.length === 0;
     const isFull = this.kind.isBackfill || response.sessionId === 0;
     if (isThrottled) this.#session.reset();
@@ -239,8 +258,9 @@ export class Fetcher {
     const nowMs = this.#options.clock.monotonicMs();
     for (const fetchState of this.#fetchStates.values()) {
       const { copy, highWatermark, askedOffset, position } = fetchState;
-      // Within a fetch session, a partition that the response omits still has its last high watermark. A high watermark below the requested
-      // offset is ignored, because a new leader may report one below the records that it has.
+      // This records the source's end offset for the lag. Within a fetch session, a partition that the response omits is unchanged, so its
+      // last high watermark still holds. A high watermark below the fetch offset is ignored, because a newly elected source leader may
+      // briefly report one that is too low.
       if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(fetchState))) continue;
       copy.noteSourceEnd(highWatermark, askedAtMs);
       fetchState.stableEnds.advance(copy.log!, highWatermark);
@@ -280,9 +300,11 @@ export class Fetcher {
   }
 
   /**
-   * Skips to the high watermark in a compacted partition that has returned nothing below it three times. Older Kafka versions can compact
-   * away the last batches of a log, and then send nothing for those offsets. This is not done for newer sources. They cover such offsets
-   * with an empty batch, and may also send nothing while they load records from an object store.
+   * Keeps the copy of a compacted partition from getting stuck below the source's high watermark. Older Kafka versions can compact away the
+   * last batches of a log, and then return nothing for those offsets. So after three empty responses, the copy skips to the high watermark.
+   *
+   * This is not done for newer sources. They cover such offsets with an empty batch. An empty response from them may only mean that they
+   * are still loading records from an object store.
    */
   #passEmptyEnds(loads: readonly Load[]): void {
     const { metadata, topicRules } = this.#options;
@@ -334,7 +356,8 @@ export class Fetcher {
         this.#owner.countBytes(bytes);
         if (this.kind.isBackfill) this.#options.bandwidth.backgroundLimiter.spend(bytes);
       },
-      // A backfill reserves WAL space without a `sender`. Its waits would otherwise be counted as waits of producers.
+      // A backfill, which copies a partition's backlog, reserves WAL space without a `sender`. Otherwise its waits for space would be
+      // counted as waits of producers.
       sender: this.kind.isBackfill ? undefined : this,
       signal: this.#closing.signal,
     };
@@ -345,8 +368,8 @@ export class Fetcher {
       return this.#owner.refuse(copy, outcome);
     }
     if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(fetchState);
-    // The first batch of a Fetch response is always complete, whatever its size (KIP-74). So if only this partition has bytes and they hold
-    // no new batch, the response is invalid.
+    // The source always returns the first batch of a Fetch response in full, whatever its size (KIP-74). So the response is invalid if only
+    // this partition has bytes in it, and they contain no complete new batch.
     if (isAlone && nextOffset === fromOffset) return this.#retry(fetchState, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
     fetchState.appendedOffset = nextOffset;
     copy.problem = null;
@@ -373,8 +396,8 @@ export class Fetcher {
   }
 
   /**
-   * Whether a backfill must pause. It does while the broker drains, while the WAL is at least half full, and while producers need the
-   * network.
+   * Whether copying a backlog (a backfill) must pause now. It pauses while the broker drains, while the WAL is at least half full, and
+   * while producers need the network.
    */
   get #mustYield(): boolean {
     const { wal, storage } = this.#options;

@@ -34,7 +34,8 @@ export class FollowingTimes implements LinkTask {
       const { isCompacted, compaction } = topicRules.get(topic);
       const renewalMs = isCompacted ? Math.min(RENEWAL_MS, compaction.deleteRetentionMs / 4) : RENEWAL_MS;
       const dueInMs = (followingAtMs ?? Number.NEGATIVE_INFINITY) + renewalMs - nowMs;
-      // Topics that are due soon share the same metadata log write.
+      // A topic's last caught-up time is also rewritten when half of its renewal interval has passed, if another topic needs a write to the
+      // metadata log anyway.
       return dueInMs <= renewalMs / 2 ? [{ topicId, revision, sourceEnds, partitionCount: topic.partitionCount, isDue: dueInMs <= 0 }] : [];
     });
     if (!topics.some(({ isDue }) => isDue)) return {};
@@ -42,8 +43,9 @@ export class FollowingTimes implements LinkTask {
     const following = new Set(
       topics.filter(({ topicId, partitionCount }) => reported.get(topicId)?.filter(isFollowing).length === partitionCount),
     );
-    // No time is recorded if the wall clock is unreliable. A time that is too late would understate the lag, and one that is too early
-    // could stop a compacted topic.
+    // The time at which topics were last caught up is not recorded while the wall clock is unreliable. A time that is too late would
+    // understate the lag. One that is too early could make a compacted topic seem behind for longer than `delete.retention.ms`, which stops
+    // its copying.
     const isClockSuspect = clock.latestWallMs() - clock.earliestWallMs() > MAX_CLOCK_ERROR_MS;
     if (isClockSuspect || !following.values().some(({ isDue }) => isDue)) following.clear();
     const edits = topics.flatMap((topic): LinkedTopicEdit[] => {
@@ -53,7 +55,7 @@ export class FollowingTimes implements LinkTask {
       return Object.keys(set).length === 0 ? [] : [{ topicId, revision, set }];
     });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
-      // The change is rejected if a topic has changed its state. The next poll tries again.
+      // The edit is rejected if one of its topics has changed its state meanwhile. That is ignored, because this task runs again in 5 s.
       await metadata.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
     }
     return {};

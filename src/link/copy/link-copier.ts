@@ -31,7 +31,8 @@ const GATHER_MS = 10;
 const LASTING_FAILURES = 5;
 const OPENED_AT_ONCE = 32;
 /**
- * How long a Fetch may go without a response before the source is asked who leads its partitions now. A lost machine sends no TCP reset.
+ * If a source broker has not answered a Fetch for this long, the source cluster is asked whether its partitions have new leaders. The
+ * connection alone would not show a lost machine, which sends no TCP reset.
  */
 const SILENCE_MS = 2_000;
 const STOP_DEADLINE_MS = 10_000;
@@ -106,12 +107,12 @@ export class LinkCopier implements FetcherOwner {
     for (const copy of this.copies) this.leave(copy, "ended");
   }
 
-  /** Ends the partition's pause after a failure. */
+  /** If the partition is waiting out its backoff after a failure, retries it at once. */
   endPause(copy: CopiedPartition): void {
     if (copy.phase === "due") this.#schedule(copy, 0);
   }
 
-  /** Returns the source's end offsets as of some time after this call. Rejects with a Trouble. */
+  /** Reads the partitions' end offsets from the source broker `nodeId`, with a new ListOffsets request. Rejects with a Trouble. */
   async readEnds(nodeId: number, copies: readonly CopiedPartition[]): Promise<Answers<number>> {
     return this.#getQuestions().listOffsets(nodeId, copies, LATEST);
   }
@@ -218,8 +219,8 @@ export class LinkCopier implements FetcherOwner {
     this.#checkAtMs = Number.POSITIVE_INFINITY;
     const takesFailing = [...this.#due].some(({ dueAtMs, failures }) => dueAtMs <= untilMs && failures > LASTING_FAILURES);
     for (const copy of this.#due) {
-      // All partitions with lasting failures are checked as soon as one of them is due. So an outage of the source costs one request per
-      // backoff, and not one per partition.
+      // All partitions that keep failing are retried together as soon as the backoff of one has ended. So an outage of the source costs one
+      // request per backoff, and not one per partition.
       if (copy.dueAtMs <= untilMs || (takesFailing && copy.failures > LASTING_FAILURES)) copies.push(copy);
       else this.#checkAtMs = Math.min(this.#checkAtMs, copy.dueAtMs);
     }
@@ -241,7 +242,8 @@ export class LinkCopier implements FetcherOwner {
         else copy.leader = leader;
       }
     } catch (error) {
-      // The client is closed, so that the next attempt opens a new one and reads the link's file in `link.dir` again.
+      // The Kafka client for the source is closed after a failure. So the next attempt opens a new one, which reads the link's address and
+      // credentials from `link.dir` again.
       this.#closeQuestions();
       this.#retryAll(copies, error);
     }
@@ -280,7 +282,8 @@ export class LinkCopier implements FetcherOwner {
     }
     const starts = await questions.listOffsets(nodeId, copies, EARLIEST);
     const [ends, epochEnds] = await Promise.all([questions.listOffsets(nodeId, copies, LATEST), questions.findEpochEnds(nodeId, epochs)]);
-    // The ranges of offsets that the source has skipped are needed only for statistics such as the lag, so copying does not wait for them.
+    // A Weir source may have skipped large ranges of offsets, for example in a failover. They are read in the background, because only
+    // statistics such as the lag in records need them.
     questions.noteGaps(nodeId, ends).catch(this.#options.onBug);
     for (const copy of copies) {
       if (!isChecking(copy)) continue;
@@ -297,8 +300,9 @@ export class LinkCopier implements FetcherOwner {
     const { start, end, epoch, epochEnd, askedAtMs } = source;
     const log = copy.log!;
     const { logEndOffset } = log;
-    // The source was truncated if the copy's last leader epoch ends there below the copy's end. That is ignored if the source's log starts
-    // at or after the copy's end, because no common offsets are left to compare.
+    // `epochEnd` is where the leader epoch of the copy's last batch ends at the source (OffsetForLeaderEpoch). If that is below the copy's
+    // log end, the source has lost records that were copied. That is ignored if the source's log starts at or after the copy's end, because
+    // the two logs then have no offsets in common.
     if (epochEnd >= 0 && epochEnd < logEndOffset && start < logEndOffset) return this.#stop(copy, truncated(copy, epochEnd));
     if (epochEnd < 0 && copy.leader.epoch >= 0 && copy.leader.epoch < epoch) return this.#stop(copy, truncated(copy, undefined));
     if (copy.wasOutOfRange && end < logEndOffset) return this.#stop(copy, truncated(copy, end));
@@ -315,8 +319,8 @@ export class LinkCopier implements FetcherOwner {
   }
 
   /**
-   * Moves the copy's end forward to `offset`, because the source has no records below it any more. Open transactions are aborted first.
-   * Returns false if that failed, and the partition is retried or no longer copied here.
+   * Moves the copy's log end offset forward to `offset`, because the source has no records below it any more. Open transactions are aborted
+   * first. Returns false if the skip failed. The partition is then already scheduled for a retry, or no longer copied by this broker.
    */
   async #skipTo(copy: CopiedPartition, offset: number, isLoss = false): Promise<boolean> {
     const { storage, onBug } = this.#options;

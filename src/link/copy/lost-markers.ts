@@ -1,15 +1,17 @@
 /**
  * Aborts the transactions in a linked partition whose commit or abort marker the source cluster may have removed before it was copied.
- * Retention removes markers, and so does log compaction at a Weir source. Such a transaction would otherwise stay open here, until a later
- * marker of its producer decided it.
+ * Retention removes markers, and so does log compaction at a Weir source. Such a transaction would otherwise stay open here, until the
+ * marker of a later transaction of its producer ended it.
  *
  * A source keeps a marker as long as it has a record of that transaction. So a marker can be lost only if the source no longer has any of
- * the transaction's copied records. Those records were aborted, superseded or deleted there, and an abort is right in each case. The abort
- * marker takes an offset in a *gap*, a range of offsets for which the source has no records. If the transaction continues after that gap,
- * the rest is a new transaction here, and the source's marker decides it.
+ * the transaction's copied records. Those records were aborted, superseded or deleted there, and an abort is right in each case.
  *
- * Nothing is stored but the markers. A gap may be too short for all of them. A transaction is then left open only if a later gap has room
- * before its producer's next batch. So even after a leader change, it is aborted in time.
+ * The abort marker needs a free offset. It takes one in a *gap*, a range of offsets for which the source has no records. For example, the
+ * copy ends at offset 100 and the source's next batch begins at 105, so up to five markers fit. If the transaction continues after the gap,
+ * the rest is a new transaction here, and the source's marker ends it.
+ *
+ * A gap may be too short for all markers. A transaction is then left open only if a later gap has room before its producer's next batch. No
+ * state is stored except the markers, so a new leader also aborts it in time.
  */
 import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
@@ -32,14 +34,17 @@ export interface GapHooks {
 export type GapOutcome = "done" | "not-owner" | LinkStop;
 
 /**
- * Returns the end of the gap of offsets without records that precedes the batch. An empty batch with a single offset counts as part of the
- * gap, because it can stand for a removed transaction marker.
+ * Returns the offset up to which, before this batch, the source has no records, so that abort markers can be placed there. That is normally
+ * the batch's base offset. An empty batch with a single offset counts as free too, because it can stand for a removed transaction marker.
  */
 export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch): number {
   return recordCount === 0 && baseOffset === lastOffset ? baseOffset + 1 : baseOffset;
 }
 
-/** Handles the offset gaps in one response of the source. Its methods reject with a Trouble, and with `signal.reason`. */
+/**
+ * Writes abort markers for transactions that the source has removed, into the offsets that are missing between the batches of one Fetch
+ * response. Its methods reject with a Trouble, or with `signal.reason` after an abort.
+ */
 export class LostMarkers {
   readonly #options: CopyOptions;
   readonly #copy: CopiedPartition;
@@ -67,7 +72,10 @@ export class LostMarkers {
     return gapEnd <= this.#copy.log!.logEndOffset || this.#removed?.length === 0 ? undefined : this.#passGap(gapEnd);
   }
 
-  /** Aborts all open transactions. The source has none of their records below `offset`, where the copy continues. */
+  /**
+   * Aborts all open transactions before the copy skips to `offset`, because the source has no records below that any more. Each abort
+   * marker takes one of the skipped offsets. If there are too few, it returns the error that stops the topic.
+   */
   async skipTo(offset: number): Promise<GapOutcome> {
     const log = this.#copy.log!;
     const open = log.listOpenTransactions();
@@ -86,7 +94,10 @@ export class LostMarkers {
     return this.#abort(ordered.slice(0, room));
   }
 
-  /** Returns the open transactions of which the source has no copied record. */
+  /**
+   * Returns the transactions that are open in the copy, and whose copied records the source has all removed since. It finds out by fetching
+   * those offsets from the source again.
+   */
   async #findRemoved(): Promise<OpenTransaction[]> {
     const log = this.#copy.log!;
     const { logEndOffset } = log;
@@ -105,9 +116,9 @@ export class LostMarkers {
   }
 
   /**
-   * Sorts the transactions by where their producers' next batches are at the source, because each must be aborted before that batch. A
-   * transaction whose next batch is an abort marker is left out. Returns undefined if the gaps before some producer's next batch have too
-   * few offsets for the markers.
+   * Decides which transactions to abort first when a range of free offsets is too short for all abort markers. Each transaction must be
+   * aborted before its producer's next batch, so they are sorted by that batch's offset at the source. A transaction whose next batch is an
+   * abort marker is left out. Returns undefined if there are too few free offsets before some producer's next batch.
    */
   async #orderByUrgency(removed: readonly OpenTransaction[]): Promise<OpenTransaction[] | undefined> {
     const unseen = new Map(removed.map((open) => [open.producerId, open]));

@@ -43,8 +43,8 @@ export class OwnedCopies implements LocalCopies {
   }
 
   /**
-   * Pauses backfills when the broker begins to drain. Partitions that are caught up are copied until their leadership moves, because
-   * forwarded batches wait to be copied back.
+   * Pauses the copying of backlogs (backfills) when the broker begins to drain. Partitions that are caught up keep being copied until their
+   * leadership moves, because a batch that was forwarded to the source is acknowledged only once it is copied back.
    */
   beginDrain(): void {
     this.#budget.isDraining = true;

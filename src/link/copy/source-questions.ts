@@ -17,7 +17,7 @@ import type { CopiedPartition } from "./copied-partition.ts";
 import { invalidAnswer, toOffset } from "./copy-context.ts";
 import { MISSING_AT_SOURCE } from "./stops.ts";
 
-/** The map has an entry for every requested partition. */
+/** The result of a request to the source cluster for each requested partition: either a value, or that partition's error. */
 export type Answers<Value> = Map<CopiedPartition, Value | Trouble>;
 
 export interface SourceLeader {
@@ -27,9 +27,12 @@ export interface SourceLeader {
   readonly topicId: string | null;
 }
 
-/** The maximum throttle time that is accepted. A longer one is taken for a fault of the source. */
+/** The longest `throttleTimeMs` from the source cluster that is honoured. A longer one is taken for a fault of the source, and capped. */
 export const MAX_THROTTLE_MS = 300_000;
-/** The limits of a one-off Fetch. It allows a wait, because the source may have to load the records from an object store first. */
+/**
+ * The limits of a single extra Fetch that inspects some batches of the source. `maxWaitMs` is not 0, because the source may have to load
+ * the records from an object store first.
+ */
 const SMALL_FETCH = { maxWaitMs: 500, maxBytes: 256 * 1024, partitionMaxBytes: 256 * 1024, isCommitted: false };
 
 export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble {
@@ -40,7 +43,10 @@ export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble
   return new Trouble({ code: MISSING_AT_SOURCE, message: `the source has no partition ${copy.name}`, remedy, retryable: true });
 }
 
-/** Each method rejects with a Trouble if the request as a whole fails. */
+/**
+ * Sends Metadata, ListOffsets and similar short requests to a link's source cluster. A method rejects with a Trouble if its whole request
+ * fails. An error of one partition is returned in the result instead.
+ */
 export class SourceQuestions {
   readonly #client: KafkaClient;
   readonly #clock: Clock;
@@ -53,8 +59,9 @@ export class SourceQuestions {
   }
 
   /**
-   * Reads the large ranges of offsets that a Weir source has skipped. They are needed only for statistics, so a failure is ignored. A new
-   * range always comes with a new leader epoch, after which they are read again.
+   * Asks a Weir source which large ranges of offsets it has skipped, for example in a failover, and stores them in `sourceGaps`. Only
+   * statistics such as the lag need them, so a failure is ignored. A new range always comes with a new leader epoch, which makes the link
+   * call this again.
    */
   async noteGaps(nodeId: number, ends: ReadonlyMap<CopiedPartition, number | Trouble>): Promise<void> {
     const long = [...ends].flatMap(([copy, end]) => (typeof end === "number" && end >= GAP_STEP ? [copy] : []));
@@ -85,8 +92,8 @@ export class SourceQuestions {
   }
 
   /**
-   * Sends ListOffsets to a source broker. Unlike a Fetch, it is rejected while a new leader's high watermark is below the former leader's
-   * (KIP-207).
+   * Sends ListOffsets to a source broker. Its end offsets are reliable after a leader change. Unlike a Fetch, ListOffsets is rejected while
+   * the new leader's high watermark is below the former leader's (KIP-207).
    */
   async listOffsets(nodeId: number, copies: readonly CopiedPartition[], timestamp: bigint): Promise<Answers<number>> {
     const wanted = copies.map(({ topic, partition, leader }) => ({ topic, partition, leaderEpoch: leader.epoch }));
@@ -131,13 +138,13 @@ export class SourceQuestions {
       this.#quietUntilMs = this.#clock.monotonicMs() + Math.min(answer.throttleTimeMs, MAX_THROTTLE_MS);
       return answer;
     } finally {
-      // The client is closed again, because it reconnects if it is used after `close`.
+      // If `close` was called during the request, the Kafka client is closed a second time, because the request may have reconnected it.
       if (signal.aborted) this.#client.close();
     }
   }
 }
 
-/** Indexes the rows by `CopiedPartition.name`. */
+/** Builds a map from "TOPIC-PARTITION" to that partition's entry in a response. */
 function indexRows<Row>(topics: readonly (readonly [string | null, readonly (readonly [number, Row])[]])[]): Map<string, Row> {
   return new Map(topics.flatMap(([name, rows]) => rows.map(([partition, row]) => [`${name}-${partition}`, row] as const)));
 }

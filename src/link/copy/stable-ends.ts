@@ -15,9 +15,12 @@ export class StableEnds {
   #waiting = 0;
   #waitsForOffset = 0;
 
-  /** Called once for each response, before its batches are appended. */
+  /**
+   * Passes the source's last stable offset to the local log once that is safe. Call it once for each Fetch response, before the response's
+   * batches are appended.
+   */
   advance(log: Pick<PartitionLog, "logEndOffset" | "settleCopiedBelow">, highWatermark: number): void {
-    // A new leader may report a lower high watermark.
+    // The highest high watermark so far is used, because a new source leader may report a lower one than its predecessor.
     this.#highestEnd = Math.max(this.#highestEnd, highWatermark);
     if (log.logEndOffset >= this.#waitsForOffset) {
       log.settleCopiedBelow(this.#waiting);

@@ -14,8 +14,8 @@ import { isFailure } from "./source-answers.ts";
 
 const FORWARD_MS = 10_000;
 /**
- * Forwarding identifies a client connection by its abort signal. All dead letters of a broker use this one, so they share their connections
- * to the source.
+ * An abort signal that never fires. The forwarder uses a producer connection's abort signal as the key for its connections to the source
+ * cluster. Dead letters have no producer connection, so they all use this signal, and share those connections.
  */
 const NEVER_CLOSED = new AbortController().signal;
 

@@ -1,7 +1,7 @@
 /**
- * After a leader change, asks the former leader of a linked partition whether batches that it forwarded may still reach the source cluster.
- * A broker that starts or becomes the leader assumes that they may, until it has the answer. If the former leader has no unacknowledged
- * batch, that single call ends the doubt.
+ * After a leader change, asks the former leader of a linked partition whether produced batches that it forwarded may still reach the source
+ * cluster. A promotion must wait while they may. A broker that starts or becomes the leader assumes that they may, until it has the answer.
+ * If the former leader has no unacknowledged batch, the wait ends at once.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -28,18 +28,21 @@ export interface FormerOwnersOptions {
 
 interface OutcomesRequest {
   readonly partitions: readonly StreamId[];
-  /** The slot of the metadata log from which on these partitions have their new leader. */
+  /** The position in the metadata log at which the caller became the leader of these partitions. */
   readonly slot: number;
 }
 
-/** The response says for each partition how many milliseconds a batch may still take to reach the source. */
+/**
+ * The call from a new leader of linked partitions to their former leader. The response says for each partition for how many more
+ * milliseconds a batch that the former leader forwarded may still reach the source cluster.
+ */
 export const LINK_DOUBTS = peerCall<OutcomesRequest, readonly number[]>("link-doubts");
 
 const ANSWER_WITHIN_MS = 2_000;
 
 export class FormerOwners {
   readonly #options: FormerOwnersOptions;
-  /** The previous metadata image. When `ownership` reports new partitions, it still has their former leaders. */
+  /** The cluster metadata before the latest change. When this broker becomes a partition's leader, the former leader is looked up here. */
   #before: ImageView;
 
   constructor(options: FormerOwnersOptions) {

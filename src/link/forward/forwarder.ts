@@ -35,9 +35,9 @@ export interface Forward {
   readonly log: PartitionLog;
   /** The produced batch. The caller may reuse its memory once the outcome is known. */
   readonly batch: CheckedBatch;
-  /** This is called just before the batch is sent. If it returns false, the batch is not sent. */
+  /** Called just before the produced batch is forwarded to the source cluster. If it returns false, the batch is not sent. */
   isWanted(): boolean;
-  /** This is called as soon as the batch has failed, before a later batch is sent. */
+  /** Called as soon as forwarding this batch has failed, before any later batch is sent to the source cluster. */
   onFailure(): void;
 }
 
@@ -49,19 +49,22 @@ export const MAX_FORWARDED_BYTES = 32 * 1024 * 1024;
 export const MOVE_WAIT_MS = 1_000;
 /** How long a promotion waits at most for forwarded batches to finish. The link controller aborts a promotion after 10 s anyway. */
 const PROMOTION_WAIT_MS = 10_000;
-/** The minimum wait for a batch to be copied back. It applies even after the producer's timeout, because a retry could be written twice. */
+/**
+ * The minimum time to wait for a batch that the source cluster has acknowledged to be copied back here. The wait may exceed the producer's
+ * timeout, because an error would make the producer retry, and the batch could be written twice.
+ */
 const LEAST_COPY_WAIT_MS = 1_000;
 
 export class Forwarder {
-  /** Whether the cluster has or had a link. Otherwise Produce does not call the forwarder. */
+  /** Whether the cluster has ever had a cluster link. While this is false, the Produce handler skips the forwarder. */
   isInUse = false;
   readonly #options: ForwarderOptions;
   readonly #routes: SourceRoutes;
   readonly #metrics: ForwardMetrics;
   readonly #unknown = new UnknownOutcomes();
   /**
-   * The forwarded batches that the source has not acknowledged, or whose producer has no response yet. It maps a topic id to the promise
-   * and the partition of each.
+   * The forwarded batches that are still in progress: the source has not responded, or the producer has no response yet. For each topic id,
+   * it maps the promise of each such batch to its partition.
    */
   readonly #unfinished = new Map<string, Map<Promise<unknown>, number>>();
   readonly #moving = new Set<StreamKey>();
@@ -122,9 +125,9 @@ export class Forwarder {
   }
 
   /**
-   * Prepares linked partitions for a move to another leader. New batches wait until the function that it resolves with is called. It also
-   * waits a short time for the batches that are already forwarded, because a producer without idempotence would send those again to the
-   * next leader. Returns undefined if none of the partitions is a copy.
+   * Prepares linked partitions for a move to another leader, by holding back newly produced batches. It waits up to 1 s for the batches
+   * that are already forwarded to the source, because a producer without idempotence would send those again to the next leader. Resolves
+   * with a function that releases the held batches. Returns undefined if a link copies none of the partitions.
    */
   holdForMove(partitions: readonly StreamId[]): Promise<() => void> | undefined {
     const { metadata, clock } = this.#options;
@@ -140,7 +143,8 @@ export class Forwarder {
 
   /**
    * Notes that a former leader or an earlier process of this broker may have forwarded batches of the topic, which may still reach the
-   * source. That blocks a promotion for `UNKNOWN_OUTCOME_MS`. The returned function replaces that time once the true one is known.
+   * source cluster. That blocks a promotion for 15 s (`UNKNOWN_OUTCOME_MS`). The caller passes the true remaining time to the returned
+   * function once the former leader has reported it.
    */
   inheritUnknownOutcome(topicId: string): (doubtMs: number) => void {
     const key = Symbol();
@@ -150,8 +154,9 @@ export class Forwarder {
   }
 
   /**
-   * Returns, for the partition's next leader, how long a batch that this broker has forwarded may still reach the source. A batch without a
-   * response stays on its connection until that times out, and `UNKNOWN_OUTCOME_MS` counts from then.
+   * Returns for how long a batch that this broker has forwarded may still reach the source cluster. The partition's next leader asks for
+   * this, and delays a promotion for as long. For a batch that still awaits its response, it is the request timeout plus 15 s
+   * (`UNKNOWN_OUTCOME_MS`).
    */
   getHandedDoubtMs(id: StreamId): number {
     return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + UNKNOWN_OUTCOME_MS : this.#getDoubtMs(id.topicId);
@@ -202,8 +207,9 @@ export class Forwarder {
       answered.resolve(said);
     };
     const leftMs = (): number => Math.max(LEAST_COPY_WAIT_MS, begunMs + timeoutMs - clock.monotonicMs());
-    // The producer's timeout has passed. A batch that was already sent still waits for the source's response or for the connection's
-    // timeout. If it failed now, the source could append it after the producer's later batches.
+    // Handles the expiry of the producer's timeout. A batch that was not sent to the source yet fails. One that was sent keeps waiting for
+    // the source's response, or for the connection's timeout. If it failed now, the source could still append it after the producer's later
+    // batches.
     const giveUp = (): ForwardOutcome | Promise<ForwardOutcome> => {
       if (isSent) return answered.promise;
       isOver = true;
@@ -249,8 +255,9 @@ export class Forwarder {
    */
   async #awaitCopy({ log, batch }: Forward, said: ForwardOutcome, endBefore: number, leftMs: number): Promise<ForwardOutcome> {
     if (said.kind !== "written" && said.kind !== "duplicate") return said;
-    // An offset below `endBefore` is plausible only for a retried batch that the copy already has. A source that has lost records, or whose
-    // topic was recreated, assigns offsets at which the copy has other records.
+    // The source reports a duplicate, or an offset that the copy had already passed when the batch was forwarded. That is valid only for a
+    // producer's retry, so the copy must already have the batch's sequence number. Otherwise the source has lost records or recreated the
+    // topic, and is reusing offsets at which the copy has other records.
     const isOld = said.kind === "duplicate" || said.baseOffset < endBefore;
     if (isOld && !log.hasSequenceOf(batch)) return unknown("the source reports an offset for the batch at which the copy does not have it");
     const endOffset = said.kind === "written" ? said.baseOffset + batch.recordCount : log.logEndOffset;

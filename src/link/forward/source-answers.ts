@@ -2,7 +2,10 @@
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 
-/** A failed forward, which the producer should retry. With the kind "unknown", the source may have the batch or may still get it. */
+/**
+ * A failure to forward a produced batch to the source cluster. The producer should retry. With the kind "unknown", the source may have the
+ * batch or may still get it.
+ */
 export interface ForwardFailure {
   readonly kind: "not-written" | "unknown";
   readonly message: string;

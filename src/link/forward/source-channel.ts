@@ -21,7 +21,8 @@ export interface ChannelBatch {
    */
   takeBytes(): Uint8Array | undefined;
   /**
-   * Receives the batch's outcome, exactly once. `isInTransit` says that the source has not responded, so the batch may still arrive there.
+   * Called exactly once with the result of forwarding the batch. `isInTransit` is true if the source has not responded, so the batch may
+   * still arrive there.
    */
   settle(outcome: ForwardOutcome, isInTransit?: boolean): void;
 }

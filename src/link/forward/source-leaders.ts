@@ -7,7 +7,10 @@ import { ZERO_UUID } from "../../protocol/reader.ts";
 
 /** The minimum interval between Metadata requests for one topic, however many producers retry. */
 const LEAST_AGE_MS = 100;
-/** The maximum age of cached leaders. A Weir source may name a zone proxy as a leader, and that need not stay the best route. */
+/**
+ * How long the source's partition leaders are cached at most. They are refreshed even without an error, because a Weir source may advertise
+ * a proxy broker in the client's zone as the leader, and the best such broker can change.
+ */
 const MAX_AGE_MS = 300_000;
 
 interface TopicLeaders {
@@ -48,7 +51,7 @@ export class SourceLeaders {
     if (asked !== undefined) asked.isStale = true;
   }
 
-  /** Opens a connection, which the caller must close. Rejects with a Trouble. */
+  /** Opens a new connection to a broker of the source cluster. The caller must close it. Rejects with a Trouble. */
   async connect(place: Place): Promise<ClientConnection> {
     const { options } = this.#client;
     return options.openConnection?.(place) ?? ClientConnection.open(place, options);

@@ -28,7 +28,7 @@ const SWEEP_MS = 1_000;
 
 interface Queue {
   tail: Promise<void>;
-  /** The number of requests that are being routed. */
+  /** The number of this client connection's Produce requests that have not been passed to a connection to the source yet. */
   routing: number;
   readonly channels: Map<string, SourceChannel>;
   readonly pins: Map<string, { readonly channel: SourceChannel; count: number }>;
@@ -36,7 +36,7 @@ interface Queue {
 
 interface Source {
   readonly leaders: SourceLeaders;
-  /** The queues, by the abort signal of the client's connection. */
+  /** One queue of batches to forward for each producer's connection to this broker. The key is that connection's abort signal. */
   readonly queues: Map<AbortSignal, Queue>;
   usedMs: number;
 }
@@ -61,8 +61,8 @@ export class SourceRoutes {
   }
 
   /**
-   * Sends the batches to their leaders at the source. Each gets its outcome through its `settle`. `closed` is the abort signal of the
-   * client's connection, and identifies that connection.
+   * Forwards produced batches to their partition leaders in the source cluster. Each batch's `settle` callback receives its result.
+   * `closed` is the abort signal of the producer's connection, and identifies that connection.
    */
   send(link: Link, closed: AbortSignal, batches: readonly ChannelBatch[]): void {
     const source = this.#findSource(link);

@@ -41,9 +41,10 @@ export class UnknownOutcomes {
   }
 
   /**
-   * Notes that the source has acknowledged this batch, which ends the doubt about two kinds of earlier batches. If the source had responded
-   * to one with an error and has appended this one later, the earlier one is now replicated or gone for good. If this is the retry of an
-   * idempotent batch, the source would drop the original as a duplicate.
+   * Notes that the source has acknowledged a forwarded batch. That can resolve earlier batches of the partition whose outcome was unknown:
+   * - An earlier batch got an error response, and this one was sent later and newly appended (`isNew`). The earlier one is then either in
+   *   the source's log before this one, or lost for good.
+   * - This batch is the retry of an idempotent batch that got no response. The source would now drop the original as a duplicate.
    */
   noteWritten({ topicId, partition }: StreamId, batch: BatchProducer, sentMs: number, isNew: boolean): void {
     const entries = this.#topics.get(topicId);

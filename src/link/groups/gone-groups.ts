@@ -1,7 +1,7 @@
 /**
- * Forgets the consumer groups that a link's source cluster has deleted or expired, so that short-lived groups do not pile up over years.
- * Their copied offsets first stay for `offsets.retention.minutes`, because the source may only be denying access, or may have lost its
- * data.
+ * Deletes the copied offsets of consumer groups that a link's source cluster has deleted or expired, so that short-lived groups do not pile
+ * up here. That happens only after a group has been missing for `offsets.retention.minutes`, because the source may only be denying access,
+ * or may have lost its data.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";

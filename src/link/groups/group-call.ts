@@ -8,24 +8,34 @@ import type { SourceOffset } from "./source-groups.ts";
 
 export interface CopiedOffset extends SourceOffset {
   /**
-   * Whether this offset may replace a higher one here. That is so if the link controller saw the source lower it, or does not know its
-   * former value.
+   * Whether this committed offset from the source may replace a higher one in this cluster. It may if the link controller saw the offset go
+   * down at the source, as after a reset, or does not know its previous value.
    */
   readonly mayLower?: true;
 }
 
 /**
- * A request of the link controller to a group's coordinator.
+ * A request ("order") from the link controller to the coordinator of one consumer group.
  *
- * "inspect" records that the link copies the group's offsets in `topics`. It also moves the group to this cluster for its topics that were
- * promoted or failed over. Its `offsets` are the source's last offsets in topics that were promoted before the group was recorded for them.
- * A broker of release 0.1.3 only responds with the group's `presence`.
+ * The operation "inspect" does the following:
+ * - It records in the metadata that the link copies the group's offsets in `topics`.
+ * - It moves the group to this cluster for those of its topics that were promoted or failed over.
+ * - It commits `offsets`. These are the group's final offsets at the source, in topics that were promoted before the link knew that the
+ *   group reads them.
+ *
+ * A broker of release 0.1.3 does none of that, and only responds with the group's `presence`.
  */
 export type GroupOrder = { readonly groupId: string } & (
   | { readonly op: "inspect"; readonly topics?: readonly string[]; readonly isShare?: boolean; readonly offsets?: readonly SourceOffset[] }
-  /** Commits offsets that were read from the source. `revision` is that of the group's metadata entry before the offsets were read. */
+  /**
+   * Commits offsets that were read from the source cluster. `revision` is the revision that the group's link state in the metadata had
+   * before that read. It reveals offsets that are outdated because the group has moved here since.
+   */
   | { readonly op: "copy"; readonly revision: number; readonly isShare: boolean; readonly offsets: readonly CopiedOffset[] }
-  /** A group that had moved here runs at the source again, with these offsets. `topics` defaults to the topics of `offsets`. */
+  /**
+   * Reverses a group's move to this cluster, because the group runs at the source again. Its offsets here are replaced by `offsets`, and
+   * the link resumes copying them. `topics` defaults to the topics of `offsets`.
+   */
   | { readonly op: "give-back"; readonly isShare: boolean; readonly offsets: readonly SourceOffset[]; readonly topics?: readonly string[] }
   /**
    * Deletes the group's copied offsets of these topics. If nothing is left, the group and its metadata entry are deleted too. Without
@@ -37,12 +47,12 @@ export type GroupOrder = { readonly groupId: string } & (
 );
 
 export interface OrderResult {
-  /** Why the order was not carried out. */
+  /** The error code if the group's coordinator did not carry out the link controller's request. */
   readonly refusal?: string;
   readonly presence?: GroupPresence;
   /**
-   * Whether the group's offsets in some topic are not copied, because a group of that id already uses the topic here, independently of the
-   * link.
+   * True if the link does not copy the group's offsets in some topic. That happens if a group with the same id already consumes the topic
+   * in this cluster, independently of the link.
    */
   readonly isTaken?: true;
 }
@@ -56,8 +66,8 @@ export interface GroupResults {
   /** The results, in the order of the request. */
   readonly results: readonly OrderResult[];
   /**
-   * The link's groups whose clients this coordinator has recently made wait, for a reason other than that the group has members at the
-   * source.
+   * One problem for each consumer group whose clients this coordinator has made wait in the last 10 s, because the group could not move
+   * here from the source cluster. The normal reason, that it still has members at the source, is not reported.
    */
   readonly holds: readonly LinkProblem[];
 }

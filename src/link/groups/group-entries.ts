@@ -9,8 +9,9 @@ const WRITE_MS = 5_000;
 const ENTRIES_PER_CHANGE = 500;
 
 /**
- * Writes the entries of linked consumer groups to the metadata log. An undefined value removes an entry. An entry that has changed since
- * the image `seen` is silently left as it is, so callers must check the metadata afterwards. Rejects with a Trouble.
+ * Writes the link state of consumer groups to the metadata log. An undefined value removes a group's state. `seen` is the metadata on which
+ * the changes are based. A group whose state has changed since then is silently skipped, so callers must check the metadata afterwards.
+ * Rejects with a Trouble.
  */
 export async function writeEntries(
   metadata: GroupMetadata,

@@ -30,8 +30,8 @@ import { LocalGroup } from "./local-group.ts";
 const CHANGE_WAIT_MS = 4_000;
 const HELD_REUSE_MS = 250;
 /**
- * How long the outcome of an attempt to move a group is remembered. Meanwhile the source is not asked again about a group that it lacks,
- * and a group that must wait appears in the link's status.
+ * How long the result of an attempt to move a consumer group here from the source cluster is remembered. If the source has no such group,
+ * it is not asked again in that time. If the group must wait, `weir link status` shows it for that time.
  */
 const REMEMBER_MS = 10_000;
 const MAX_REPORTED_HOLDS = 20;
@@ -39,7 +39,7 @@ const ORDERS_AT_ONCE = 64;
 
 const UNDECIDED = new Trouble({ code: "link-group-undecided", message: "its move is not complete", retryable: true });
 
-/** What a client or the link controller wants of a group. */
+/** A request that may need a consumer group to move here first: the group, the kind of use, such as a join or a commit, and the topics. */
 interface Request {
   readonly groupId: string;
   readonly use: GroupUse;
@@ -50,7 +50,10 @@ interface Outcome {
   readonly request: Request;
   readonly link: string;
   readonly atMs: number;
-  /** The change token of the linked topics' metadata when the attempt began. It differs once any linked topic has changed. */
+  /**
+   * Identifies the version of the linked topics' metadata when the attempt to move the group began. It changes whenever any linked topic
+   * does, and the attempt's result is then outdated.
+   */
   readonly token: object;
   /** Why the group's clients must wait. It is undefined if the source has no such group. */
   readonly hold: Trouble | undefined;
@@ -63,7 +66,7 @@ export class GroupHolds implements GroupGate {
   readonly #getLinks = LINKS.derive(listLinks);
   /** The running attempts to move a group to this cluster. Like `#outcomes`, they are keyed by link, group id and topics. */
   readonly #attempts = new Map<string, { readonly token: object; readonly outcome: Promise<Trouble | undefined> }>();
-  /** The recent outcomes, oldest first. */
+  /** The results of recent attempts to move a consumer group to this cluster, oldest first. */
   readonly #outcomes = new Map<string, Outcome>();
 
   constructor(options: GroupMoverOptions) {
@@ -93,7 +96,8 @@ export class GroupHolds implements GroupGate {
     const hold = await withDeadline(clock, endMs - clock.monotonicMs(), this.#admit(request, local), () => UNDECIDED);
     if (hold === undefined) return undefined;
     if (isRateLimited) await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
-    // A JoinGroup gets UNKNOWN_MEMBER_ID, because some client libraries report COORDINATOR_LOAD_IN_PROGRESS for it to the application.
+    // The group has not moved here yet, so the client gets an error that makes it retry. For JoinGroup that is UNKNOWN_MEMBER_ID, because
+    // some client libraries would report COORDINATOR_LOAD_IN_PROGRESS to the application.
     if (use === "join") return "unknown-member";
     if (isRateLimited || (hold.code !== MEMBERS_AT_SOURCE && !local.hasMembers)) return "loading";
     return use === "commit" ? "unknown-member" : "non-empty-group";
@@ -109,14 +113,15 @@ export class GroupHolds implements GroupGate {
       const hold = await this.#attempt(link, request);
       if (hold !== undefined) return hold;
     }
-    // The final check ignores topics for which the group has no recorded state. A group that the source lacks never gets one, and neither
-    // does a topic that is not linked yet.
+    // Checks again that the group has now moved here for all topics of the request. Topics for which the link has recorded nothing about
+    // the group are ignored this time. Nothing is ever recorded if the source has no such group, or if the topic is not linked yet.
     return this.#listConcerned(request, local, false).length > 0 ? UNDECIDED : undefined;
   }
 
   /**
-   * Returns the links whose source may have offsets or members that the request depends on. Without `local`, the group's state at this
-   * coordinator, it may return too many. With `countsUnknown`, topics for which the link has recorded nothing about the group count too.
+   * Returns the cluster links for which a consumer group must move here before this request may proceed, because their source may have
+   * offsets or members of the group. `local` is the group's state at this coordinator. Without it, the result may have too many links. With
+   * `countsUnknown`, a linked topic counts even if the link has recorded nothing about the group for it.
    */
   #listConcerned({ groupId, use, topics }: Request, local?: LocalGroup, countsUnknown = true): readonly Link[] {
     const { image } = this.#options.metadata;
@@ -126,7 +131,8 @@ export class GroupHolds implements GroupGate {
       if (isOfOtherLink(image, entry, link) || !mayHaveGroup(image, link, groupId)) return false;
       if (topics === "any") {
         if (entry === undefined) return countsUnknown && use !== "administration" && !isOwn && hasCopies(image, link);
-        // A group that has moved here may join. Its members wait later, if they ask for the offsets of a topic for which it has not moved.
+        // The request names no topics, and the group has already moved to this cluster, so its members may join. They wait later, if they
+        // fetch the offsets of a topic for which the group has not moved yet.
         if (entry.state === "moved" && use !== "administration") return false;
         if (listGroupTopics(image, link, entry, isFollowed).length > 0) return true;
         return entry.state === "copying" && hasCopies(image, link);
@@ -135,7 +141,8 @@ export class GroupHolds implements GroupGate {
         const topic = image.getTopic(name);
         const state = topic && getGroupState(image, entry, topic.topicId);
         if (!isOpen(getTopicState(image, link, name), state)) return false;
-        // Members that joined before the topic was resynced need not wait. The source's offsets replace their commits when they have left.
+        // "resynced" means that `weir link resync` has made the topic a copy again. Existing members of the group need not wait then. Their
+        // commits are replaced by the source's offsets once they have left.
         if (state !== undefined) return state !== "resynced" || use !== "member";
         if (!countsUnknown) return false;
         return topic === undefined ? !isOwn && entry?.state !== "moved" && use !== "member" : local?.owns(topic, entry) !== true;
@@ -148,8 +155,8 @@ export class GroupHolds implements GroupGate {
     const key = JSON.stringify([link.name, request.groupId, request.topics]);
     const last = this.#outcomes.get(key);
     const ageMs = clock.monotonicMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
-    // An earlier attempt is reused only if no linked topic has changed since. After a failover, nobody should wait for an attempt whose
-    // source may never respond.
+    // A recent or running attempt to move this group is reused, but only if no linked topic has changed since it began. After a link
+    // failover, clients must not keep waiting for an older attempt, because the source may never respond to it.
     const token = LINKED_TOPICS.getToken(metadata.image);
     const running = this.#attempts.get(key);
     if (last?.hold !== undefined && last.token === token && ageMs < HELD_REUSE_MS) return Promise.resolve(last.hold);
@@ -238,8 +245,8 @@ export class GroupHolds implements GroupGate {
   }
 
   /**
-   * Moves the group to this cluster for its topics that were promoted or failed over. A group without topics moves when the link has no
-   * copied topics left.
+   * Moves a consumer group to this cluster for those of its topics that were promoted or failed over, so that the link stops copying those
+   * offsets. A group with no recorded topics moves when the link copies no topic any more.
    */
   async #release(link: Link, groupId: string): Promise<Trouble | undefined> {
     const { image } = this.#options.metadata;

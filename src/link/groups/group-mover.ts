@@ -48,8 +48,9 @@ export class GroupMover {
   }
 
   /**
-   * Moves a group to this cluster for the topics `used`, which may include some for which it has already moved. Returns false, and stores
-   * nothing, if the source has no such group for the link's topics. Rejects with a Trouble that says why the group must wait.
+   * Moves a consumer group from the source cluster to this one for the topics `used`. Topics for which it has already moved are skipped.
+   * Returns false, and stores nothing, if no group with this id reads the link's topics at the source. Rejects with a Trouble that says why
+   * the group must wait.
    */
   async move(link: Link, groupId: string, used: UsedTopics): Promise<boolean> {
     const { clock, metadata, pool } = this.#options;
@@ -71,8 +72,9 @@ export class GroupMover {
     const rest = open.filter((name) => !hasFailedOver(name));
     if (rest.length === 0 && named.length > 0) return true;
 
-    // The group moves even without a response from the source if all its remaining topics are promoted. It also does if one of its topics
-    // has failed over, because the source may then be lost. The offsets that were copied earlier apply.
+    // Normally a group moves here only after its last offsets have been read from the source. The source's response is optional in two
+    // cases: all topics that still have to move are promoted, or one of the group's topics has failed over, so the source may be lost.
+    // Without a response, the group continues from the offsets that were copied earlier.
     const isSourceOptional = rest.length > 0 && (named.some(hasFailedOver) ? rest.map(getState).every(isFollowed) : rest.every(isPromoted));
     const reading = pool.use(link, (source) => readSourceGroup(source, groupId));
     const group = await (isSourceOptional ? withDeadline(clock, LAST_COPY_MS, reading.catch(ignoreTrouble)) : reading);

@@ -42,7 +42,9 @@ export class OrderSender {
     this.#options = options;
   }
 
-  /** Sends the orders, one for each group. Every group gets a result. */
+  /**
+   * Sends requests to the coordinators of their consumer groups, at most one request for each group. Returns a result for every group id.
+   */
   async send(link: string, orders: readonly GroupOrder[]): Promise<ReadonlyMap<string, OrderResult>> {
     const results = new Map<string, OrderResult>();
     await this.#sendOnce(link, orders, results);

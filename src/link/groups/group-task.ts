@@ -33,7 +33,9 @@ export interface GroupTaskOptions extends GoneGroupsOptions {
   readonly clusterCopies: ClusterCopies;
 }
 
-/** What this link controller knows of a group from its earlier polls. */
+/**
+ * What the link controller remembers of one consumer group between its polls of the source cluster, so that it copies only changed offsets.
+ */
 interface Memory {
   readonly revision: number;
   topics: readonly string[];
@@ -55,13 +57,14 @@ const TAKEN: LinkProblem = {
 };
 const MAX_NAMES = 10;
 /**
- * The number of polls after which even unchanged offsets are sent to the coordinator again. It may have lost them together with its WAL.
+ * At every 12th poll of the source, a group's offsets are sent to its coordinator even if they are unchanged. The coordinator may have lost
+ * them together with its WAL.
  */
 const POLLS_PER_RENEWAL = 12;
 
 /**
- * Creates a separate problem for each of the first ten groups, and one for all the rest. They are separate because the link's status shows
- * a client only the groups that it may describe.
+ * Turns a problem that affects many consumer groups into entries for `weir link status`: one for each of the first ten groups, and one that
+ * counts the rest. Each entry names only one group, so that it can be hidden from a user who may not describe that group.
  */
 function listProblems(groupIds: readonly string[], { code, message, remedy }: LinkProblem | Trouble): LinkProblem[] {
   const common = { code, ...(remedy === undefined ? {} : { remedy }) };
@@ -76,7 +79,10 @@ function describeFailure(trouble: Trouble, subject: string): LinkProblem {
 
 export class GroupTask implements LinkTask, SwitchedGroups {
   readonly #options: GroupTaskOptions;
-  /** What earlier polls have seen, by link and then by group id. */
+  /**
+   * What the earlier polls of the source have seen of each consumer group, such as its last copied offsets, by link name and then by group
+   * id.
+   */
   readonly #memories = new Map<string, { readonly createdAtMs: number; readonly groups: Map<string, Memory> }>();
 
   constructor(options: GroupTaskOptions) {
@@ -122,9 +128,9 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Records in the metadata log which linked topics each group of the source reads, and returns the warnings. Topics that are no longer
-   * copied are ignored, except those in `promoted`, which were promoted just now. Later the source's offsets in such a topic may come from
-   * this cluster.
+   * Records in the metadata log which linked topics each consumer group reads at the source cluster, and returns warnings for the link's
+   * status. Topics that are no longer copied are ignored, because the source's offsets in them may by now have been copied back from this
+   * cluster. The exception is `promoted`, the topics that were promoted just now.
    */
   async #note(link: Link, groups: ReadonlyMap<string, SourceGroup>, promoted: readonly string[]): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
@@ -184,8 +190,8 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Copies the changed offsets of the source's groups, and returns the problems. `before` has the groups' metadata entries from the time
-   * when `groups` was read.
+   * Copies the changed offsets of the source's consumer groups, and returns the problems. `before` has each group's link state from before
+   * `groups` was read from the source. A group whose state has changed since is skipped, because its offsets may be outdated.
    */
   async #copy(link: Link, groups: ReadonlyMap<string, SourceGroup>, before: ReadonlyMap<string, LinkedGroup>): Promise<LinkProblem[]> {
     const { metadata, sender, clusterCopies } = this.#options;
@@ -221,8 +227,9 @@ export class GroupTask implements LinkTask, SwitchedGroups {
       if (refusal === undefined) for (const each of order.offsets) memory.copied.set(keyOf(each), each);
       else if (refusal !== "moved") refused.getOrInsertComputed(refusal, () => []).push(order.groupId);
     }
-    // Offsets that the source no longer has are deleted here only if their topic has caught up. A source that has deleted a topic, or
-    // denies access to it, hides its offsets too. Such a topic does not catch up, so its offsets stay here for a failover.
+    // If a group's offsets in a topic have disappeared at the source, they are deleted here too, but only if the topic's copy has just
+    // caught up. A source that has deleted the topic, or denies access to it, also hides its offsets. Such a copy cannot catch up, so the
+    // offsets stay here for a failover.
     const deletions = due.flatMap(({ group: { groupId }, memory, deleted }): GroupOrder[] => {
       const topics = deleted.filter((name) => caughtUp.has(name));
       if (topics.length > 0) memory.copied.clear();
@@ -232,8 +239,8 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     return [...refused].flatMap(([refusal, groupIds]) => listProblems(groupIds, offsetsRefused(refusal)));
 
     /**
-     * The key of an offset in `Memory.copied`. It has the topic id, because a topic that is deleted and linked again needs its offsets
-     * copied again.
+     * Returns the key under which a partition's last copied offset is remembered. It has the topic id instead of the name, because a topic
+     * that is deleted and linked again needs its offsets copied again.
      */
     function keyOf({ topic, partition }: SourceOffset): string {
       return `${partition}:${image.getTopic(topic)?.topicId}`;

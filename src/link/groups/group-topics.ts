@@ -26,8 +26,8 @@ const REPORT_MS = 2_000;
 const CATCH_UP_MS = 4_000;
 
 /**
- * Returns a consumer group's link entry from the cluster metadata. An entry whose link no longer exists counts as absent. It can have been
- * written while the link was being deleted.
+ * Returns a consumer group's link state from the cluster metadata, which says whether its offsets are still copied or it has moved here.
+ * State whose link no longer exists counts as absent. Such state can be written while the link is being deleted.
  */
 export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup | undefined {
   const entry = LINKED_GROUPS.get(image, groupId);
@@ -40,13 +40,14 @@ export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup 
  */
 export function mayHaveGroup(image: ImageView, link: Link, groupId: string): boolean {
   if (isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name) return true;
-  // A controller of release 0.2.0 copies the topics of tenants without noting them in `Link.tenants`.
+  // The group also counts if the link copies topics of the group's tenant. That covers a controller of release 0.2.0, which copies the
+  // topics of tenants without listing those tenants in `Link.tenants`.
   return link.tenant === undefined && listTopicPrefixes(image, link.name).has(tryReadTenantName(groupId));
 }
 
 /**
- * Whether the group's metadata entry belongs to another link that still copies its offsets. An entry belongs to one link. Another link may
- * take it over once the first has nothing left to copy.
+ * Returns whether a different cluster link still copies this consumer group's offsets. A group belongs to one link at a time. Another link
+ * may take it over only when the first has no offsets left to copy.
  */
 export function isOfOtherLink(image: ImageView, entry: LinkedGroup | undefined, link: Link): boolean {
   if (entry === undefined || entry.link === link.name) return false;
@@ -72,7 +73,10 @@ export function isCopied(image: ImageView, link: Link, name: string): boolean {
   return state === "copying" || state === "promoting" || state === "stopped";
 }
 
-/** Whether the source may have offsets that the group needs before it reads the topic here. */
+/**
+ * Returns whether a consumer group must still move here for a linked topic before it consumes it, because the source cluster may have newer
+ * offsets.
+ */
 export function isOpen(topicState: TopicState, groupState: GroupTopicState | undefined): boolean {
   if (topicState === undefined) return false;
   return topicState === "promoted" || topicState === "failed-over" ? isFollowed(groupState) : groupState !== "moved";
@@ -83,7 +87,7 @@ export function findTopics(image: ImageView, link: Link, names: readonly string[
   return [...new Set(names)].flatMap((name) => (getTopicState(image, link, name) === undefined ? [] : (image.getTopic(name) ?? [])));
 }
 
-/** Returns the link's topics in which the group has one of the chosen states. */
+/** Returns the link's topics for which the consumer group's state, such as "copying" or "moved", satisfies `isWanted`. */
 export function listGroupTopics(
   image: ImageView,
   link: Link,
@@ -100,7 +104,10 @@ export function hasCopies(image: ImageView, link: Link): boolean {
   return listLinkedTopics(image, link.name).values().some(hasOnlyCopies);
 }
 
-/** Returns the group's state and topics for the link's status. For a metadata entry of release 0.1.3, the topics are not known. */
+/**
+ * Returns for `weir link status` whether a consumer group has moved here, and for which topics. If release 0.1.3 has written the group's
+ * metadata, its topics are not known and are left out.
+ */
 export function describeGroupStates(image: ImageView, link: Link, groupId: string): Partial<LinkedGroupStatus> {
   const entry = findLinkedGroup(image, groupId);
   if (entry?.topics === undefined) return entry === undefined ? {} : { state: entry.state };
@@ -108,7 +115,10 @@ export function describeGroupStates(image: ImageView, link: Link, groupId: strin
   return { state: entry.state, copiedTopics: list(isFollowed), movedTopics: list((state) => state === "moved") };
 }
 
-/** Kafka Streams names the topics that hold an application's state after its group. */
+/**
+ * Returns whether a topic is an internal topic of the Kafka Streams application with this group id: GROUP-…-changelog or
+ * GROUP-…-repartition.
+ */
 export function isStreamsTopic(groupId: string, name: string): boolean {
   return name.startsWith(`${groupId}-`) && /-(changelog|repartition)$/.test(name);
 }

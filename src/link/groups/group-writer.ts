@@ -1,12 +1,15 @@
 /**
- * At a group coordinator: writes the offsets that a cluster link copies, and the link's metadata entry for the group.
+ * Runs at a group coordinator. It commits the consumer offsets that a cluster link copies from its source, and writes each group's link
+ * state to the metadata log. That state says for each topic whether the offsets are still copied, or the group has "moved" here.
  *
  * Invariants
- * - The source's offsets are written only for topics for which the group has not moved here. After a topic's promotion or failover, they
- *   are written only as part of the group's move.
- * - The source's last offsets are durable here before the entry says "moved". No client of the group is admitted before that.
- * - Offsets are checked and applied in one synchronous step. One change of an entry runs at a time, and no offsets are copied meanwhile.
- * - A group leaves the state "moved" only with a new revision, so offsets that were read before its move are rejected.
+ * - The source's offsets are committed only for topics for which the group has not moved here. After a topic's promotion or failover, they
+ *   are committed only as part of the group's move.
+ * - The source's last offsets are durable here before the state says "moved". No client of the group is admitted before that.
+ * - Offsets are checked and applied in one synchronous step. One change of a group's state runs at a time, and no offsets are copied
+ *   meanwhile.
+ * - A group leaves the state "moved" only with a new revision number, so offsets that were read from the source before its move are
+ *   rejected.
  *
  * Neighbours: `group-mover.ts` (when a group moves), `group-task.ts` (the link controller's side), `metadata/links/group-states.ts`.
  */
@@ -31,7 +34,10 @@ export interface GroupWriterOptions {
 }
 
 export interface Move {
-  /** The revision of the group's metadata entry before the source's offsets were read. The move is skipped if it has changed. */
+  /**
+   * The revision number that the consumer group's link state had before its offsets were read from the source. If the revision has changed
+   * since, those offsets may be outdated, and the group is not moved.
+   */
   readonly revision: number;
   readonly topics: readonly NamedTopic[];
   readonly isShare: boolean;
@@ -41,27 +47,32 @@ export interface Move {
 
 type Order<Op extends GroupOrder["op"]> = Extract<GroupOrder, { readonly op: Op }>;
 
-/** The state of a linked group at the start of one change of its metadata entry. */
+/** What one update of a consumer group's link state works with: the metadata and the local group as they are when the update starts. */
 interface Turn {
   readonly image: ImageView;
   readonly entry: LinkedGroup | undefined;
   readonly local: LocalGroup;
-  /** The group's state in each topic. The change edits them, and then stores them. */
+  /** The consumer group's state for each topic id, such as "copying" or "moved". An update edits this map, and `store` then saves it. */
   readonly states: Map<string, GroupTopicState>;
-  /** Stores the entry, or removes it if `fields` is undefined. Returns false if another broker has changed it meanwhile. */
+  /**
+   * Writes the group's link state to the metadata log, with these fields changed. Undefined removes the state. Returns false if another
+   * broker has changed it meanwhile.
+   */
   store(fields: Partial<LinkedGroup> | undefined): Promise<boolean>;
 }
 
 export class GroupWriter {
   readonly #options: GroupWriterOptions;
-  /** The promise of each group's last change, by group id. */
+  /**
+   * For each group id, the promise of the latest update of its link state. The next update waits for it, so that they run one at a time.
+   */
   readonly #changes = new Map<string, Promise<unknown>>();
 
   constructor(options: GroupWriterOptions) {
     this.#options = options;
   }
 
-  /** Returns undefined if no change of the group's entry is in progress. */
+  /** Returns a promise for the end of the pending updates of the consumer group's link state, or undefined if there are none. */
   tryAwaitChanges(groupId: string): Promise<unknown> | undefined {
     return this.#changes.get(groupId);
   }
@@ -90,9 +101,9 @@ export class GroupWriter {
   }
 
   /**
-   * Records that the link copies the group's offsets for those copied topics among `names` that have no state in its entry yet. Returns
-   * false if a topic is skipped, because a local group of that id already reads it independently. With `isNeeded`, the group gets an entry
-   * even if no topic is added. Rejects with a Trouble.
+   * Records in the metadata that the link copies a consumer group's offsets for the topics `names`. Topics that are already recorded, or
+   * that the link does not copy, are ignored. Returns false if a topic is skipped because a group with the same id already consumes it in
+   * this cluster, independently of the link. With `isNeeded`, the group is recorded even without any topic. Rejects with a Trouble.
    */
   note(link: Link, groupId: string, names: readonly string[], isShare: boolean, isNeeded = false): Promise<boolean> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -100,7 +111,8 @@ export class GroupWriter {
         return false;
       const topics = findTopics(image, link, names).filter(({ name }) => isCopied(image, link, name));
       if (entry !== undefined && entry.topics === undefined) {
-        // An entry of release 0.1.3 has no list of topics. It now gets those that the group is known to read.
+        // Release 0.1.3 stored one state for a whole consumer group, without a list of topics. Such metadata is upgraded here to list the
+        // topics that the group is known to read.
         for (const topic of listGroupTopics(image, link, entry, isFollowed))
           if (!local.hasOffsets(topic) && !names.includes(topic.name)) states.delete(topic.topicId);
         if (entry.state === "moved") for (const topic of topics) if (local.hasOffsets(topic)) states.set(topic.topicId, "moved");
@@ -114,7 +126,10 @@ export class GroupWriter {
     });
   }
 
-  /** Moves the group to this cluster, unless it was resynced or returned meanwhile. Rejects with a Trouble. */
+  /**
+   * Moves a consumer group to this cluster: commits its last offsets from the source, and then records it as "moved" for these topics. Does
+   * nothing if the group's revision has changed, as after a resync or `weir link return`. Rejects with a Trouble.
+   */
   move(link: Link, groupId: string, { revision, topics: wanted, isShare, offsets, cause }: Move): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
       if (isOfOtherLink(image, entry, link) || (entry?.revision ?? 0) !== revision) return;
@@ -126,7 +141,8 @@ export class GroupWriter {
       const byTopic = Map.groupBy(toCommits(image, offsets), ({ topicId }) => topicId);
       const commits = topics.flatMap((topic) => {
         const last = getTopicState(image, link, topic.name) === "failed-over" ? [] : (byTopic.get(topic.topicId) ?? []);
-        // Members that joined before the topic was resynced have positions in its former log, so the move waits until they have left.
+        // `weir link resync` has replaced this topic's log. Consumers that joined here before that have positions in the old log. So the
+        // source's offsets are not committed until those consumers have left.
         if (last.length > 0 && states.get(topic.topicId) === "resynced" && local.reads(topic)) throw offsetsRefused("non-empty-group");
         if (isShare) return local.reads(topic) ? [] : last;
         // The offsets that are already here are committed again too, so that their retention begins now.
@@ -172,8 +188,9 @@ export class GroupWriter {
   }
 
   /**
-   * Deletes a group's copied offsets, and then removes their topics from its metadata entry. The order matters, because offsets of a topic
-   * that the entry lacks count as this cluster's own. Rejects with a Trouble.
+   * Deletes the offsets that the link has copied for a consumer group, and then removes those topics from the group's link state. The order
+   * matters after a crash. Offsets of a topic that the link state lacks would count as committed by local consumers. Rejects with a
+   * Trouble.
    */
   forget(link: Link, { groupId, topics: names }: Order<"forget">): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -233,8 +250,9 @@ export class GroupWriter {
 }
 
 /**
- * Returns the source's offsets that must be committed, because they differ from those `stored` here. A lower offset counts only if it has
- * `mayLower`, or after a resync, when any offset here may be above the source's.
+ * Returns the source's offsets that must be committed, because they differ from those `stored` here. An offset that is lower than the
+ * stored one is skipped, with two exceptions: it has the flag `mayLower`, or the topic was resynced, so that the stored offset refers to
+ * the replaced log.
  */
 function listNews(offsets: readonly CopiedOffset[], stored: readonly OffsetToCommit[], isResynced: boolean): CopiedOffset[] {
   const byPartition = new Map(stored.map((each) => [each.partition, each]));

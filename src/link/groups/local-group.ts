@@ -37,7 +37,7 @@ export class LocalGroup {
     return this.hasMembers && this.#shard.getGroup(this.#groupId)!.isSubscribedTo(name);
   }
 
-  /** Returns the offsets of a consumer group. */
+  /** Returns this consumer group's committed offsets for the topic. Offsets from a deleted topic of the same name are left out. */
   listOffsets({ name: topic, topicId }: NamedTopic): OffsetToCommit[] {
     return [...(this.#shard.offsets.ofGroup(this.#groupId).get(topic) ?? [])].flatMap(([partition, committed]) =>
       committed.topicId === topicId || committed.topicId === ZERO_UUID ? [{ ...committed, topic, topicId, partition }] : [],
@@ -53,9 +53,12 @@ export class LocalGroup {
   }
 
   /**
-   * Whether the group uses the topic here independently of the link. Call it for a topic that has no state in the group's entry. That is so
-   * if the group has offsets for it or subscribes to it. The subscription of a moved group does not count. Such a group gets a state for a
-   * topic whenever a member is admitted, so its members have subscribed before the topic was linked, and are still waiting.
+   * Returns whether a consumer group uses a linked topic in this cluster independently of the link, so that the link must not overwrite its
+   * offsets. Call it only for a topic that the group's link state (`entry`) does not list.
+   *
+   * The group uses the topic if it has offsets for it or subscribes to it. A subscription does not count if the group has moved here from
+   * the source. Its members then subscribed before the topic was linked, and are still waiting, because admitting them would have added the
+   * topic to the link state.
    */
   owns(topic: NamedTopic, entry: LinkedGroup | undefined): boolean {
     return this.hasOffsets(topic) || (entry?.state !== "moved" && this.reads(topic));

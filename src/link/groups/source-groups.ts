@@ -41,7 +41,9 @@ export interface SourceGroup extends Positions, Members {
 const GROUPS_PER_REQUEST = 200;
 const BROKERS_AT_ONCE = 4;
 const NO_MEMBERS: Members = { memberCount: 0, assignedTopics: [] };
-/** Stands in for the members of a group whose assignment cannot be decoded. Such a group counts as having a member with unknown topics. */
+/**
+ * The placeholder for a source group whose member assignments cannot be decoded. The group counts as having one member with unknown topics.
+ */
 const SOME_MEMBERS: Members = { memberCount: 1, assignedTopics: [] };
 
 export function listTopicsOf({ offsets, unstableTopics, assignedTopics }: SourceGroup): string[] {
@@ -77,7 +79,10 @@ export async function readSourceGroup(source: KafkaClient, groupId: string): Pro
   return { groupId, isShare, ...members, ...getPositions(groupId) };
 }
 
-/** A group that cannot be read is left out, and `onMissing` receives the cause. */
+/**
+ * Reads the members and offsets of all groups of the source cluster, by group id. A group that cannot be read is left out, and `onMissing`
+ * receives the error.
+ */
 export async function readSourceGroups(source: KafkaClient, onMissing: (trouble: Trouble) => void): Promise<Map<string, SourceGroup>> {
   const groups = new Map<string, SourceGroup>();
   const byBroker = Map.groupBy(await readListings(source, onMissing), ({ coordinator }) => coordinator);
@@ -95,7 +100,7 @@ export async function readSourceGroups(source: KafkaClient, onMissing: (trouble:
   return groups;
 }
 
-/** Brokers before Kafka 3.8 list no type, and have only classic groups. */
+/** Returns a group's protocol type from a ListGroups response. Brokers before Kafka 3.8 report no type, and have only classic groups. */
 function typeOf({ groupType }: Listing): GroupType {
   const type = groupType.toLowerCase();
   return type === "consumer" || type === "share" || type === "streams" ? type : "classic";
@@ -181,7 +186,7 @@ function isOffset(offset: bigint): boolean {
   return offset >= 0n && offset <= BigInt(Number.MAX_SAFE_INTEGER);
 }
 
-/** A callback for `readSourceGroups`, for callers that cannot use a partial list of groups. */
+/** Throws its argument. Pass it to `readSourceGroups` as `onMissing` to make the call fail if any group cannot be read. */
 export function throwTrouble(trouble: Trouble): never {
   throw trouble;
 }

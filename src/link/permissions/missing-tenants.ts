@@ -1,7 +1,7 @@
 /**
  * Finds the tenants of a link's source cluster that this cluster lacks. A link copies names with their tenant prefixes, but does not create
- * tenants. Without its tenant, a member would be an ordinary user here, and its ACLs would prevent the tenant's creation. So the ACLs of
- * such members are not copied until the tenant exists.
+ * tenants. For example, without the tenant `shop`, its user `shop.alice` would be an ordinary user here, and her ACLs would prevent the
+ * later creation of the tenant. So the ACLs of such users are not copied until the tenant exists.
  */
 
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -14,10 +14,16 @@ import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
 import type { Acl } from "../../security/acl.ts";
 import { listEscaped } from "./source-permissions.ts";
 
-/** Returns the tenant whose member the ACL's principal would be. */
+/**
+ * Returns the tenant that the ACL's principal belongs to by its name: "shop" for "User:shop.alice". Whether that tenant exists is not
+ * checked.
+ */
 export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadMemberTenant(principal);
 
-/** Returns the tenants among `wanted` that the source shows to the link. The source is asked only if necessary. Rejects with a Trouble. */
+/**
+ * Returns which of the names in `wanted` are tenants of the source cluster, as far as the link's user may see them. No request is sent if
+ * no name is a valid tenant name. Rejects with a Trouble.
+ */
 export async function readSourceTenants(source: KafkaClient, wanted: readonly (string | undefined)[]): Promise<ReadonlySet<string>> {
   const names = new Set(wanted.filter((name) => name !== undefined && TENANT_NAME.test(name)));
   if (names.size === 0) return new Set();

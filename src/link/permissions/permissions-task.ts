@@ -1,10 +1,11 @@
 /**
  * Copies the ACLs and quotas of a link's source cluster. It does so once before the link copies its first topic, and continuously with
- * `--acls follow`. It copies all of them, even if the link copies only a few topics. Groups and transactional ids belong to no topic, and a
- * topic that is added to the link later must not be unprotected. `tenants/narrow-permissions.ts` keeps them from affecting other tenants.
+ * `--acls follow`. It copies all of them, even if the link copies only a few topics. One reason is that the ACLs of groups and
+ * transactional ids belong to no topic. The other is that a topic which is added to the link later must not be unprotected.
+ * `tenants/narrow-permissions.ts` keeps them from affecting other tenants.
  *
- * An ACL or quota that was set in this cluster is never changed. A copied one is written in the same call as the record that the link has
- * added it.
+ * An ACL or quota that was set in this cluster is never changed. To tell them apart, each copied one is written together with a note that
+ * the link has added it.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -34,8 +35,8 @@ export interface PermissionsTaskOptions {
 }
 
 /**
- * A change of one copied ACL or quota. An undefined value removes it. `isNoteOnly` says that somebody else has changed it here. It then
- * stays, and only the record that the link has added it is removed.
+ * A change of one ACL or quota that a link copies. An undefined value removes it. With `isNoteOnly`, somebody else has changed the ACL or
+ * quota in this cluster. It is then left as it is, and only the link's note that it has copied it is removed.
  */
 interface Edit {
   readonly key: RightKey;
@@ -55,7 +56,7 @@ function tableOf(type: number): MetadataMap<RightKey, string> {
   return new MetadataMap({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
 }
 
-/** Whether the edit allows something that was denied before. */
+/** Returns whether the edit grants more access: it adds an ALLOW ACL, or removes a DENY ACL. */
 function isWidening({ key, value }: Edit): boolean {
   return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
 }
@@ -79,10 +80,11 @@ export class PermissionsTask implements LinkTask {
     const usable = { acls: itemsOf(acls).filter((acl) => !missing.has(tryReadMembership(acl) ?? "")), quotas: itemsOf(quotas) };
     const narrowed = narrowPermissions(usable, link.tenant, listOtherTenants(metadata.image, scope));
     const problems = [...describeMissingTenants(missing), ...narrowed.obstacles];
-    // Problems block only the first copy. After it, all other permissions must still follow the source.
+    // If some ACLs cannot be copied, the link's initial copy of permissions waits, and no topic is copied either. Once that initial copy is
+    // done, such problems are only reported, so that all other ACLs and quotas stay up to date.
     if (problems.length > 0 && !link.hasCopiedRights) return { problems };
-    // If the source's ACLs or quotas could not be listed, the ones copied earlier are left alone, because they are not known to be removed
-    // there.
+    // If the source's ACLs or quotas could not be listed, those that were copied earlier are kept. Their absence from the listing does not
+    // show that the source has removed them.
     const isListed = ({ type }: Right): boolean => typeof (type === OwnResourceType.ACL ? acls : quotas) !== "string";
     const added = link.acls === "follow" ? [...listLinkedPermissions(metadata.image, link.name)].filter(isListed) : [];
     const edits = this.#planAllowedEdits(narrowed, added).sort((left, right) => Number(isWidening(left)) - Number(isWidening(right)));

@@ -32,7 +32,7 @@ export type Listing<Item> = { readonly items: readonly Item[]; readonly unusable
 const MAX_NAME_LENGTH = 4_096;
 const SHOWN_NAMES = 10;
 
-/** Rejects with a Trouble. */
+/** Reads all ACLs of the source cluster. Rejects with a Trouble. */
 export async function readSourceAcls(source: KafkaClient): Promise<Listing<Acl>> {
   try {
     const all = await findAcls(source, [everythingOf(null)]);
@@ -45,7 +45,7 @@ export async function readSourceAcls(source: KafkaClient): Promise<Listing<Acl>>
   }
 }
 
-/** Rejects with a Trouble. */
+/** Reads all client quotas of the source cluster. Rejects with a Trouble. */
 export async function readSourceQuotas(source: KafkaClient): Promise<Listing<Quota>> {
   const connection = await source.any();
   if (!connection.serves(describeClientQuotasApi)) return "absent";

@@ -21,8 +21,8 @@ import type { Findings } from "./findings.ts";
 
 const TOPICS_PER_REQUEST = 200;
 /**
- * The Metadata versions with authorized operations. Kafka 2.3 has added those of topics, and version 10 is the last with those of the
- * cluster.
+ * The range of Metadata request versions that return the authorized operations of both topics and the cluster. Version 8 (Kafka 2.3) has
+ * added them, and version 11 has removed those of the cluster.
  */
 const OPERATIONS_VERSIONS = { min: 8, max: 10 };
 const OPERATIONS_OMITTED = -(2 ** 31);
@@ -79,7 +79,9 @@ export async function checkAccess(
   return { warnings, obstacles };
 }
 
-/** `listings` has each group with the node id of its coordinator. */
+/**
+ * Warns about the source's consumer groups that the link's user may not describe. `listings` has each group with its coordinator's node id.
+ */
 export async function checkGroupAccess(
   source: KafkaClient,
   listings: readonly { readonly groupId: string; readonly coordinator: number }[],

@@ -17,7 +17,7 @@ export interface ReadSample {
 
 export interface BackfillLimit {
   readonly brokerCount: number;
-  /** The backfill rate limit of each broker, or 0 if there is none. */
+  /** The limit for the rate at which each broker copies the source's existing records, in bytes a second, or 0 if there is none. */
   readonly bytesPerSecond: number;
 }
 
@@ -64,7 +64,10 @@ export async function countTopics(source: KafkaClient, { topics, starts, ends }:
   return counts;
 }
 
-/** Reads the oldest records of the longest partitions, for about a second. Rejects with a Trouble. */
+/**
+ * Measures how fast the source cluster can be read, for estimating the duration of the copy. It fetches the oldest records of the longest
+ * partitions for about a second. Rejects with a Trouble.
+ */
 export async function measureRead(source: KafkaClient, { topics, starts, ends }: Bounds): Promise<ReadSample> {
   const { clock } = source.options;
   const all = [...topics.values()].flatMap(({ name: topic, partitions }) =>

@@ -27,12 +27,15 @@ export interface PlanOptions extends PermissionsPlanOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly sources: Pick<LinkSources, "open" | "refuseFromBesideFile">;
   readonly translate: Translate;
-  /** Makes every broker connect to the source. */
+  /** Checks that every broker of this cluster can connect to the link's source cluster. */
   checkReach(link: PlannedLink): Promise<Findings>;
   getBackfillLimit(): BackfillLimit;
 }
 
-/** Rejects with a Trouble if the source cannot be asked. Only a dry run makes the checks that take time. */
+/**
+ * Computes what creating or updating a cluster link would do, and what prevents it. The slow checks, such as measuring the read speed, run
+ * only with `isDryRun`. Rejects with a Trouble if the source cluster cannot be queried.
+ */
 export async function planLink(options: PlanOptions, link: PlannedLink, isDryRun: boolean): Promise<LinkPlan> {
   const { sources, metadata } = options;
   if (link.from !== null && link.from !== LINKS.get(metadata.image, link.name)?.from) sources.refuseFromBesideFile(link.name);

@@ -55,9 +55,11 @@ export async function readEpochEnd({ client, topic, partition, leaderId }: Sourc
 }
 
 /**
- * Checks a candidate for the offset up to which both logs are equal. Returns undefined if the batches that end at `end` differ. Otherwise
- * it returns `end`, or the first offset of a transaction that spans `end` and that the source has aborted or not decided. If that
- * transaction was committed here, the resynced topic, which is a fork of this log, would wrongly treat it as committed.
+ * Verifies that the local log and the source's log are equal up to the offset `end`, by comparing the batches that end there. Returns
+ * undefined if they differ. Otherwise it returns the offset up to which a resync may keep the local records.
+ *
+ * That is normally `end`. But a transaction may span `end`, and be aborted or still open at the source. Its first offset is then returned,
+ * because the kept records would wrongly count as committed if the transaction was committed here.
  */
 async function checkEnd(log: PartitionLog, source: SourcePartition, end: number): Promise<number | undefined> {
   const own = await readBatchAt(log, end);
@@ -72,9 +74,9 @@ async function checkEnd(log: PartitionLog, source: SourcePartition, end: number)
     const stableEnd = Number(decided.lastStableOffset);
     const first = firstOffsets.reduce((lowest, offset) => Math.min(lowest, offset), Math.min(cut, stableEnd));
     if (first <= log.logStartOffset) return first === 0 ? 0 : undefined;
-    // The source lists no aborted transactions beyond its last stable offset. So if that is below `cut`, the check is repeated at the lower
-    // offset. The result must be the end of a batch. A copy can have offsets without a batch before the transaction, and a stored range of
-    // offsets must not end with those.
+    // The source's Fetch response lists aborted transactions only below its last stable offset. So if that offset is below `cut`, the loop
+    // checks again from the lower offset. A final result is accepted only if a local batch ends exactly there. A copied log can have
+    // offsets without any batch just before the transaction, and the kept part of the log must not end in such a gap.
     if (stableEnd >= cut) return first === end || (await readBatchAt(log, first)) !== undefined ? first : undefined;
     cut = first;
   }
@@ -94,7 +96,7 @@ export async function readBatchAt(log: PartitionLog, offset: number): Promise<Ui
   }
 }
 
-/** Returns undefined if the source does not have the offset. */
+/** Fetches the batch at `offset` from the source partition. Returns undefined if the source responds with OFFSET_OUT_OF_RANGE. */
 export async function fetchAt({ client, topic, partition, leaderId }: SourcePartition, offset: number, isCommitted: boolean) {
   const ask = { topic, offsets: [[partition, BigInt(offset)] as const], maxWaitMs: 0, maxBytes: 1, partitionMaxBytes: 1, isCommitted };
   const [found] = (await fetchFrom(client, leaderId, ask)).partitions;

@@ -1,7 +1,9 @@
 /**
- * For the resync of a linked topic: describes where a partition's log diverges from the source's, for its Iceberg table and for log
- * compaction. `common-end.ts` accepts an offset only if both logs have equal bytes there, and retention or log compaction may have removed
- * those. A table still has the rows of such records. So here the leader epochs can show a later point of divergence.
+ * For the resync of a linked topic: finds the offset at which a partition's log diverges from the source's. The topic's Iceberg table and
+ * log compaction need it.
+ *
+ * This can be later than the offset from `common-end.ts`. That one requires equal bytes in both logs, and retention or log compaction may
+ * have removed those. A table still has the rows of such records, so here the leader epochs are accepted as evidence too.
  */
 import { LEADER_EPOCH_DISTANCE } from "../../metadata/links/link-maps.ts";
 import { readStoredBatch, type StoredBatch } from "../../partition/batch/batch-layout.ts";
@@ -17,11 +19,14 @@ import { fetchAt, readBatchAt, readEpochEnd, type SourcePartition } from "./comm
 export interface Divergence {
   /** The offset below which both logs have had the same records. It is at or above the result of `findCommonEnd`. */
   readonly offset: number;
-  /** Whether the resync cuts off committed records, either from `offset` on or of a transaction that spans it. In doubt it is true. */
+  /**
+   * Whether the resync removes committed records from this log: records from `offset` on, or of a transaction that spans that offset. It is
+   * true if that cannot be ruled out.
+   */
   readonly cutsRecords: boolean;
   /**
-   * Whether the source has or may get other records at offsets that this log has used. A source that has failed over has skipped those
-   * offsets instead.
+   * Whether the source has, or may later get, different records at offsets that this log has already used. It is false if the source was
+   * failed over from this log, because a failover skips those offsets.
    */
   readonly reusesOffsets: boolean;
   readonly sourceStart: number;
@@ -61,9 +66,9 @@ export async function findDivergence(
 }
 
 /**
- * If the source was a copy of this log, returns the offset at which it was promoted or failed over. Its leader epochs show that offset,
- * because the epochs of a former copy begin far above those that it copied. If the source has deleted records beyond that offset, the
- * epochs give its log start offset instead.
+ * Handles a failback, in which the source cluster was earlier a copy of this log. Returns the offset at which that copy was promoted or
+ * failed over, or undefined if there is no sign of that. The source's leader epochs show the offset, because a former copy's own epochs
+ * begin far above those that it copied. If the source has deleted records beyond that offset, the result is its log start offset instead.
  */
 async function findSwitch(log: PartitionLog, source: SourceLog): Promise<number | undefined> {
   if (source.leaderEpoch < log.leaderEpoch + LEADER_EPOCH_DISTANCE / 2) return undefined;
@@ -71,7 +76,8 @@ async function findSwitch(log: PartitionLog, source: SourceLog): Promise<number 
   if (endOffset <= 0) return undefined;
   if (endOffset <= source.start) return Math.min(endOffset, log.logEndOffset);
   if (endOffset > log.logEndOffset) return undefined;
-  // The batches before that offset are compared if possible, because the topic may have been deleted and recreated here.
+  // The leader epochs alone could mislead, because the topic may have been deleted and recreated here. So the last batch before `endOffset`
+  // is also compared in both logs, if both still have it uncompacted.
   const own = endOffset > log.logStartOffset ? await readBatchAt(log, endOffset) : undefined;
   const theirs = own && (await fetchAt(source, endOffset - 1, false))?.records;
   const isComparable = own !== undefined && theirs instanceof Uint8Array && [own, theirs].every(isUncompacted);
@@ -105,7 +111,10 @@ async function findNextRecord(source: SourceLog, offset: number): Promise<number
   return next.recordCount === 0 ? next.lastOffset + 1 : next.baseOffset;
 }
 
-/** Whether the log has committed records from `offset` on. A committed transaction is recognized by its marker. */
+/**
+ * Returns whether the log has committed records from `offset` on: a non-transactional record, or a commit marker. It scans about 4 MiB, and
+ * returns true if that does not settle it.
+ */
 async function hasCommittedFrom(log: PartitionLog, offset: number): Promise<boolean> {
   if (offset >= log.logEndOffset) return false;
   if (offset < log.logStartOffset) return true;
@@ -128,8 +137,9 @@ async function hasCommittedFrom(log: PartitionLog, offset: number): Promise<bool
 }
 
 /**
- * Whether the source may have removed a tombstone that this log lacks. Such a tombstone is younger than this log's last common record, and
- * not older than the source's first new one.
+ * Returns whether the source's log compaction may have removed a tombstone that this log never received. That needs a tombstone from before
+ * `expiredBeforeMs`. It is ruled out if the last record that both logs share, or the source's first record after it, is newer than that
+ * time.
  */
 async function mayLackTombstones(log: PartitionLog, source: SourceLog, offset: number, firstNew: number, expiredBeforeMs: number) {
   if (offset === 0 || source.end <= firstNew) return false;

@@ -37,7 +37,7 @@ export interface ResyncParts extends OwnerParts {
   readonly peers: PeerNetwork;
   readonly random: Random;
   readonly logger: Logger;
-  /** Returns undefined if the topic has no table. Rejects with a Trouble. */
+  /** Loads the state of the topic's Iceberg table. Returns undefined if the topic has no table. Rejects with a Trouble. */
   loadTable(topic: TopicView): Promise<ResyncedTable | undefined>;
   /** Returns whether some broker runs an earlier release, in which a resync drops the topic's Iceberg table. Rejects with a Trouble. */
   findsEarlyBroker(): Promise<boolean>;
@@ -59,7 +59,9 @@ const MAX_SOURCE_PARTITIONS = 100_000;
 
 export class Resync implements LinkTask {
   readonly #parts: ResyncParts;
-  /** When this link controller first saw each resync in progress, by link name and then by attempt id. */
+  /**
+   * When this controller first saw each running resync, by link name and then by attempt id. One that takes over two minutes is cancelled.
+   */
   readonly #seenMs = new Map<string, Map<string, number>>();
 
   constructor(parts: ResyncParts) {
@@ -126,8 +128,8 @@ export class Resync implements LinkTask {
     try {
       await this.#expectNoCircle(source, name);
       await this.#edit({ op: "begin-resync", link: link.name, topicId, attemptId, nowMs: clock.latestWallMs() });
-      // The check is repeated after the resync has begun. If both clusters begin to resync the topic from each other, at least one of them
-      // sees that now.
+      // A topic must not be resynced from a source that copies it from this cluster. That is checked again after the resync has been
+      // recorded. So if both clusters begin to resync the topic from each other at once, at least one of them notices.
       await this.#expectNoCircle(source, name);
       return await this.#exchange(link, topic, attemptId, request);
     } catch (error) {
@@ -169,7 +171,10 @@ export class Resync implements LinkTask {
     return { topic: name, outcome: "done", keptAs, commonEnds, ...ofTable };
   }
 
-  /** Returns undefined if the topic has no table yet. */
+  /**
+   * Decides whether the topic's Iceberg table continues, is rebuilt or stops after the resync. Returns undefined if the topic has no table
+   * yet.
+   */
   async #planTable(
     topic: TopicView,
     ends: readonly PartitionEnds[],

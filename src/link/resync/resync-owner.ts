@@ -21,10 +21,10 @@ import { type Divergence, findDivergence, type SourceLog } from "./divergence.ts
 export interface EndsRequest {
   readonly topicId: string;
   readonly attemptId: string;
-  /** The slot of the metadata log that has stopped the topic, or a later one. The leader reads the log up to there first. */
+  /** A position in the metadata log at or after the entry that stopped the topic for the resync. The leader first catches up to there. */
   readonly slot: number;
   readonly partitions: readonly number[];
-  /** Whether the divergence point is needed, because the topic has an Iceberg table. */
+  /** Whether the leader must also find where its log diverges from the source's (`parting`). The topic's Iceberg table needs that. */
   readonly needsParting?: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface PartitionEnds {
   readonly parting?: Divergence;
 }
 
-/** The number of partitions that are compared at once. A comparison takes three round trips or more. */
+/** The number of partitions whose logs are compared with the source's concurrently. Each comparison takes three round trips or more. */
 const COMPARED_AT_ONCE = 16;
 
 export const RESYNC = peerCall<EndsRequest, readonly PartitionEnds[]>("resync");

@@ -1,10 +1,10 @@
 /**
- * Decides what the resync of a linked topic does with the topic's Iceberg table. It does no I/O. A resync cuts off the records that only
- * this cluster has. The first rule that applies counts.
+ * Decides what the resync of a linked topic does with the topic's Iceberg table. It does no I/O. A resync removes ("cuts off") the records
+ * that only this cluster has, and the table may have rows for them. The first rule that applies counts.
  *
  * 1. If the table has no row that contradicts the resynced topic, it continues.
- * 2. If the resynced topic will have the records of all other rows, the table is rebuilt.
- * 3. If it is an append table, and no offset gets a second record, it continues. It keeps the rows of the records that are cut off.
+ * 2. If a rebuild from the resynced topic would lose no rows except those of the removed records, the table is rebuilt.
+ * 3. If it is an append table, and the source reuses none of the removed offsets, it continues. It keeps the rows of the removed records.
  * 4. If it is in an external catalog, where Weir drops no table, it stops.
  * 5. Otherwise a rebuild loses rows, and the user must accept that loss.
  */
@@ -22,7 +22,7 @@ export interface ResyncedTable {
   readonly rows: number;
   /** For each partition, the offset below which the table has all records. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** Whether a rebuilt table might be unable to decode all records again. */
+  /** Whether a schema that old records need may have been deleted permanently, so that a rebuild of the table could not decode them. */
   readonly mayLackSchemas: boolean;
 }
 
@@ -39,27 +39,30 @@ export interface TableCase {
   readonly partitions: readonly DivergedPartition[];
   /** Whether the topic is compacted, or was. */
   readonly isCompacted: boolean;
-  /** Whether a broker runs an earlier release, which would not let the table continue. */
+  /** Whether some broker runs an earlier Weir release, in which a resync always drops the topic's Iceberg table. */
   readonly hasEarlyBroker: boolean;
   readonly acceptsLoss: boolean;
 }
 
 export interface TablePlan extends Required<Pick<TopicResult, "table" | "warnings">> {
   /**
-   * For each partition, the highest offset at which the table may continue in the resynced topic. A higher table offset is lowered to it.
-   * This is undefined if the table does not continue.
+   * For each partition, the highest offset from which the Iceberg table may continue to read the resynced topic. If the table has read
+   * further, its position is set back to this offset. It is undefined if the table is rebuilt or stopped.
    */
   readonly endOffsets?: readonly number[];
 }
 
 const SHOWN_PARTITIONS = 5;
 
-/** Throws a Trouble that names a loss which is not accepted. */
+/**
+ * Decides whether a topic's Iceberg table continues, is rebuilt or stops after a resync. Throws a Trouble if that would lose rows and the
+ * user has not passed `--accept-data-loss`.
+ */
 export function planTable(given: TableCase): TablePlan {
   const { table, partitions, hasEarlyBroker } = given;
   const isAppend = table.mode === "append";
-  // The partitions whose cut-off records may be in the table. An enabled table counts even if it lacks them now, because it may get them
-  // before the resync ends.
+  // These are the partitions from which the resync removes records that the table may have rows for. If the table is enabled, a partition
+  // counts even if the table has not read those records yet, because it may read them before the resync ends.
   const cut = partitions.filter(
     ({ cutsRecords, partition, offset }) => cutsRecords && (table.isOn || getOffset(table, partition) > offset),
   );
@@ -102,8 +105,8 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
     const ranges = describeRanges(deleted, ({ offset, sourceStart }) => [offset, sourceStart]);
     const gap = `table ${table.name} misses what the source has deleted by now (${ranges})`;
     const message = table.mode === "append" ? gap : `${gap}, so it may keep rows that were changed or deleted`;
-    // An upsert table would not notice this gap and stop by itself, because the resynced topic covers these offsets. So the user must
-    // accept the loss here.
+    // The source has deleted records that the table never read. An upsert table normally stops at missing offsets, but would not notice
+    // these, because the resynced topic covers them. So the user must accept the loss now.
     if (table.mode !== "append" && !acceptsLoss) throw lossNotAccepted(message, "turn the table off and drop it first");
     warnings.push({ code: "link-table-gap", message });
   }
@@ -118,12 +121,15 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
   return { table: "continued", warnings, endOffsets: partitions.map((each) => (kept.has(each) ? each.endOffset : each.offset)) };
 }
 
-/** Returns undefined if a rebuild loses nothing. */
+/**
+ * Describes which rows the Iceberg table would lose if it were rebuilt from the resynced topic. Returns undefined if it would lose none.
+ */
 function describeRebuildLoss({ table, partitions, isCompacted }: TableCase): string | undefined {
   const findStart = ({ logStartOffset, sourceStart, forkEnd }: DivergedPartition) =>
     Math.max(sourceStart, forkEnd > 0 ? logStartOffset : 0);
-  // Finds the partitions whose oldest records a rebuilt table would lack. The resynced topic deletes what the source has deleted. Records
-  // that this log has deleted beyond the divergence point are not in the fork that keeps the former records either.
+  // Finds the partitions where a rebuilt table would lack old rows. That has two causes. Either the resynced topic will start above offset
+  // 0, because this cluster or the source has deleted old records. Or this log has deleted records beyond the divergence point, so even the
+  // topic that preserves its former records lacks them.
   const deleted = partitions.filter((each) => (findStart(each) > 0 && each.endOffset > 0) || each.logStartOffset > each.offset);
   if (deleted.length > 0) {
     const ranges = describeRanges(deleted, (each) => [0, Math.min(each.endOffset, Math.max(findStart(each), each.logStartOffset))]);

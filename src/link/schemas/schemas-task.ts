@@ -1,8 +1,10 @@
 /**
- * Copies the schemas of a link with a tenant. The link copies the source's `_schemas` like any topic, as `TENANT._schemas`, which the
- * registry does not read. While that topic is a copy, this task imports the source's schemas into the tenant's registry context, and keeps
- * that context in the mode IMPORT. After the topic is promoted or failed over, a final step ends that mode. So a context that is still in
- * IMPORT shows that this step is due.
+ * Copies the schemas for a link that copies into a tenant. The link copies the source's `_schemas` topic like any other, as
+ * `TENANT._schemas`, but this cluster's registry does not read that topic. So while the topic is being copied, this task imports the
+ * source's schemas into the tenant's registry context, and keeps that context in the mode IMPORT.
+ *
+ * After the topic is promoted or failed over, a final step ends the mode IMPORT. So if the context is still in that mode then, the final
+ * step has yet to run.
  */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { RegistryClient } from "../../client/registry/registry-client.ts";
@@ -73,8 +75,9 @@ export class SchemasTask implements LinkTask {
   }
 
   /**
-   * Finishes the schema import after `TENANT._schemas` was promoted or failed over, and ends the mode IMPORT. `isJustPromoted` skips the
-   * check for that mode, because no poll may have begun the import yet.
+   * Finishes the schema import after `TENANT._schemas` was promoted or failed over, and takes the tenant's registry context out of the mode
+   * IMPORT. Normally it does nothing if the context is not in that mode. With `isJustPromoted` it runs anyway, because the periodic task
+   * may not have begun the import yet.
    */
   async #finish(link: Link, source: KafkaClient | undefined, isJustPromoted: boolean): Promise<TaskReport> {
     const state = this.#findEntry(link)?.state;
@@ -104,7 +107,10 @@ export class SchemasTask implements LinkTask {
     };
   }
 
-  /** The code of the registry is loaded only if it is used. */
+  /**
+   * Returns a client for this cluster's schema registry. It is loaded with `require`, so that a broker which never needs it does not load
+   * it.
+   */
   #openTarget(): RegistryClient {
     const {
       RegistryClient,

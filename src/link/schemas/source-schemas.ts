@@ -32,7 +32,10 @@ export class SourceSchemas {
   readonly #state = new RegistryState();
   /** The offset below which the records have been replayed. */
   #offset = 0n;
-  /** The last import, if it ended without a conflict. */
+  /**
+   * The result of the last schema import, if it had no conflict, and the `_schemas` offset that it covered. It is reused until new records
+   * arrive.
+   */
   #imported: { readonly offset: bigint; readonly plan: ImportPlan } | undefined;
 
   constructor(options: SourceSchemasOptions) {
@@ -69,11 +72,12 @@ export class SourceSchemas {
       const { partitions } = await fetchFrom(source, leaderId, { ...ask, offsets: [[0, this.#offset]] });
       for (const { errorCode } of partitions) expectNone(errorCode, `reading ${SCHEMAS_TOPIC} of the source`);
       const batches = partitions.flatMap(listBatches).filter(({ nextOffset }) => nextOffset > this.#offset);
-      // No record is left below the end offset. Log compaction or a lost WAL at the source can cause that.
+      // The fetch returned no new batch although the end offset is higher, so reading stops. Log compaction or a lost WAL at the source can
+      // leave such offsets without records.
       if (batches.length === 0) return;
       for (const { bytes, nextOffset, isHidden } of batches) {
         if (slices.isOver) await slices.next();
-        // The source's registry skips an unreadable record too.
+        // An unreadable record of `_schemas` is ignored (`setAside` does nothing), because the source's registry skips it too.
         const options = { fromOffset: Number(this.#offset), decompress, replay: this.#state.replay.bind(this.#state), setAside: () => {} };
         if (!isHidden) replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);
         this.#offset = nextOffset;

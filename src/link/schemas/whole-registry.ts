@@ -1,6 +1,6 @@
 /**
- * A link without a tenant that copies `_schemas` replaces this cluster's whole schema registry. All tenants would then inherit the source's
- * registry settings, and could register nothing. This file decides when that is refused.
+ * Decides whether a link without `--tenant` may copy the topic `_schemas`. That copy replaces this cluster's whole schema registry. All
+ * tenants would then inherit the source's registry settings, and could not register schemas.
  */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";

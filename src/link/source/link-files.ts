@@ -20,13 +20,13 @@ export interface LinkFilesOptions extends TokenWorld {
 
 interface Parsed {
   readonly settings: ClientSettings;
-  /** The contents of the files, by path. */
+  /** The contents of the link's properties file and of the files that it refers to, by path. They are compared to detect changes. */
   readonly contents: ReadonlyMap<string, Uint8Array>;
 }
 
 /** The link names for which a file is looked up. They have no slash, so the path cannot lead out of `link.dir`. */
 const FILE_NAME = /^[\w.-]+$/;
-/** The maximum number of cached files, because dry runs can name any number of links. */
+/** The maximum number of parsed link settings files in the cache. A limit is needed because dry runs can use any number of link names. */
 const MAX_PARSED = 100;
 
 export const SOURCE_ANSWER_MS = 15_000;
@@ -48,7 +48,10 @@ export class LinkFiles {
     return path !== undefined && exists(this.#options.secrets.files, path);
   }
 
-  /** Returns the same object until a file changes. Throws Trouble "link-file-missing" or "link-file-invalid". */
+  /**
+   * Returns the client settings from the link's file `NAME.properties`. The result is cached, and is the same object until a file changes.
+   * Throws the Trouble "link-file-missing" or "link-file-invalid".
+   */
   read(name: string): ClientSettings {
     const known = this.#parsed.get(name);
     if (known !== undefined && this.#isCurrent(known)) return known.settings;

@@ -38,7 +38,10 @@ export class LinkSources implements Sources {
     });
   }
 
-  /** Throws Trouble "link-from-beside-file" if the link has a file. */
+  /**
+   * Throws the Trouble "link-from-beside-file" if the link has a settings file in `link.dir`. Call it when the user gives `--from`, because
+   * the file's credentials may only be sent to the address in that file.
+   */
   refuseFromBesideFile(name: string): void {
     if (!this.files.has(name)) return;
     throw mistake(

@@ -22,7 +22,7 @@ export interface SourceClientOptions extends Pick<ConnectionOptions, "transport"
   readSettings(): SourceSettings;
 }
 
-/** The minimum API versions. Kafka 2.1 has added them, and they carry leader epochs. */
+/** The minimum versions of Fetch and Metadata that a source cluster must support. They have leader epochs, and came with Kafka 2.1. */
 const LEAST_VERSIONS = [
   [fetchApi, 10],
   [metadataApi, 7],
@@ -92,8 +92,8 @@ export class SourceClient extends KafkaClient {
     if (allowed?.has(formatPlace(place)) === false) throw connectionTrouble(formatPlace(place), "the link's file has another address now");
     let connection: ClientConnection | undefined;
     try {
-      // With `usesShortNames`, a link that logs in as a member of a tenant sees that tenant as its whole source, without the tenant's
-      // prefix in names.
+      // If the source is a Weir cluster and the link logs in as a user of one of its tenants, `usesShortNames` makes the link see only that
+      // tenant, with topic and group names that lack the tenant's prefix.
       const own = { softwareVersion, namePrefix, usesShortNames: true, reword: this.#reword };
       connection = await ClientConnection.open(place, { ...settings, transport, clock, random, ...own });
       for (const broker of (await this.#check(connection)).brokers) allowed?.add(formatPlace(broker));

@@ -6,10 +6,10 @@ import { ClosedEarly, hasCause, hasTimedOut, TlsFailure } from "../../client/cli
 const LOGIN_CODES = ["sasl-authentication-failed", "unsupported-sasl-mechanism", "illegal-sasl-state", "no-token"];
 const KERBEROS_CODES = ["kerberos-login-failed", "kerberos-unavailable"];
 const CLOSED_HINT = / \(if its listener needs [^)]*\)/g;
-/** The maximum length of a message, because the source chooses a part of it. */
+/** The maximum length of the error text that goes into a link's status. It is limited because the source cluster supplies a part of it. */
 const MAX_MESSAGE_LENGTH = 1_000;
 
-/** The facts that the reworded messages mention. */
+/** What a link's connection errors mention: the broker that tried to reach the source cluster, and the link's settings file. */
 export interface Reacher {
   readonly nodeId: number;
   /** The link's file as messages name it, such as "old.properties in link.dir". */

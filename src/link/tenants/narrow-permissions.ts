@@ -20,7 +20,8 @@ export interface Permissions {
 
 export interface NarrowedPermissions extends Permissions {
   /**
-   * The source's ACLs and quotas that the link must not add. One that it has added earlier is not removed, because applications rely on it.
+   * The source's ACLs and quotas that the link must not copy, for example because they would affect other tenants. If the link has copied
+   * one of them earlier, it is kept, because applications rely on it.
    */
   readonly withheld: Permissions;
   /** The reasons not to create the link. With any of them, the source's users would lack permissions here that they have at the source. */
@@ -32,7 +33,10 @@ function note(code: string, what: string, items: readonly string[], remedy: stri
   return items.length === 0 ? [] : [{ code, message: `${what}: ${listEscaped(items)}`, remedy }];
 }
 
-/** `others` are the tenants that the link must not change. */
+/**
+ * Selects the source's ACLs and quotas that a link may copy. With a `tenant`, they are rewritten to apply inside that tenant. Without one,
+ * those that would affect the tenants `others` are withheld.
+ */
 export function narrowPermissions(source: Permissions, tenant: string | undefined, others: readonly string[]): NarrowedPermissions {
   return tenant === undefined ? keepBesideTenants(source, others) : moveIntoTenant(source, tenant);
 }

@@ -33,7 +33,7 @@ export async function findOwnTenants(
   return names.filter((name) => linked.has(name) || atSource.has(name));
 }
 
-/** Returns the link with its current tenants. Rejects with a Trouble. */
+/** Adds to the link's metadata any further tenants that it may copy into, and returns the updated link. Rejects with a Trouble. */
 export async function updateOwnTenants(
   metadata: Pick<ClusterMetadata, "image"> & LinkEditor,
   link: Link,

@@ -1,4 +1,4 @@
-/** Decides whether an ACL or a quota would apply to one of some tenants. */
+/** Decides whether an ACL or a quota from a link's source cluster would affect any tenant in a given list. */
 import { isIdempotentWrite } from "../../client/links/tenant-permissions.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
