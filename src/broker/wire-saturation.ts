@@ -7,7 +7,7 @@ import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
 import { LOAD_WORK } from "../cluster/load/load-reporter.ts";
 import { needsOwnDevice } from "../config/wal-kinds.ts";
 import { IdleCores } from "../flow/idle-cores.ts";
-import { Saturation } from "../flow/saturation.ts";
+import { LoopSaturation } from "../flow/loop-saturation.ts";
 import type { FirstParts } from "./parts.ts";
 
 type Parts = Pick<FirstParts, "config" | "world">;
@@ -21,13 +21,11 @@ export function makeIdleCores({ config, world }: Parts): IdleCores {
 export function wireLoneSaturation(parts: Parts) {
   const { config, world } = parts;
   if (config.objectStore.keptIn === "memory") return undefined;
-  // A full network, volume or WAL has a warning of its own, so only the event loop counts here.
-  const admission = { waitedMs: { network: 0, volume: 0 } };
-  const saturation = new Saturation({ ...world, statedCapacity: undefined, leastCapacity: 0, admission, idleCores: makeIdleCores(parts) });
+  const saturation = new LoopSaturation({ ...world, idleCores: makeIdleCores(parts) });
   const tasks = new PeriodicTasks(world, LOAD_WORK);
   return {
     getWarnings: (): readonly string[] => (saturation.warning === undefined ? [] : [saturation.warning]),
-    start: () => void tasks.every(SURVEY_EVERY_MS, () => saturation.sample(0, { waitsForRoom: false, isStoreFailing: false })),
+    start: () => void tasks.every(SURVEY_EVERY_MS, () => saturation.sample()),
     close: () => tasks.close(),
   };
 }

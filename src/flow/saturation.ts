@@ -30,7 +30,7 @@ import type { Admission } from "./admission.ts";
 import { RESOURCES, type Resource } from "./bottleneck.ts";
 import type { IdleCores } from "./idle-cores.ts";
 
-const CAUSES = {
+export const CAUSES = {
   "event-loop": "its event loop is 90 % busy",
   "wal-room": "appends wait for free space in its WAL",
   network: "producers wait for its network, or for the remote replica of its WAL",
@@ -40,8 +40,8 @@ const CAUSES = {
 type Cause = keyof typeof CAUSES;
 
 export interface SaturationOptions {
-  /** The value of `broker.capacity`. It is undefined for a broker without a balancer, whose capacity nobody uses. */
-  readonly statedCapacity: number | undefined;
+  /** The value of `broker.capacity`. */
+  readonly statedCapacity: number;
   /** The lowest value to which the broker's capacity is reduced when producers wait for the network or the volume. */
   readonly leastCapacity: number;
   readonly admission: Pick<Admission, "waitedMs">;
@@ -73,13 +73,13 @@ export interface LoopTime {
 }
 
 /** The warm-up time after a start. Until the JIT has compiled its code, a broker looks saturated and slow. */
-const COLD_MS = 60_000;
+export const COLD_MS = 60_000;
 /** A sample shows an overload if the event loop was busy for this share of its time. */
 const BUSY_SHARE = 0.9;
 /** A sample shows an overload if producers waited for one resource for more than this share of its time. */
 const WAITING_SHARE = 0.5;
 /** The broker is saturated if `overloaded` of the last `window` samples show an overload. A sample covers 2 s. */
-const SAMPLES = { window: 15, overloaded: 10 };
+export const SAMPLES = { window: 15, overloaded: 10 };
 /**
  * A busy event loop or a full WAL lowers the broker's capacity to no less than this share of `broker.capacity`, because either may have a
  * cause other than the load.
@@ -89,7 +89,7 @@ const LOWEST_SHARE = 0.25;
  * A lowered capacity is lifted early if the broker, after `calmMs` without overload, carries `workShare` of the load that had overloaded
  * it. If it is saturated again within `relapseMs` after that, the next lowering lasts longer.
  */
-const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
+export const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
 /** How long a broker must be without overload before its lowered capacity is lifted, unless it was saturated shortly before. */
 const FIRST_HOLD_MS = 20_000;
 /**
@@ -149,10 +149,8 @@ export class Saturation {
   get warning(): string | undefined {
     const limit = this.#limit;
     if (limit === undefined) return undefined;
-    const advice = this.#advise(limit.cause);
     const saturated = `this broker has been saturated (${CAUSES[limit.cause]})`;
-    if (this.#options.statedCapacity === undefined) return advice === "" ? undefined : saturated + advice;
-    return `${saturated}, so its capacity counts as ${(limit.capacity / 1e6).toFixed(1)} MB/s${advice}`;
+    return `${saturated}, so its capacity counts as ${(limit.capacity / 1e6).toFixed(1)} MB/s${this.#advise(limit.cause)}`;
   }
 
   #advise(cause: Cause): string {
@@ -184,7 +182,7 @@ export class Saturation {
   }
 
   #measure(overloaded: readonly Sample[]): Limit {
-    const { statedCapacity = 0, leastCapacity } = this.#options;
+    const { statedCapacity, leastCapacity } = this.#options;
     const cause = overloaded.at(-1)!.cause!;
     const isMeasured = cause === "network" || cause === "volume";
     // Only the newest samples count for the network and the volume, because the average work lags behind a limit that has just dropped.
@@ -203,9 +201,9 @@ export class Saturation {
       this.#beganMs = nowMs;
     }
     const { cause, work, capacity } = limit;
-    const effect = statedCapacity === undefined ? "" : "; the balancer and autoscalers count with a lower capacity";
+    const effect = "; the balancer and autoscalers count with a lower capacity";
     const message = `this broker is saturated: ${CAUSES[cause]}${effect}${this.#advise(cause)}`;
-    const fields = statedCapacity === undefined ? { cause } : { cause, work: Math.round(work), capacity, statedCapacity };
+    const fields = { cause, work: Math.round(work), capacity, statedCapacity };
     if (this.#limit?.cause !== cause) logger.warn("broker.saturated", message, fields);
     this.#limit = limit;
     this.#samples = [];
@@ -226,7 +224,7 @@ export class Saturation {
     const wasWronglyDisproved = isRelapse && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {
-      this.#limit = { ...limit, capacity: Math.min(statedCapacity ?? 0, Math.max(limit.capacity, Math.round(work))) };
+      this.#limit = { ...limit, capacity: Math.min(statedCapacity, Math.max(limit.capacity, Math.round(work))) };
       return;
     }
     this.#limit = undefined;

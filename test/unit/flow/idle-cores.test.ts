@@ -1,6 +1,7 @@
 /** A broker with a full event loop says what to set, but only if more brokers would find a core. */
 import { expect, test } from "bun:test";
 import { IdleCores } from "../../../src/flow/idle-cores.ts";
+import { LoopSaturation } from "../../../src/flow/loop-saturation.ts";
 import { Saturation } from "../../../src/flow/saturation.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
@@ -13,10 +14,10 @@ function saturate(change: Partial<typeof MACHINE> = {}) {
   const clock = { monotonicMs: () => nowMs };
   const processor = { readBusyMs: () => nowMs, readCores: () => cores, readUsedMs: () => used * nowMs, readIdleMs: () => idle * nowMs };
   const logger = new RecordingLogger();
-  const saturation = new Saturation({
-    ...{ statedCapacity: hasBalancer ? 100e6 : undefined, leastCapacity: 0, admission: { waitedMs: { network: 0, volume: 0 } } },
-    ...{ processor, clock, logger, idleCores: new IdleCores({ ...options, processor, clock }) },
-  });
+  const parts = { processor, clock, logger, idleCores: new IdleCores({ ...options, processor, clock }) };
+  const saturation = hasBalancer
+    ? new Saturation({ ...parts, statedCapacity: 100e6, leastCapacity: 0, admission: { waitedMs: { network: 0, volume: 0 } } })
+    : new LoopSaturation(parts);
   for (nowMs = 2_000; nowMs < 90_000; nowMs += 2_000) saturation.sample(50e6, { waitsForRoom: false, isStoreFailing: false });
   return { warning: saturation.warning, log: JSON.stringify(logger.events) };
 }
