@@ -44,7 +44,7 @@ export class InboundRelays {
       lanes.set(id, new OwnerLane(open, send, () => lanes.delete(id), this.#options));
     } else if (message.type === "ask") lane?.ask(message);
     else if (message.type === "bytes") lane?.takeBody(message.number, message.bytes);
-    else if (message.type === "hurry") lane?.endWait();
+    else if (message.type === "wake") lane?.endWait();
     else if (message.type === "end") lane?.end();
     else stream.close(`it sent the message ${message.type}`);
   }

@@ -9,7 +9,7 @@
  * | 1    | relay | open   | principal, host, listener, client id          | a client's connection has its first request for the owner |
  * | 2    | relay | ask    | number, API key, version, time left, head, body | the body is bytes or a place in a parcel               |
  * | 3    | relay | bytes  | number, bytes                                 | the body that the owner wants                            |
- * | 4    | relay | hurry  |                                               | a Fetch that waits is answered now                       |
+ * | 4    | relay | wake   |                                               | a Fetch that waits is answered now                       |
  * | 5    | owner | answer | number, bytes                                 |                                                          |
  * | 6    | owner | want   | number                                        | the owner cannot read the parcel                         |
  * | 7    | both  | end    | reason                                        | nothing more of this lane is admitted or answered        |
@@ -53,13 +53,13 @@ export type LaneContent =
   | ({ readonly type: "open" } & LaneClient)
   | AskMessage
   | { readonly type: "bytes" | "answer"; readonly number: number; readonly bytes: Uint8Array }
-  | { readonly type: "hurry" }
+  | { readonly type: "wake" }
   | { readonly type: "want"; readonly number: number }
   | { readonly type: "end"; readonly reason: string };
 
 export type LaneMessage = LaneContent & { readonly lane: number };
 
-const TYPES = ["open", "ask", "bytes", "hurry", "answer", "want", "end"] as const;
+const TYPES = ["open", "ask", "bytes", "wake", "answer", "want", "end"] as const;
 
 /** Encodes a message as a frame with its length prefix. */
 export function encodeLaneMessage(message: LaneMessage): Uint8Array {
@@ -104,7 +104,7 @@ export function decodeLaneMessage(frame: Uint8Array): LaneMessage {
     case "bytes":
     case "answer":
       return { type, lane, number: r.varint(), bytes: r.bytes() };
-    case "hurry":
+    case "wake":
       return { type, lane };
     case "want":
       return { type, lane, number: r.varint() };

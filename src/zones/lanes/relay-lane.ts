@@ -98,7 +98,7 @@ export class RelayLane {
   /** Makes the Fetch that waits at the leader return now. */
   endWait(): void {
     this.#queueTail = this.#queueTail.then(() => {
-      if (this.#sent.size > 0) this.#carrier.send({ type: "hurry" });
+      if (this.#sent.size > 0) this.#carrier.send({ type: "wake" });
     });
   }
 

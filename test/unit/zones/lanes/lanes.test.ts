@@ -181,7 +181,7 @@ describe("the messages of lanes", () => {
     [{ ...request, body: Uint8Array.of(7) }, "0000000e02ac0202000db0ea010101010107"],
     [{ ...request, body: placeOf(3) }, "0000001602ac0202000db0ea0101010001030805090000000003"],
     [{ type: "bytes", lane: 1, number: 2, bytes: Uint8Array.of(7) }, "000000050301020107"],
-    [{ type: "hurry", lane: 1 }, "000000020401"],
+    [{ type: "wake", lane: 1 }, "000000020401"],
     [{ type: "answer", lane: 1, number: 2, bytes: Uint8Array.of(7) }, "000000050501020107"],
     [{ type: "want", lane: 1, number: 2 }, "00000003060102"],
     [{ type: "end", lane: 1, reason: "x" }, "0000000407010178"],
