@@ -4,6 +4,7 @@
  * Topics are deleted by name, or by id from v6. The response is sent when the deletion is in the metadata log, and the records are removed
  * later. A client above its `controller_mutation_rate` is rejected from version 5 on, and before that only throttled. ACLs are checked
  * before existence. The name for a topic id is returned only to clients that may describe the topic.
+ * As in Kafka, the results are not in the order of the request. Clients match them by name or id.
  *
  * A deleted topic is retained as a hidden fork, so that `weir topic undelete` can restore it. With the tagged field `PURGE` nothing is
  * retained, and existing hidden forks of the topic are removed too. That needs the same permission.
