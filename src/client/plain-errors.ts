@@ -178,6 +178,9 @@ export const accessTask = (failure: string, action: string, operation: "ALTER" |
 export const reading = (topic: string, partition: number): Task =>
   task(`partition ${topic}-${partition}`, `read topic ${topic}`, ["READ", "topic", topic]);
 
+export const writing = (topic: string, partition: number): Task =>
+  task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]);
+
 /** Returns undefined unless the error denies a permission that the task is known to need. */
 export function explainRefusal(
   name: string,

@@ -19,7 +19,7 @@ import {
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
 import { denialTrouble, expectNone, expectSuccess, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
-import { task } from "./plain-errors.ts";
+import { writing } from "./plain-errors.ts";
 
 export interface ProducerOptions {
   readonly client: KafkaClient;
@@ -52,10 +52,6 @@ export const isTooLarge = (error: unknown): boolean => error instanceof Trouble 
 
 /** A sequence number wraps around to 0 after 2^31 - 1. */
 export const advanceSequence = (sequence: number, count: number): number => (sequence + count) & SEQUENCE_MASK;
-
-/** Describes a Produce request for its error messages. */
-export const describeWriting = (topic: string, partition: number) =>
-  task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]);
 
 export class Producer {
   readonly #options: ProducerOptions;
@@ -111,7 +107,7 @@ export class Producer {
       const result = answer.responses[0]?.partitionResponses[0];
       // An earlier try of this batch has been written, and its response was lost.
       if (result?.errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
-      expectSuccess(result, describeWriting(topic, partition));
+      expectSuccess(result, writing(topic, partition));
     } catch (error) {
       this.#leaders = undefined;
       throw error;

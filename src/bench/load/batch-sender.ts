@@ -11,7 +11,8 @@
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
-import { advanceSequence, describeWriting } from "../../client/producer.ts";
+import { writing } from "../../client/plain-errors.ts";
+import { advanceSequence } from "../../client/producer.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { newProduceRequest, newTopicProduceData, type PartitionProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
 import { ABANDON_MS, type LeaderConnection, LeaderConnections, RETRY_MS } from "./leader-connections.ts";
@@ -229,7 +230,7 @@ export class BatchSender {
     }
     // The errors of later batches only follow from that of the first.
     if (isFirst && result !== undefined)
-      this.#noteTrouble(kafkaTrouble(result.errorCode, describeWriting(leaders.topic, batch.partition), result.errorMessage, true));
+      this.#noteTrouble(kafkaTrouble(result.errorCode, writing(leaders.topic, batch.partition), result.errorMessage, true));
     queue.hasFailed = queue.inFlight > 0;
     queue.retryMs = queue.sentMs + RETRY_MS;
   }

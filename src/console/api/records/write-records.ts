@@ -10,7 +10,8 @@ import { TimeSlices } from "../../../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
 import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
-import { describeWriting, makeProduceRequest, PRODUCE_MAX_VERSION, splitBySize } from "../../../client/producer.ts";
+import { writing } from "../../../client/plain-errors.ts";
+import { makeProduceRequest, PRODUCE_MAX_VERSION, splitBySize } from "../../../client/producer.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { produceApi } from "../../../protocol/messages/produce.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records.ts";
@@ -136,10 +137,10 @@ export class RecordWriter {
       const message = `broker ${leaderId} did not confirm the records for ${name}-${partition}, and may have stored them`;
       throw new Trouble({ code: "outcome-unknown", message, retryable: sequence !== undefined });
     }
-    const writing = describeWriting(name, partition);
+    const task = writing(name, partition);
     for (const { batchIndex, batchIndexErrorMessage } of result.recordErrors)
-      attempts.invalid.set(batchIndex, kafkaTrouble(result.errorCode, writing, batchIndexErrorMessage));
-    expectNone(result.errorCode, writing, result.errorMessage);
+      attempts.invalid.set(batchIndex, kafkaTrouble(result.errorCode, task, batchIndexErrorMessage));
+    expectNone(result.errorCode, task, result.errorMessage);
     return result;
   }
 
