@@ -1,10 +1,12 @@
 /**
  * Opens a backup in its bucket: which cluster it belongs to, and which restore points it has (`point-format.ts`).
  *
- * A point exists if its manifest and its objects do. Each point names the one before it. The unbroken sequence that ends with the newest
- * point is called the chain, and pruning deletes no object of a point in it. Other points are called unverified, and count only if all
- * their objects are found. Release 0.2.0 leaves the manifests of such points behind when it prunes. So does a slow command that creates a
- * pruned point's number again.
+ * A restore point exists if its manifest and its objects do. Each manifest names the point before it. The unbroken sequence that ends with
+ * the newest point is called the *chain*. Pruning deletes no object that a point of the chain needs.
+ *
+ * Other points are called *unverified*, and count only if all their objects are found. They have two origins. Release 0.2.0 leaves
+ * manifests behind when it prunes. And a slow `weir backup create` may write a manifest under a number that has been used and pruned
+ * meanwhile.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { isObject, tryParseJson } from "../base/text/json.ts";
@@ -25,7 +27,7 @@ export interface PointList {
   readonly points: readonly Point[];
   /** The numbers of the points whose manifests are damaged. */
   readonly damaged: readonly number[];
-  /** The number of old points that may have lost objects, and were not checked because of `checkLimit`. */
+  /** The number of old restore points that are not listed, because checking that their objects still exist would exceed `checkLimit`. */
   readonly unchecked: number;
 }
 
@@ -64,8 +66,8 @@ export class Backup {
    * store's.
    */
   static async openFor(clusterId: string, store: ObjectStore, world: BackupWorld): Promise<Backup> {
-    // List the bucket before reading `weir.backup`. Otherwise the objects of a backup that another command has just begun could be
-    // mistaken for foreign objects.
+    // List the bucket before reading `weir.backup`, the marker that a backup writes first. In the other order, a backup that another
+    // command begins in between would show objects but no marker, and be rejected as foreign data.
     const [other] = (await store.list("")).objects;
     const bytes = await store.get(BACKUP_KEY);
     let ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
@@ -80,8 +82,9 @@ export class Backup {
   }
 
   /**
-   * Returns the cluster id from the newest restore point, for a backup that has lost `weir.backup`. A lifecycle rule deletes that object
-   * first, because it is the oldest, and the points may still be complete.
+   * Returns the id of the backed-up cluster from the newest restore point. It is the fallback if the marker object `weir.backup`, which
+   * normally has that id, is missing. A bucket lifecycle rule deletes the marker first, because it is the oldest object, while the restore
+   * points may still be complete.
    */
   static async #findOwnerOfPoints(store: ObjectStore, world: BackupWorld): Promise<string | undefined> {
     const unnamed = new Backup(store, "", world);
@@ -102,12 +105,12 @@ export class Backup {
     return numbers;
   }
 
-  /** Returns undefined if the point's manifest is gone or damaged. */
+  /** Reads the manifest of the restore point with this number. Returns undefined if it is missing or damaged. */
   async tryRead(number: number): Promise<Point | undefined> {
     return (await this.#read(number)) ?? undefined;
   }
 
-  /** Returns null if the manifest is gone, and undefined if it is damaged. */
+  /** Reads the manifest of the restore point with this number. Returns null if it is missing, and undefined if it is damaged. */
   #read(number: number): Promise<Point | null | undefined> {
     const key = pointKey(number);
     const read = async (): Promise<Point | null> => {
@@ -138,8 +141,8 @@ export class Backup {
     const isLinked = (point: Point, next: Point | undefined): boolean =>
       next === undefined || (point.number >= floor && (follows(next, point) || damaged.includes(point.number + 1)));
     let start = points.findLastIndex((point, at) => !isLinked(point, points[at + 1])) + 1;
-    // Remove points without a metadata image from the start of the chain. A retried PUT can bring back the manifest of a pruned point.
-    // Pruning deletes a point's image before any of its data objects, so a missing image reveals that.
+    // Old restore points whose saved cluster metadata (image) is missing do not count as complete. They have been pruned, but a retried PUT
+    // has brought their manifest back. Checking the image is enough, because pruning deletes it before any data object.
     while (start < points.length - 1 && !(await this.#hasImage(points[start]!))) start += 1;
     return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
   }
@@ -187,8 +190,8 @@ export class Backup {
   }
 
   /**
-   * Finds the newest point at or before `atMs`. Without a time it returns the newest point, and never falls back to an older one. Rejects
-   * with a Trouble.
+   * Finds the newest restore point at or before `atMs`. Without a time it returns the newest point. If that point's manifest is damaged, it
+   * rejects instead of falling back to an older one. Rejects with a Trouble.
    */
   async find(atMs: number | undefined): Promise<Point> {
     const { unverified, chain, damaged } = await this.readManifests();
@@ -206,14 +209,17 @@ export class Backup {
     throw mistake("backup-point-missing", message, `its oldest point is of ${new Date(oldest.timeMs).toISOString()}`);
   }
 
-  /** Stores the point's manifest. Returns false if another command has taken the number, so that this point does not exist. */
+  /**
+   * Adds a restore point by storing its manifest. Returns false if a concurrent command has used the same point number, so that this point
+   * was not added.
+   */
   async add(point: Point): Promise<boolean> {
     const bytes = encodePoint(point, this.#world.crc32c);
     const stored = await createOrRead(this.store, pointKey(point.number), bytes);
     if (Buffer.compare(stored, bytes) !== 0) return false;
     if ((await this.listNumbers()).at(-1) === point.number) return true;
-    // A newer point exists. This point counts only if the next one follows it, because another command may have used this number and
-    // pruned it meanwhile.
+    // The manifest was written, but a newer restore point already exists. Another command may have used this number and pruned it
+    // meanwhile, so that the key was free again. So this point counts only if the next point names it as its predecessor.
     const next = await this.tryRead(point.number + 1);
     return next !== undefined && next.floor <= point.number && follows(next, point);
   }
@@ -233,7 +239,9 @@ export class Backup {
     }
   }
 
-  /** Throws if the point was pruned. A reader calls it after it has found an object missing. */
+  /**
+   * Throws if the restore point has been pruned meanwhile. Call it after finding one of its objects missing, to tell pruning from damage.
+   */
   async refusePruned({ number, timeMs }: Point): Promise<void> {
     if ((await this.tryRead(number))?.timeMs === timeMs) return;
     const message = `point ${number} was pruned while it was read`;

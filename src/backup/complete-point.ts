@@ -1,11 +1,11 @@
 /**
- * Decides which later records a backup point needs beyond those in its metadata image, because brokers upload at different moments
- * (decisions 0044 and 0052). Otherwise a point could have an application's committed offsets without the output that it wrote before. Each
- * step waits for the records that were acknowledged before the step above it ended:
+ * Makes a backup's restore point consistent across partitions (decisions 0044 and 0052). A point starts from one version of the cluster
+ * metadata (its image), which has only uploaded records. Brokers upload at different moments, so the image could have an application's
+ * committed offsets without the output that it wrote before them. So the point takes three kinds of records at three times:
  *
- * 1. Committed offsets, the state of share groups and Connect's source offsets stay as the image has them.
- * 2. Changelogs and transactions are taken when each broker has uploaded once more.
- * 3. All other records are taken last.
+ * 1. Committed offsets, the state of share groups and Kafka Connect's source offsets are taken from the image as they are.
+ * 2. Kafka Streams changelogs and transactions are taken after the brokers have uploaded all records that were acknowledged by step 1.
+ * 3. All other records are taken after the brokers have uploaded all that were acknowledged by step 2.
  */
 
 import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
@@ -21,13 +21,15 @@ import { LaterRanges } from "./transactions/later-ranges.ts";
 
 export interface CompletionOptions extends Omit<WaitOptions, "later"> {
   readonly builder: SegmentBuilder;
-  /** Whether the image is known to have no partial transaction. */
+  /** Whether the restore point's metadata image is known to contain every committed transaction either completely or not at all. */
   readonly hasWholeTransactions: boolean;
   readonly readTimeMs: () => number;
 }
 
 export interface Completion extends Required<Pick<PointFacts, "timeMs" | "partialTransactions" | "unconfirmedBrokers">> {
-  /** The metadata records that add the later batches to the image. */
+  /**
+   * The metadata records that extend the restore point's partitions by the batches that were uploaded after its metadata image was taken.
+   */
   readonly records: readonly MetadataRecord[];
 }
 
@@ -44,7 +46,8 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   following.use(cluster.log.onImage((image, changedTopicIds) => later.follow(image, changedTopicIds)));
   const waiting = { ...options, later };
   const baseMs = readTimeMs();
-  // Without `__consumer_offsets`, no application has recorded its progress. Kafka Connect and Kafka Streams use consumer groups too.
+  // Without the topic `__consumer_offsets`, no application has committed offsets, so there is no output to wait for. That holds for Kafka
+  // Connect and Kafka Streams too, because they also use consumer groups.
   const hasApplications = later.base.getTopic(GROUPS_TOPIC) !== undefined;
   const unconfirmed = hasApplications ? [...(await new UploadWait(waiting, world).run())] : [];
 
@@ -53,8 +56,8 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   const lastWait = new UploadWait(waiting, world);
   const search = { ...waiting, baseMs, pointMs: readTimeMs() };
   const tracker = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
-  // Wait for one more upload if the point has gained changelog records or transactions. Both can record an application's progress,
-  // because a transaction may contain committed offsets.
+  // Wait for one more round of uploads if the restore point has gained changelog records or transactions. Both mark input as processed,
+  // because a transaction may contain committed offsets. So the point also needs the output that was written before them.
   if (changelogRanges.length > 0 || (hasUploads && tracker?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
   following.dispose();
 

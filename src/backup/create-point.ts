@@ -2,8 +2,8 @@
  * Adds a restore point to a backup: `weir backup create`. It only reads the cluster's bucket, while brokers write and delete there. This
  * file decides whether a point may be added, and under which number. `save-point.ts` copies its data.
  *
- * Segment objects are numbered in order, and an unreferenced object is never referenced again. So if the metadata refers to an object that
- * already existed at the previous point, that object is in the backup already.
+ * The copy is incremental. Segment objects are numbered in order, and an object that the metadata has dropped is never referenced again. So
+ * any referenced object that is older than the previous point was a part of that point, and is in the backup already.
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
@@ -29,7 +29,10 @@ export interface CreateOptions {
   readonly uploadIntervalMs: number;
   /** The value of `--keep`. It is only recorded in the point, for `pruning.ts`. */
   readonly keepMs: number | undefined;
-  /** If this is set, everything that the point needs is read back, and copied again if it is missing or damaged. */
+  /**
+   * Whether `--repair` was given. Every object that the new restore point needs is then read back from the backup, and copied again if it
+   * is missing or damaged.
+   */
   readonly repairs: boolean;
 }
 
@@ -78,8 +81,9 @@ function expiringBackup({ store }: Backup): Trouble {
 }
 
 /**
- * Returns false if a lifecycle rule of the bucket seems to be deleting a part of the backup. It checks only the oldest objects, which such
- * a rule removes first. They may be listed in pages (index objects), which are newer than the objects that they list.
+ * Returns false if a bucket lifecycle rule seems to be deleting objects of the backup. It checks only the oldest objects that the previous
+ * restore point has, because such a rule removes those first. The oldest may be listed only in an index object (a page), so pages are
+ * searched too.
  */
 async function isIntact(
   { source }: Point,

@@ -1,7 +1,8 @@
 /**
- * Extends the partitions of a backup point with batches that were uploaded after its metadata image (`complete-point.ts`). All batches keep
- * their offsets. Batches that the point must not have are neutralized. The commit marker of a later transaction becomes an abort marker.
- * Later records of an application's progress, such as committed offsets, become an empty batch.
+ * Extends the partitions of a backup's restore point with batches that were uploaded after its metadata image was taken
+ * (`complete-point.ts`). All batches keep their offsets. So a batch that is too new for the point is replaced instead of dropped. The
+ * commit marker of a transaction that committed after the point becomes an abort marker. Newer committed offsets, and similar records of an
+ * application's progress, become an empty batch.
  */
 
 import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
@@ -34,7 +35,10 @@ export interface ExtensionStep {
   readonly tracker: CommitTracker | undefined;
   /** The offset ranges of Kafka Streams changelog topics that were uploaded after the point's metadata image, and belong to the point. */
   readonly changelogRanges: readonly PartitionRange[];
-  /** If this is false, partitions are continued only up to the last marker of a transaction that belongs to the point. */
+  /**
+   * Whether the restore point takes all later records of ordinary topics, which may be the output of applications. If this is false, a
+   * partition is extended only up to the last marker of a transaction that belongs to the point.
+   */
   readonly takesOutput: boolean;
 }
 
@@ -55,8 +59,8 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
     return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
   };
   const isLeftOut = (topic: TopicView, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
-    // Without a tracker, transactional batches are left out, because the point may have no coordinator state that would end their
-    // transaction.
+    // `tracker` knows which transactions belong to the restore point. Without it, later transactional batches are left out, because the
+    // point may lack the coordinator state that would end their transaction.
     if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return tracker === undefined;
     if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);
     return isGroupLog(topic) || (isCompacted(topic) && hasConnectOffsets(bytes, unpack));

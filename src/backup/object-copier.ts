@@ -25,31 +25,33 @@ export interface CopyOptions {
   /** The target of the copy. If it is undefined, the objects are only verified. */
   readonly to: ObjectStore | undefined;
   /**
-   * Returns true if the target is known to have this object, so that no request is needed. For a page, that includes all the objects that
-   * it lists.
+   * Returns true if the target bucket is known to have this object, so that no request is needed. For an index object (a page), true also
+   * means that the target has all objects that it lists.
    */
   readonly isKnown?: (object: SegmentObject) => boolean;
   /**
-   * How to check whether the target already has an object for which `isKnown` is false. With "pages" (the default), the right size is
-   * enough, and a page vouches for the objects that it lists. With "sizes", each object must have the right size. With "checksums", each
-   * object is read back.
+   * How to check whether the target bucket already has an object, unless `isKnown` says so:
+   * - "pages" (the default): it must exist with the right size. If an index object (a page) does, the objects that it lists are not
+   *   checked.
+   * - "sizes": each object, including those listed in pages, must exist with the right size.
+   * - "checksums": each object is read back and verified.
    */
   readonly trusts?: "pages" | "sizes" | "checksums";
   /** If this is set, a page (an index object) is written even if some of the objects that it lists are missing or damaged. */
   readonly acceptsFaults?: boolean;
 }
 
-/** An object that the source lacks, or has damaged. */
+/** An object that is missing or damaged in the bucket that is being copied or verified. */
 export interface Fault {
   readonly object: SegmentObject;
   /** The damage, or undefined if the object is missing. */
   readonly damage: string | undefined;
   /**
-   * The object that the metadata image refers to directly. It is the faulty object itself, or the topmost page (index object) that leads to
-   * it.
+   * The object by which the cluster metadata reaches the faulty object. It is the faulty object itself if the metadata refers to it
+   * directly. Otherwise it is the topmost index object (page) above it.
    */
   readonly root: SegmentObject;
-  /** The object's entry in its page. */
+  /** The faulty object's entry in the index object (page) that lists it. It is undefined if the metadata refers to the object directly. */
   readonly member: PageMember | undefined;
 }
 
@@ -64,8 +66,8 @@ export interface CopyResult {
 }
 
 /**
- * The memory for the objects in flight. It holds two of the largest usual objects, each with 64 MiB and an index. A larger object is copied
- * alone.
+ * The memory limit for the objects that are being copied at one time. It holds two segment objects of the usual maximum size, 64 MiB plus
+ * an index. An object that exceeds the limit is copied alone.
  */
 const BUDGET_BYTES = 132 * 1024 * 1024;
 /**
@@ -76,7 +78,7 @@ const LARGE_IMAGE_OBJECTS = 20_000;
 /** The size of a ranged GET. One connection to S3 carries about 90 MB/s, so a larger object is read in several ranges at once. */
 const RANGE_BYTES = 8 * 1024 * 1024;
 const RANGES_AT_ONCE = 8;
-/** The minimum memory that a request counts as, which allows 64 requests at once. */
+/** Each object that is being copied counts as at least this much of the memory limit. That caps small objects at 64 concurrent requests. */
 const REQUEST_BYTES = BUDGET_BYTES / 64;
 const OBJECTS_AT_ONCE = 64;
 const PAGES_AT_ONCE = 4;
@@ -88,8 +90,8 @@ export class ObjectCopier {
   #budget = new MemoryBudget(BUDGET_BYTES);
   readonly #pool: BufferPool;
   /**
-   * The numbers of the objects that this copier has already copied or found in the target. Only objects that an image refers to directly
-   * are included.
+   * The numbers of the segment objects that this copier has already copied or found in the target bucket. Objects that are only listed in
+   * an index object (a page) are not tracked.
    */
   readonly #finished = new Set<number>();
   #result = newResult();
@@ -125,8 +127,8 @@ export class ObjectCopier {
   }
 
   /**
-   * Copies one object unless the target has it. For a page, it first copies the objects that the page lists. Resolves with whether the
-   * target now has all of them.
+   * Copies one object unless the target bucket has it. For an index object (a page), it first copies the objects that the page lists.
+   * Resolves with whether the target now has all of them.
    */
   async #visit(object: SegmentObject, root: SegmentObject, member: PageMember | undefined, describe: () => string): Promise<boolean> {
     if (this.#failure !== undefined) return false;
@@ -263,7 +265,10 @@ export function* listReferenced(image: ClusterImage): Generator<SegmentObject> {
   for (const { object, references } of image.objects()) if (references > 0) yield object;
 }
 
-/** Counts the image's objects and bytes, including the members of pages. */
+/**
+ * Counts the objects that a version of the cluster metadata refers to, and their bytes. That includes objects listed in index objects
+ * (pages).
+ */
 export function measureImage(image: ClusterImage): { readonly objects: number; readonly bytes: number } {
   let [objects, bytes] = [0, 0];
   for (const { sizeBytes, page } of listReferenced(image)) {

@@ -27,12 +27,12 @@ export const IMAGE_PREFIX = "images/";
 const MAGIC = "WEIRPOIN";
 const VERSION = 1;
 
-/** Committed transactions of one producer, of which a point may have only a part. */
+/** Describes committed transactions of one producer that a restore point may contain only in part. */
 export interface PartialTransactions {
-  /** This is null if no uploaded record of a coordinator names the producer. */
+  /** The producer's transactional id. It is null if no uploaded record of `__transaction_state` names the producer id. */
   readonly transactionalId: string | null;
   readonly producerId: number;
-  /** The commit times of the first and the last one. */
+  /** The commit times of the first and the last of these transactions. */
   readonly fromMs: number;
   readonly toMs: number;
   /** The partitions in which their records may be missing, as `TOPIC-PARTITION`. The list is empty if they are unknown. */
@@ -45,31 +45,46 @@ export interface PartialTransactions {
  */
 export interface UnconfirmedBroker {
   readonly nodeId: number;
-  /** The first few topics that may lack records. */
+  /** The names of up to ten of this broker's topics that may lack records in the restore point. `topicCount` counts all of them. */
   readonly topics: readonly string[];
   readonly topicCount: number;
 }
 
-/** Distinguishes the cluster's bucket from its copies (`source-bucket.ts`). */
+/**
+ * Identifies the bucket from which a backup is made. A copy of that bucket has the same cluster id, so the id cannot tell them apart
+ * (`source-bucket.ts`).
+ */
 export interface SourceBucket {
-  /** The bucket's names, of which the first is shown. None has an endpoint or an option, because those have many spellings. */
+  /**
+   * The names by which the bucket is known. Messages show the first. The names leave out endpoints and URL options, because the same bucket
+   * could be spelled with many different ones.
+   */
   readonly names: readonly [string, ...string[]];
-  /** When `weir.cluster` was written, by the store's clock. It is 0 if the store does not report it. */
+  /**
+   * When the cluster's marker object `weir.cluster` was written to this bucket, by the store's clock. It is 0 if the store does not report
+   * it.
+   */
   readonly foundedSeconds: number;
 }
 
 export interface PointFacts {
   readonly number: number;
-  /** The number of the oldest point that the backup still retained. Points with a lower number may have lost objects to pruning. */
+  /**
+   * The number of the oldest restore point that the backup still retained when this one was made. Points with a lower number may have lost
+   * objects to pruning.
+   */
   readonly floor: number;
-  /** The time of the previous point. Release 0.2.0 does not write it, and a first point has none. */
+  /**
+   * The `timeMs` of the previous restore point, which identifies this point's predecessor. It is absent in a backup's first point, and in
+   * points that release 0.2.0 has written.
+   */
   readonly previousMs?: number | undefined;
   /** The `--keep` of the command that created the point, or null if it had none. Release 0.2.0 does not write it. */
   readonly keepMs?: number | null;
   /** The time at which the metadata log was last read for this point. The point has no newer records. */
   readonly timeMs: number;
   readonly topics: number;
-  /** Counts all objects that the point needs. Points share most of them. */
+  /** The number of objects that the restore point needs, including the many that it shares with other points. */
   readonly objects: number;
   readonly bytes: number;
   /** Identifies the cluster's metadata image from which the point was made, before the backup added anything to it. */
@@ -107,12 +122,18 @@ export function imageKey(number: number, hash: bigint): string {
   return `${IMAGE_PREFIX}${padNumber(number)}-${hash.toString(16).padStart(16, "0")}`;
 }
 
-/** Returns the name that replaces a WAL's id in the keys of a point's own segment objects. */
+/**
+ * Returns the writer name, such as "p7", for the keys of segment objects that the backup itself writes for a restore point. In the keys of
+ * a broker's objects, that part is the id of its WAL.
+ */
 export function pointWriter(number: number): string {
   return `p${number}`;
 }
 
-/** Returns the point that a key was written for, or undefined for a key of the cluster or a foreign one. */
+/**
+ * Returns the number of the restore point for which the backup wrote this key. Returns undefined for an object that was copied from the
+ * cluster, and for an unknown key.
+ */
 export function pointNumberOf(key: string): number | undefined {
   const writer = parseWriterKey(key);
   const match = writer?.brokerEpoch === 0 ? /^p(\d+)$/.exec(writer.walPart) : /^(?:points|images)\/(\d{16})(?:-[0-9a-f]{16})?$/.exec(key);

@@ -24,8 +24,8 @@ export function makePointImage(source: ClusterImage, additions: readonly Metadat
 }
 
 /**
- * Writes a point's metadata image to the backup, in chunks. `stored` has the chunks of the previous point, and unchanged ones are reused.
- * Chunks of older points must not be reused, because pruning relies on that.
+ * Writes a restore point's cluster metadata to the backup, in chunks. `stored` has the chunks of the previous point, and unchanged ones are
+ * reused. Chunks that only older points have must not be reused, because pruning deletes them.
  */
 export async function writePointImage(
   image: ClusterImage,
@@ -38,7 +38,7 @@ export async function writePointImage(
     if (bytes === undefined) continue;
     const hash = chunkHash(bytes);
     const same = known.get(hash);
-    // A lifecycle rule may have removed the chunk.
+    // A chunk of the previous restore point is reused only if it still exists. A bucket lifecycle rule may have deleted it.
     const isStored = same !== undefined && (await store.head(same.key))?.sizeBytes === bytes.length;
     const chunk = isStored ? same : { key: imageKey(number, hash), sizeBytes: bytes.length, hash };
     if (!isStored) await store.put(chunk.key, bytes);

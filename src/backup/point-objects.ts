@@ -1,4 +1,4 @@
-/** Which objects a backup point needs, and which ones neither it nor a later point can need. */
+/** Finds the objects that a backup's restore point needs. For pruning, it also decides which objects no later point can need. */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { nonRetryable } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -16,20 +16,21 @@ const PAGES_AT_ONCE = 8;
 const COUNTS_PER_CHUNK = 8_192;
 
 /**
- * Returns whether, as of the point, the object `key` could no longer be added to the cluster's metadata. If the point does not need such an
- * object, no later point does.
+ * Returns whether, at the time of the restore point, it was already too late for a broker to add the object `key` to the cluster's
+ * metadata. If the point does not need such an object, no later point can, so pruning may delete it.
  */
 export function isClosedAt({ source }: Point, image: ClusterImage, key: string): boolean {
   const writer = parseWriterKey(key);
-  // Compare with the cluster's position in the metadata log, and not with the image's. The point's image is one entry ahead, and in the
-  // real log a broker may have registered in that entry.
+  // A broker's epoch is the metadata log position at which it registered. An object from a broker that registered after the restore point
+  // can still be added. The epoch is compared with `source.slot` and not with the position of the point's image. That image has one extra
+  // entry from the backup, where the real log may have a broker's registration.
   if (writer === undefined || writer.brokerEpoch > source.slot) return false;
   return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);
 }
 
 /**
- * Calls `visit` for each object that the image refers to, and for the members of each page for which it returns true. Resolves with the
- * keys of the pages that are missing.
+ * Calls `visit` for each object that the cluster metadata refers to. If it returns true for an index object (a page), the page is read, and
+ * the objects that it lists are visited too. Resolves with the keys of the pages that are missing.
  */
 export async function walkObjects(
   image: ClusterImage,
@@ -71,8 +72,8 @@ export async function findReached(image: ClusterImage, store: ObjectStore, world
 }
 
 /**
- * A compact set of object keys, with one bit for each. A key contains its writer and a counter, which together select the bit. Two keys
- * with the same writer and counter share a bit, which can only make pruning keep too much.
+ * A compact set of segment object keys, with one bit for each. A key names the broker that wrote the object, and a counter, which together
+ * select the bit. Two keys with the same writer and counter share a bit. Such a false positive only makes pruning keep an object too long.
  */
 export class KeySet {
   readonly #chunks = new Map<string, Uint8Array>();

@@ -1,12 +1,12 @@
 /**
- * Deletes the expired points of a backup, and then the objects that only they have needed. It writes nothing, so it works in a full store.
- * It takes no lock, and other commands may add points meanwhile.
+ * Deletes the expired restore points of a backup, and then the objects that only they needed. It writes nothing, so it works in a full
+ * store. It takes no lock, and other commands may add points meanwhile.
  *
- * Manifests are deleted first. If the store refuses to delete a point's manifest, that point therefore keeps its objects.
+ * Manifests are deleted first. So if the store refuses to delete a point's manifest, that point keeps its objects.
  *
- * An object is deleted if the oldest remaining point does not need it, and no later point can. That is proven in one of two ways. Either
- * the object could no longer be added to the cluster's metadata at that point, or an earlier point had it. In both cases it was garbage by
- * then, and garbage is never referenced again.
+ * An object is deleted if the oldest remaining point does not need it, and no later point can. The latter holds in two cases:
+ * - At the time of the oldest remaining point, it was too late to add the object to the cluster's metadata.
+ * - An earlier point had the object. The cluster has then dropped it, and never references a dropped object again.
  */
 import { ignoreTrouble, mistake } from "../base/trouble.ts";
 import { showAmount } from "../base/units.ts";
@@ -20,11 +20,17 @@ import { findReached, isClosedAt } from "./point-objects.ts";
 
 export interface PruneOptions {
   readonly keepMs: number;
-  /** Points from before `nowMs - keepMs` have expired. The newest never does. */
+  /** The current time. Restore points from before `nowMs - keepMs` have expired, except that the newest point never does. */
   readonly nowMs: number;
-  /** If this is false, pruning waits until enough has expired. If it is true, pruning also deletes what an interrupted run has left. */
+  /**
+   * If this is false, nothing is pruned until the oldest restore point has been expired for a tenth of `keepMs`, or a day. If it is true,
+   * pruning runs at once, and also deletes the objects that an interrupted run has left.
+   */
   readonly isUrgent: boolean;
-  /** Whether the operator has agreed to delete most points earlier than planned. */
+  /**
+   * Whether `--accept-data-loss` was given. It allows a shortened `--keep` to delete most restore points earlier than they were meant to
+   * expire.
+   */
   readonly isLossAccepted: boolean;
 }
 
@@ -38,13 +44,16 @@ export interface Pruned {
 
 type Remove = (keys: readonly string[]) => Promise<ReadonlySet<string>>;
 
-/** Pruning lists the whole backup, so it waits until a tenth of the kept time, or a day, can be deleted. */
+/**
+ * Pruning is expensive, because it lists the whole backup. So it runs only when the oldest restore point has been expired for a tenth of
+ * `--keep`, or for a day.
+ */
 const DUE_SHARE = 1 / 10;
 const DUE_MS = 86_400_000;
 
 /**
- * Returns undefined if nothing is due. Rejects with Trouble "data-loss-not-accepted" or another one, and then no kept point has lost
- * anything.
+ * Deletes a backup's expired restore points and their objects. Returns undefined if it is not time to prune yet. Rejects with the Trouble
+ * "data-loss-not-accepted" or another one. Even then, the points that remain are complete.
  */
 export async function pruneBackup(backup: Backup, options: PruneOptions, world: BackupWorld): Promise<Pruned | undefined> {
   const { keepMs, nowMs, isUrgent, isLossAccepted } = options;
@@ -66,8 +75,9 @@ export async function pruneBackup(backup: Backup, options: PruneOptions, world: 
   const protectedKeys = await remove(keys);
   const points = keys.length - protectedKeys.size;
   const oldest = expired.find(({ number }) => protectedKeys.has(pointKey(number))) ?? first;
-  // Objects are deleted only if the oldest remaining point is in the unbroken sequence (`chain`) up to the newest one. Any other point
-  // may have newer metadata than the points after it. The objects then stay until that point is deleted.
+  // Data objects are deleted only if the oldest remaining restore point is in `chain`, the unbroken sequence up to the newest point. A
+  // point outside it may have newer metadata than its successors, so it does not show what they need. The objects then stay until that
+  // point is deleted.
   const sweeps = chain.includes(oldest) && (points > 0 || isUrgent);
   const total = sweeps ? await sweep(backup, oldest, chain.slice(0, chain.indexOf(oldest)), remove, world) : { objects: 0, bytes: 0 };
   return { points, ...total, refused };
@@ -80,14 +90,16 @@ async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<b
 }
 
 /**
- * Consent is needed if more points are deleted early than stay. A deletion is early if `keepMs` is shorter than the `--keep` that the point
- * was created with. So a schedule needs no consent after an outage, although all its points have expired.
+ * Throws if a shortened `--keep` would delete more restore points early than would remain. That guards against a typo. A deletion is early
+ * if `keepMs` is shorter than the `--keep` with which the point was created. So a scheduled backup with an unchanged `--keep` passes, even
+ * if an outage has let all its points expire.
  */
 function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
-  // Release 0.2.0 does not store its `--keep`, so it is estimated from that release's newest point. It was at least the age that the
-  // points still retained then had reached.
+  // Restore points from release 0.2.0 do not record their `--keep`. It is estimated from the newest such point: if an older point was still
+  // retained when that one was made, `--keep` was at least the time between the two.
   const unstated = all.findLast((point) => point.keepMs === undefined);
-  // A schedule may create daily without `--keep`, and weekly with it. A daily point then counts with the last weekly `--keep`.
+  // A restore point that was created without `--keep` counts with the last `--keep` before it. For example, a schedule may create points
+  // daily, and pass `--keep` only weekly.
   const inherited = new Map<Point, number | undefined>();
   let lastKeepMs: number | undefined;
   for (const point of all) {
@@ -113,21 +125,23 @@ async function sweep(
 ): Promise<Pick<Pruned, "objects" | "bytes">> {
   const image = await backup.loadImage(oldest);
   const reached = await findReached(image, backup.store, world).catch(async (error: unknown) => {
-    // Another command may have deleted this point and its pages.
+    // An object of the restore point could not be read. If a concurrent command has pruned the point, that is reported instead of damage.
     await backup.refusePruned(oldest);
     throw error;
   });
   const committed = await findCommitted(backup, gone, (key) => isClosedAt(oldest, image, key));
   const chunks = new Set(oldest.snapshot.chunks.map(({ key }) => key));
   const isGarbage = (key: string): boolean => {
-    // Keep every data object that the oldest point needs, even if its key names an earlier point. A restored cluster has such keys from
-    // the backup of its original. If a later point needs one, the oldest point does too.
+    // Keep every data object that the oldest remaining restore point needs, even if its key has the number of a pruned point. A cluster
+    // that was itself restored has objects with point numbers from its original's backup. If a later point needs such an object, the oldest
+    // point does too.
     if (key.startsWith(DATA_PREFIX) && reached.has(key)) return false;
     const number = pointNumberOf(key);
     return number === undefined ? committed.has(key) || isClosedAt(oldest, image, key) : number < oldest.number && !chunks.has(key);
   };
   const total = { objects: 0, bytes: 0 };
-  // Images are deleted first, which `Backup.readManifests` relies on.
+  // The metadata images of pruned restore points are deleted before their data objects. `Backup.readManifests` relies on that order,
+  // because it takes a point with an image for complete.
   for (const prefix of [IMAGE_PREFIX, DATA_PREFIX]) {
     for await (const objects of listPages(backup.store, prefix)) {
       const garbage = objects.filter(({ key }) => isGarbage(key));
@@ -144,13 +158,14 @@ async function sweep(
 }
 
 /**
- * Returns the keys of objects that the pruned `points` had, and for which `isClosed` is false. Brokers record only late that a key can no
- * longer be added to the metadata. A full store cannot wait for a point that shows this, so these points serve as the proof instead.
+ * Finds more objects that pruning may delete. It returns the keys that the just-pruned restore `points` referred to, and for which
+ * `isClosed` is false. Such an object was in the cluster's metadata once, so it cannot be added again. `isClosed` would show that only in a
+ * later restore point, because brokers record it with a delay. A full store has no room for that point.
  */
 async function findCommitted(backup: Backup, points: readonly Point[], isClosed: (key: string) => boolean): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
   for (const point of points.toReversed()) {
-    // Objects that are missed here are deleted by a later pruning.
+    // If a pruned point's metadata cannot be read, the search stops. The objects that are missed then are deleted by a later pruning.
     const image = await backup.loadImage(point).catch(ignoreTrouble);
     if (image === undefined) break;
     const open = [...listReferenced(image).filter(({ key }) => pointNumberOf(key) === undefined && !isClosed(key))];

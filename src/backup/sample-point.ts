@@ -1,6 +1,6 @@
 /**
- * Checks for the objects of a point within seconds, for `weir cluster checklist`. It reads one byte of each, so it notices objects that are
- * missing, cut off or archived. `verify-point.ts` reads all bytes.
+ * Quickly checks that the objects of a backup's restore point still exist, for `weir cluster checklist`. It reads one byte of each, so it
+ * notices objects that are missing, truncated or archived. `verify-point.ts` reads all bytes instead.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { codeOf, unlessTrouble } from "../base/trouble.ts";

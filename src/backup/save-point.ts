@@ -1,6 +1,7 @@
 /**
- * Copies the data of one restore point into the backup. A pass copies what one image refers to. If objects have vanished meanwhile, the next
- * pass begins with a newer image and keeps what was copied.
+ * Copies the data of one restore point into the backup. Each attempt (pass) copies the objects that one version of the cluster metadata
+ * refers to. If the brokers have deleted some of them meanwhile, the next pass starts from newer metadata, and keeps what was already
+ * copied.
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { renderBytes } from "../base/text/render-bytes.ts";
@@ -18,7 +19,9 @@ import { OBJECT_GONE } from "./transactions/range-batches.ts";
 
 const PASSES_WITHOUT_GAIN = 3;
 const FAULTS_NAMED = 20;
-/** The clock skew that is ignored. The store's `Date` header has only whole seconds. */
+/**
+ * This machine's clock is trusted if it differs from the object store's by at most this. The store's `Date` header has only whole seconds.
+ */
 const CLOCK_TOLERANCE_MS = 5_000;
 
 /** Returns the wall time, corrected by the store's time if this machine's clock is wrong. A wrong time would prune points too early. */
@@ -33,10 +36,13 @@ export interface SaveStep {
   readonly backup: Backup;
   /** The brokers' `upload.interval.ms`. */
   readonly uploadIntervalMs: number;
-  /** If this is set, everything that the point needs is read back, and copied again if it is missing or damaged. */
+  /**
+   * Whether `--repair` was given. Every object that the new restore point needs is then read back from the backup, and copied again if it
+   * is missing or damaged.
+   */
   readonly repairs: boolean;
   readonly number: number;
-  /** The previous point, if all its objects are assumed to be present. */
+  /** The previous restore point, if its objects can be assumed to be in the backup without checking. Otherwise it is undefined. */
   readonly trusted: Point | undefined;
   readonly isFirst: boolean;
   readonly copied: { copiedObjects: number; copiedBytes: number };
@@ -112,7 +118,10 @@ function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
   throw nonRetryable("backup-source-damaged", message, remedy);
 }
 
-/** Detects that a backup cannot catch up with the cluster, because its repeated passes do not get shorter. */
+/**
+ * Detects that a backup cannot catch up with the cluster. Each attempt (pass) to copy the cluster's objects fails if the brokers delete
+ * some of them first. The backup is too slow if the repeated passes do not have fewer and fewer bytes to copy.
+ */
 class PassRate {
   readonly #world: BackupWorld;
   #leastBytes = Number.POSITIVE_INFINITY;
@@ -132,7 +141,7 @@ class PassRate {
   noteFailedPass({ bytes, faultyBytes }: CopyResult): void {
     const nowMs = this.#world.clock.monotonicMs();
     const passMs = nowMs - this.#startMs;
-    // The cluster has written these bytes during the previous pass.
+    // These are the bytes that this pass had to copy. The cluster wrote them while the previous pass ran.
     const dueBytes = bytes + faultyBytes;
     this.#failures = dueBytes < this.#leastBytes ? 0 : this.#failures + 1;
     if (this.#failures === PASSES_WITHOUT_GAIN) {

@@ -18,7 +18,10 @@ import { keyPrefixAt, yieldedKey } from "../storage/upload/object-keys.ts";
 export interface SegmentBuilderOptions {
   readonly store: ObjectStore;
   readonly crc32c: Crc32c;
-  /** The name that replaces a WAL's id in the keys. Their broker epoch is 0, which no broker has. */
+  /**
+   * The writer's name in the keys of the new segment objects, where a broker would put its WAL's id. The keys have broker epoch 0, which no
+   * real broker has.
+   */
   readonly writer: string;
   /** The 16 hex digits that are part of each object's key, to make it unique. */
   readonly nonce: string;
@@ -69,7 +72,9 @@ export class SegmentBuilder {
     if (this.#sizeBytes >= OBJECT_BYTES || indexBytes(this.#sections.size + 1, this.#blockCount + 1) > INDEX_MAX_BYTES) await this.#flush();
   }
 
-  /** Resolves when all objects are stored. */
+  /**
+   * Writes the remaining batches. Resolves, once all segment objects are stored, with the metadata records that add them to the partitions.
+   */
   async finish(): Promise<readonly MetadataRecord[]> {
     if (this.#sections.size > 0) await this.#flush();
     return this.#records;
@@ -91,7 +96,7 @@ export class SegmentBuilder {
       built.map(({ section }) => section),
       crc32c,
     );
-    // The suffix that `yieldedKey` adds to the key makes a broker compress the object later.
+    // The object is written uncompressed. `yieldedKey` adds a suffix to its key that makes a broker compress it later.
     const objectKey = yieldedKey(`${keyPrefixAt(0, writer, this.#records.length + 1)}-${nonce}`);
     await store.put(objectKey, bytes);
     const ranges = built.map(({ range }) => range);

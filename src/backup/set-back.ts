@@ -23,8 +23,9 @@ interface SetBackOptions {
 const UNREADABLE: ReadonlySet<string | undefined> = new Set(["backup-damaged", "backup-point-pruned", PAGE_DAMAGED]);
 
 /**
- * Rejects with the Trouble "backup-set-back" if the cluster was rolled back to before the point `previous`, or with one of an object store.
- * Returns true if the cluster continues that point. Returns false if the point cannot be read, so that nothing may be concluded from it.
+ * Checks that the cluster's bucket was not rolled back to a state before the backup's last restore point, `previous`. If it was, this
+ * rejects with the Trouble "backup-set-back". Returns true if the cluster's history continues from that point. Returns false if the point
+ * cannot be read, so the caller must not rely on its objects being in the backup. Also rejects with an object store's Trouble.
  */
 export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions, previous: Point, world: BackupWorld): Promise<boolean> {
   const { image } = cluster.log;
@@ -36,11 +37,11 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     message,
     "begin a new backup under another prefix; the points of this one can still be restored. If a copy of the cluster has added the newest points, delete their manifests below points/ instead",
   );
-  // If the cluster's metadata is merely older than the point, refuse without leaving a marker. `object.store` may name a lagging replica
-  // of the bucket by mistake.
+  // If the cluster's metadata log has not advanced beyond the last restore point and differs from it, the backup is refused. No rollback
+  // marker is written, which would block later backups, because `object.store` may just name a lagging replica of the bucket by mistake.
   if (image.slot <= slot && image.hashText !== hash) throw refusal;
-  // A bucket that was rolled back gets new entries only after a broker has registered in it. So if the brokers are unchanged, there was
-  // no rollback.
+  // After a rollback, the metadata log can only grow again once a broker has restarted and registered. So if the same broker processes run
+  // as at the last restore point, there was no rollback.
   if (newcomers.length === 0 && image.brokers().length === incarnations.length) return true;
 
   const markerKey = setBackKey(previous.number, bucket);
@@ -55,12 +56,16 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     if (UNREADABLE.has(codeOf(error))) return false;
     throw error;
   }
-  // A failure to write the marker is ignored, because the backup's bucket may be full.
+  // A marker object in the backup records the rollback for later commands. A failure to write it is ignored, because the bucket may be
+  // full.
   await backup.store.put(markerKey, Buffer.from(`${message}\n`)).catch(ignoreTrouble);
   throw refusal;
 }
 
-/** Whether the cluster has a broker event or an object from the time before the point, which the point does not have. */
+/**
+ * Returns whether the cluster's history contradicts the restore point, which proves a rollback. It does if the cluster has a broker event
+ * or an object that dates from before the point, but that the point does not have.
+ */
 async function contradicts({ log: { image }, store }: AuditedCluster, backup: Backup, point: Point, world: BackupWorld): Promise<boolean> {
   const { slot, nextObjectNumber } = point.source;
   const earlier = await backup.loadImage(point);
@@ -73,7 +78,7 @@ async function contradicts({ log: { image }, store }: AuditedCluster, backup: Ba
     return !isOld;
   });
   if (missing.length === 0) return false;
-  // The objects may have been members of pages in the earlier image.
+  // The restore point's metadata does not refer to these objects directly. It may still have them through its index objects (pages).
   const reached = await findReached(earlier, backup.store, world);
   return missing.some((key) => !reached.has(key));
 }

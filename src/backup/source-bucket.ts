@@ -1,6 +1,7 @@
 /**
  * Ties a backup to the bucket of its cluster (docs/decisions/0063-a-backup-belongs-to-one-bucket.md). A copy of that bucket has the same
- * cluster id, and its metadata log continues the newest point just as well. Only its location distinguishes it from the original.
+ * cluster id and the same history, so it could pass for the cluster and add restore points to its backup. Only the bucket's location tells
+ * the two apart.
  */
 import { escapeControls, mistake } from "../base/trouble.ts";
 import { CLUSTER_KEY } from "../metadata/log/keys.ts";
@@ -15,7 +16,10 @@ export async function readSourceBucket(bucket: ObjectStore, names: SourceBucket[
   return { names, foundedSeconds: Math.floor(lastModifiedMs / 1_000) };
 }
 
-/** Whether the point was made from another bucket. Earlier releases do not say, and their points fit every bucket. */
+/**
+ * Returns whether the restore point was made from a different bucket than `bucket`. Points of earlier releases do not record their bucket,
+ * and match any.
+ */
 export function isOfOtherBucket({ source: { bucket: former } }: Point, bucket: SourceBucket): boolean {
   return former !== undefined && !(sharesName(former, bucket) && sharesTime(former, bucket));
 }

@@ -1,9 +1,10 @@
 /**
- * Waits until the brokers have uploaded all records that they had acknowledged when a given entry (slot) of the metadata log was created.
- * The proof needs no clock. The key of an uploaded object names the newest entry that its broker knew when it chose the records to upload
- * (`storage/upload/object-keys.ts`).
+ * Makes a backup wait until the brokers have uploaded all records that they had acknowledged when a given entry (slot) of the metadata log
+ * was created. This needs no clock. The key of each uploaded object names the newest entry that its broker knew when it chose the records
+ * to upload (`storage/upload/object-keys.ts`). So an upload that names the given entry or a later one has all those records.
  *
- * An idle broker uploads nothing, and neither does one that is down or cannot reach the bucket. Both are reported as unconfirmed.
+ * An idle broker uploads nothing, and neither does one that is down or cannot reach the bucket. The two cannot be told apart, so both are
+ * reported as unconfirmed.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -15,7 +16,7 @@ import type { BackupWorld } from "../backup-world.ts";
 import { hasOwnTransactions, isUpload, type LaterRanges } from "../transactions/later-ranges.ts";
 import { isChangelog, isCompacted, isGroupLog, isPurged } from "./progress-records.ts";
 
-/** The time that an upload takes beyond its interval, if nothing is wrong. */
+/** How much longer than `upload.interval.ms` a backup waits for a broker's next upload. It is the time that a healthy upload takes. */
 export const UPLOAD_MS = 2_000;
 export const POLL_MS = 500;
 const LEAST_WAIT_MS = 60_000;
@@ -47,7 +48,7 @@ export class UploadWait {
   readonly #image: ClusterImage;
   readonly #startMs: number;
   readonly #provenWalIds = new Set<string>();
-  /** When an upload was last seen, by WAL id. Another one may follow it. */
+  /** For each broker's WAL id, when this wait last saw an upload from it. That extends the wait, because a further upload may follow. */
   readonly #heardMs = new Map<string, number>();
   #seenCount: number;
 
@@ -80,7 +81,8 @@ export class UploadWait {
       readMs = clock.monotonicMs();
       await cluster.log.readToEnd();
     }
-    // A partition may also lack records if its topic was deleted meanwhile, or if its new uploads could not be tracked to its end.
+    // The restore point may also lack records of a partition if the uploads that were tracked for it do not reach its current end offset,
+    // for example because its topic was deleted meanwhile.
     const isCutOff = (stream: StreamId): boolean =>
       later.getEnd(stream) !== cluster.log.image.getPartitionState(stream.topicId, stream.partition)?.committedEndOffset;
     return [...open, ...partitions.filter(isCutOff), ...this.#listCreated()];
@@ -137,13 +139,18 @@ export class UploadWait {
 }
 
 /**
- * Returns the WALs whose next upload need not be awaited. One round of uploads (a cut) contains all records that its WAL had acknowledged.
- * So a WAL is exempt if all records of progress in the image, such as committed offsets, came from complete rounds of that same WAL. That
- * is typical of a single broker.
+ * Returns the ids of the WALs for whose next upload the backup need not wait, because the restore point is consistent without it.
+ *
+ * One round of uploads (a cut) has all records that its WAL had acknowledged. Suppose that all committed offsets and similar progress
+ * records in the metadata come from complete rounds of one WAL. The output that was written to that WAL before them is then uploaded too,
+ * so that WAL is returned. That is typical of a single broker.
  */
 function listSelfContained(image: ClusterImage): ReadonlySet<string> {
   const writers = new Set<string>();
-  /** The objects with records of progress. The other objects of the same round of uploads may not be in the image yet. */
+  /**
+   * The uploaded objects that hold progress records, such as committed offsets. Each must belong to a complete round of uploads, or the
+   * output that was written before those records may still be missing.
+   */
   const uploads: SegmentObject[] = [];
   /** The number of the newest object that completes a round of uploads, by WAL id. */
   const cutEnds = new Map<string, number>();

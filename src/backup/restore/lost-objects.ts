@@ -71,8 +71,8 @@ export async function dropLostObjects(
 }
 
 /**
- * Replaces a page (an index object) that leads to a lost object with the entries that it lists, recursively. A page is immutable, so the
- * lost entry can only be replaced in the metadata image.
+ * Replaces an index object (a page) that lists a lost object, directly or through other pages, with its entries in the metadata image.
+ * Pages are immutable, so the lost object's entry can only be edited once it is in the image.
  */
 async function pageIn(page: SegmentObject, faults: readonly Fault[], repair: Repair): Promise<void> {
   const { draft, store, world, lostKeys } = repair;
@@ -123,8 +123,8 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
       open.set(`${each.topicId} ${each.partition}`, { ...each, fillers: [] });
       for (let baseOffset = first; baseOffset < endOffset; baseOffset += MAX_EMPTY_OFFSETS) {
         const offsets = Math.min(MAX_EMPTY_OFFSETS, endOffset - baseOffset);
-        // The true leader epoch is lost, so 0 is used. An epoch below that of the previous batch does not count as the start of a new
-        // epoch.
+        // The leader epoch of the lost batches is unknown, so the empty batch gets epoch 0. That is harmless, because an epoch below that
+        // of the previous batch is not taken for a new epoch.
         const bytes = makeEmptyBatch({ baseOffset, offsets, leaderEpoch: 0 }, world.crc32c);
         await builder.add(each, 0, { bytes, baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs });
       }
@@ -142,7 +142,10 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
   return filled;
 }
 
-/** Drops the saved states for undoing log compaction that need a lost object, and all older ones. */
+/**
+ * Drops the undo history of log compaction where it needs a lost object. A partition keeps its ranges from before recent compactions. The
+ * newest such state with a lost object is dropped, together with all older ones.
+ */
 function releaseLostSteps({ draft, lostKeys }: Repair): void {
   for (const { topicId, partition, state } of listPartitions(draft)) {
     const step = state.uncleaned?.findLast(({ ranges }) => ranges.some(({ object }) => lostKeys.has(object.key)));

@@ -1,9 +1,10 @@
 /**
- * Creates a new cluster from a backup point: `weir restore --from`. It needs no WAL and no broker, and knows nothing of the original's
- * buckets.
+ * Creates a new cluster from a backup's restore point: `weir restore --from`. It needs no WAL, no broker, and no access to the original
+ * cluster's buckets.
  *
- * `weir.restore` in the target names the point and all choices. So a repeated or concurrent command writes the same bytes, and no broker
- * starts there. `weir.cluster` is written last.
+ * It first writes the marker object `weir.restore` to the target bucket, with the chosen point and the new cluster's id. So a repeated or
+ * concurrent command writes the same bytes. No broker starts on a bucket with that marker, until `weir.cluster` is written as the last
+ * step.
  */
 
 import { randomUuid } from "../../base/random.ts";
@@ -46,17 +47,20 @@ export interface RestoreOptions {
 
 export interface RestorePlan {
   readonly point: Point;
-  /** The cluster links, which are failed over and deleted. */
+  /** The names of the cluster links at the restore point. The restore fails their topics over and deletes the links. */
   readonly links: readonly string[];
-  /** The topics whose tables are turned off. */
+  /** The topics that have an Iceberg table at the restore point. The restore turns those tables off. */
   readonly tables: readonly string[];
-  /** The `weir.table*` settings of each such topic at the point. Only `weir.table` itself is changed. */
+  /**
+   * The `weir.table*` settings that each topic with an Iceberg table had at the restore point. The restore changes only `weir.table`
+   * itself.
+   */
   readonly tableSettings: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
 export interface Restored {
   readonly clusterId: string;
-  /** What `isForced` has left out. */
+  /** Describes the missing or damaged objects that a restore with `--force` has left out. */
   readonly faults: readonly string[];
 }
 
@@ -75,7 +79,10 @@ export const KEEP_RECORDS_SETTINGS = ["log.retention.check.interval.ms=86400000"
 
 const FAULTS_NAMED = 20;
 
-/** Returns undefined if the plan was not accepted. Rejects with a Trouble, and then the target holds no cluster of this restore. */
+/**
+ * Restores a backup as a new cluster in an empty bucket. Returns undefined if `accept` has declined the plan. If it rejects with a Trouble,
+ * the restore has not created a cluster in the target.
+ */
 export async function restorePoint(options: RestoreOptions, world: BackupWorld): Promise<Restored | undefined> {
   const { backup, target, nodeId, isForced, accept } = options;
   const earlier = await findClaim(target);
@@ -123,7 +130,7 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   await new Snapshots({ ...world, store, floor }).write(restored);
   const clusterObject = encodeClusterId(claim.clusterId, world.crc32c);
   if (Buffer.compare(await createOrRead(target, CLUSTER_KEY, clusterObject), clusterObject) !== 0) throw notEmpty(target, CLUSTER_KEY);
-  // A leftover restore marker is ignored once `weir.cluster` exists.
+  // The marker `weir.restore` is deleted. A failure is harmless, because the marker is ignored once `weir.cluster` exists.
   await target.delete([RESTORE_KEY]).catch(ignoreTrouble);
   return { clusterId: claim.clusterId, faults: described };
 }
@@ -142,8 +149,8 @@ async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
 }
 
 /**
- * Fails if another restore has ended since `findClaim`, or a broker has founded a cluster. The copied objects would otherwise stay there
- * for ever.
+ * Throws if the target bucket has got a cluster since it was found empty, because another restore has finished or a broker has created one.
+ * Objects that this restore copied there would never be deleted.
  */
 async function refuseLateClaim(target: ObjectStore): Promise<void> {
   if ((await target.head(CLUSTER_KEY)) === undefined) return;
@@ -160,8 +167,8 @@ async function choosePoint(earlier: Claim | undefined, { backup, atMs, target }:
 }
 
 /**
- * Appends a gap of empty batches to each partition. Consumers may have read records that the original cluster got after the backup point,
- * so those offsets must never be assigned again (`partition/offset-gap.ts`).
+ * Makes each restored partition skip a large range of offsets, by appending empty batches. Consumers may have read records that the
+ * original cluster received after the restore point, so those offsets must never be assigned again (`partition/offset-gap.ts`).
  */
 async function commitGaps(
   image: ClusterImage,

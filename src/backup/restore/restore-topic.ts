@@ -25,7 +25,7 @@ export interface PlannedPartition {
   readonly partition: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
-  /** The size of the ranges from the log start offset on. */
+  /** The size of the partition's data in the backup, without the offset ranges that lie entirely below its log start offset. */
   readonly sizeBytes: number;
   readonly ranges: readonly RangeEntry[];
 }
@@ -39,15 +39,16 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
   const planned: PlannedPartition[] = [];
   for (const [partition, { logStartOffset, committedEndOffset, checkpoint }] of source.topic.partitions.entries()) {
     source.world.onProgress(() => `listing the objects of partition ${partition}`);
-    // Include the batches from the checkpoint on, because the state of transactions may depend on batches below the log start offset.
-    // For a fork, include all batches, because its checkpoint may be truncated below its stored end.
+    // Batches are read from the partition's checkpoint (its saved producer state) on, even below the log start offset, because the state of
+    // transactions may depend on them. For a forked topic all batches are read, because its checkpoint comes from the original topic, and
+    // may have to be cut back.
     const ranges = await listRanges(
       source,
       partition,
       source.topic.fork === undefined ? Math.min(checkpoint?.endOffset ?? 0, logStartOffset) : 0,
     );
     const kept = ranges.filter(({ endOffset }) => endOffset > logStartOffset);
-    // DeleteRecords may have moved the log start among records that were not uploaded.
+    // The log start offset can be above the backup's end offset, if DeleteRecords has deleted records that were not uploaded yet.
     const endOffset = Math.max(committedEndOffset, logStartOffset);
     planned.push({ partition, logStartOffset, endOffset, sizeBytes: sumBytes(kept), ranges });
   }
@@ -70,7 +71,9 @@ export async function hasOlderBatch(source: TopicSource, partitions: readonly Pl
   return false;
 }
 
-/** Reads the batches from the log starts on, and sends nothing. Rejects with a Trouble. */
+/**
+ * Calls `visit` for the batches of each partition in the backup, from its log start offset on. Nothing is restored. Rejects with a Trouble.
+ */
 export async function visitBatches(source: TopicSource, partitions: readonly PlannedPartition[], visit: VisitBatch): Promise<void> {
   const kept = partitions.map(({ ranges, logStartOffset }) => cutRanges(ranges, logStartOffset));
   for await (const blocks of readTopic(source, kept)) {
@@ -80,8 +83,9 @@ export async function visitBatches(source: TopicSource, partitions: readonly Pla
 }
 
 /**
- * Resolves when the cluster has uploaded all partitions with their checkpoints. Rejects with a Trouble. `visit` gets each batch from the
- * log starts on at least once, also those that an earlier command has sent.
+ * Sends a topic's batches from the backup to the partition leaders. Resolves when the cluster has uploaded all partitions with their
+ * producer state (checkpoints). Rejects with a Trouble. `visit` is called at least once for each batch from the log start offset on, even
+ * for those that an earlier, interrupted command has already sent.
  */
 export async function copyPartitions(
   source: TopicSource,
@@ -94,7 +98,10 @@ export async function copyPartitions(
   throw nonRetryable("restore-unstable", message, "see `weir cluster events`, and repeat the command");
 }
 
-/** Runs one pass. Returns false if a log's end offset has fallen back. */
+/**
+ * Makes one attempt to send all batches that the new partitions still lack. Returns false if a broker has meanwhile lost batches that it
+ * had accepted, so that another attempt is needed.
+ */
 async function tryCopy(
   source: TopicSource,
   partitions: readonly PlannedPartition[],

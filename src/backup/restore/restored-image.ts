@@ -20,7 +20,10 @@ import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 
 export interface NewCluster {
   readonly clusterId: string;
-  /** The `node.id` of the configuration that restores. */
+  /**
+   * The `node.id` in the configuration of the `weir restore` command. The placeholder broker that initially leads all partitions gets this
+   * id.
+   */
   readonly nodeId: number;
   readonly timeMs: number;
 }
@@ -33,8 +36,8 @@ const SKIPPED_LEADER_EPOCHS = 10_000;
 const SKIPPED_PRODUCER_IDS = 1_000_000_000;
 
 /**
- * Whether a resource type's entries are dropped, because they describe the original's brokers or tables. Each new resource type needs a
- * decision here.
+ * For each of Weir's own resource types in the cluster metadata, whether a restore drops its entries. Those that describe the original
+ * cluster's brokers or Iceberg tables are dropped. The type of this table forces a decision for each new resource type.
  */
 const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   ACL: false,
@@ -45,11 +48,12 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   SCHEMA_REGISTRY: false,
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
-  // Keep these two. Without them, the cleanup of orphaned objects would delete the objects that are listed only in pages (index
-  // objects).
+  // A restore keeps these two. The cleanup of orphaned objects needs them. Without them, it would delete the objects that the metadata
+  // refers to only through index objects (pages).
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,
-  // Keep the entries of cluster links. The restore deletes the links itself, which leaves only what their failover still needs.
+  // The entries of cluster links are not dropped wholesale. The restore fails the links over and deletes them in a separate step, which
+  // keeps the entries that the failed-over topics still need.
   LINK: false,
   LINKED_TOPIC: false,
   LINKED_GROUP: false,
@@ -71,8 +75,8 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
 };
 
 /**
- * Returns the metadata of the new cluster. The caller must still append the offset gap to each partition, for which each has a new leader
- * epoch.
+ * Builds the metadata of a restored cluster from that of a backup's restore point. Each partition gets a higher leader epoch. The caller
+ * must still append the empty batches that make each partition skip offsets.
  */
 export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, timeMs }: NewCluster): ImageDraft {
   const draft = new ImageDraft(image.withClusterId(clusterId));
@@ -103,8 +107,9 @@ function dropEntries(editor: RecordEditor): void {
 }
 
 /**
- * Replaces the original's brokers with one placeholder that leads all partitions. The cluster format is not raised, so the release that
- * wrote the point can open the cluster. In old formats, the former brokers and WALs cannot be removed.
+ * Replaces the original cluster's brokers with one stopped placeholder broker that leads all partitions. The metadata format version is not
+ * raised, so the release that wrote the backup can open the restored cluster. In old format versions the former brokers and WALs cannot be
+ * removed, so they stay.
  */
 function replaceBrokers(editor: RecordEditor, nodeId: number, clusterId: string): void {
   const { draft } = editor;

@@ -20,7 +20,10 @@ export interface GroupOffset extends Pick<CommittedOffset, "offset" | "metadata"
 
 type Offsets = Map<string, GroupOffset & Pick<CommittedOffset, "topicId">>;
 
-/** If `groups` is undefined, all groups are read. Offsets of transactions that were not committed are left out. Rejects with a Trouble. */
+/**
+ * Returns the offsets that consumer groups had committed for the topic at the restore point. If `groups` is undefined, all groups are read.
+ * Offsets in transactions that were not committed are left out. Rejects with a Trouble.
+ */
 export async function readGroupOffsets(
   source: TopicSource,
   image: ClusterImage,

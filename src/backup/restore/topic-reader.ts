@@ -23,7 +23,7 @@ export interface TopicSource {
   readonly world: BackupWorld;
 }
 
-/** The batches of one block. */
+/** The record batches of one block of a segment object. A block is a run of one partition's batches that is compressed as a unit. */
 export interface ReadBatches {
   readonly partition: number;
   readonly batches: readonly Uint8Array[];
@@ -65,8 +65,9 @@ export async function listRanges(source: TopicSource, partition: number, fromOff
 }
 
 /**
- * Reads a partition's checkpoint, or returns undefined if it has none. If a forked topic still uses the checkpoint of its source, that is
- * truncated at the offset where the fork was made.
+ * Reads a partition's checkpoint (its saved producer state and leader epochs) from the backup, or returns undefined if it has none. A
+ * forked topic may still use the checkpoint of the topic that it was forked from. That is then cut back to the offset at which the fork was
+ * made.
  */
 export async function readCheckpoint(source: TopicSource, partition: number): Promise<PartitionCheckpoint | undefined> {
   const { backup, topic, world } = source;
@@ -99,8 +100,9 @@ export async function readFirstBatches(source: TopicSource, partition: number, r
 }
 
 /**
- * Orders the ranges of all partitions by object number and groups them by object, so that the index of a shared object is read once. Each
- * partition's ranges stay in offset order, although a merged object has a higher number than the objects after it in the partition.
+ * Groups the offset ranges of all partitions by segment object, oldest object first, so that the index of a shared object is read once.
+ * Each partition's ranges must stay in offset order. An object that was made by merging is newer than the objects that follow it in the
+ * partition, so it is moved ahead of them.
  */
 function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (readonly Wanted[])[] {
   const all = ranges.flatMap((ofPartition, partition) => {
@@ -118,7 +120,9 @@ function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (re
   return groups;
 }
 
-/** Groups adjacent blocks into one read. */
+/**
+ * Plans the GET requests for some offset ranges of one segment object. Adjacent blocks are combined into one request, up to about 4 MiB.
+ */
 async function planReads(source: TopicSource, group: readonly Wanted[]): Promise<readonly (readonly WantedBlock[])[]> {
   const { object } = group[0]!.range;
   const index = await openIndex(source, object);
@@ -200,7 +204,7 @@ async function* readAhead<Item, Value>(
   const started: Promise<Value>[] = [];
   for await (const item of items) {
     const reading = start(item);
-    // A failure is thrown when the reader reaches this read, unless it has stopped by then.
+    // This only prevents an unhandled rejection. If the read fails, the error is thrown when the consumer of this generator reaches it.
     reading.catch(() => {});
     if (started.push(reading) > READS_AHEAD) yield started.shift()!;
   }

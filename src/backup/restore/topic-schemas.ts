@@ -1,4 +1,4 @@
-/** Finds the schemas that one topic of a backup point needs, in the point's own `_schemas`. */
+/** Finds the schemas that one topic in a backup needs, by replaying the `_schemas` topic of the same restore point. */
 
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { replayRecords } from "../../coordinator/replay-records.ts";
@@ -24,7 +24,10 @@ export interface NeededSchema {
   readonly isOwn: boolean;
 }
 
-/** Returns undefined if the point has no schema in Weir's registry. Rejects with Trouble "backup-damaged", or the store's. */
+/**
+ * Loads the schema registry's state from the restore point's `_schemas` topic. Returns undefined if it has no schemas. Rejects with the
+ * Trouble "backup-damaged", or with one of the object store.
+ */
 export async function readTopicSchemas(source: TopicSource, image: ClusterImage): Promise<TopicSchemas | undefined> {
   const topic = [...image.topics()].find(isRegistryTopic);
   if (topic === undefined) return undefined;
@@ -33,7 +36,7 @@ export async function readTopicSchemas(source: TopicSource, image: ClusterImage)
     decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
   const [log, state] = [{ ...source, topic }, new RegistryState()];
   const fromOffset = topic.partitions[0]!.logStartOffset;
-  // The registry has skipped unreadable records too.
+  // An unreadable record of `_schemas` is ignored (`setAside` does nothing), because the original cluster's registry skipped it too.
   const options = { fromOffset, decompress: unpack, replay: state.replay.bind(state), setAside: () => {} };
   for await (const blocks of readTopic(log, [await listRanges(log, 0, fromOffset)])) {
     world.onProgress(() => "reading the schemas");
@@ -68,7 +71,8 @@ export class TopicSchemas {
 
   noteBatch(bytes: Uint8Array): void {
     if (isControl(bytes)) return;
-    // Ignore a batch that cannot be decoded, which a cluster link may have copied. It is restored as it is.
+    // A batch that cannot be decoded is not searched for schema ids. A cluster link may have copied such a batch. It is still restored
+    // unchanged.
     const options = { fromOffset: 0, decompress: this.#unpack, replay: this.#noteRecord.bind(this), setAside: () => {} };
     replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);
   }
@@ -85,8 +89,8 @@ export class TopicSchemas {
         const version = this.#choose(id, own);
         return version === undefined ? [] : [{ version, count }];
       });
-      // Ids of other subjects count only if most records have a known id, because other bytes can look like one. For example, the 64-bit
-      // key 16,777,216 begins like id 1.
+      // Arbitrary bytes can look like a schema id. For example, the 64-bit key 16,777,216 begins like id 1. So an id of a subject other
+      // than the topic's own counts only if most of the topic's records begin with a known id.
       const isUsual = 2 * named.reduce((sum, { count }) => sum + count, 0) > all;
       const versions = new Set(named.map(({ version }) => version).filter(({ subject }) => isUsual || subject === own));
       const latest = this.state.getVersions(own).findLast(({ isDeleted }) => !isDeleted);
@@ -124,7 +128,10 @@ export class TopicSchemas {
     return typeof id === "number" ? this.state.findById(id) : this.state.findByGuid(id);
   }
 
-  /** Chooses the version that the topic's readers would find. A schema of another tenant is never chosen. */
+  /**
+   * Chooses one of the subject versions that have this schema id, as the topic's readers would. It prefers the topic's own subject, `own`.
+   * A version of another tenant is never chosen.
+   */
   #choose(id: SchemaId, own: string): Version | undefined {
     const all = this.#findAll(id);
     const ofTenant = (tenant: string | undefined) => all.filter((each) => this.#names.findTenantOfVersion(each) === tenant);

@@ -28,19 +28,23 @@ import { WalUploads } from "./wal-uploads.ts";
 export interface SearchOptions {
   readonly cluster: AuditedCluster;
   /**
-   * The offset ranges that were uploaded after the point's metadata image (`later.base`). The list grows as the metadata log is read.
-   * Transactions committed in the image, or in the ranges that are listed at the start of the search, belong to the point.
+   * The offset ranges that brokers have uploaded since the restore point's metadata (`later.base`) was read. The list grows during the
+   * search. A transaction belongs to the restore point if its commit is in that metadata, or in a range that is already listed when the
+   * search starts.
    */
   readonly later: LaterRanges;
   /** The time at which the point's metadata image, `later.base`, was read. */
   readonly baseMs: number;
-  /** The time at which the metadata log was last read before the search. */
+  /**
+   * The time at which the metadata log was last read before the search for commits. Transactions committed up to then belong to the restore
+   * point.
+   */
   readonly pointMs: number;
   readonly uploadIntervalMs: number;
   readonly signal: AbortSignal;
 }
 
-/** How far back the transaction coordinators' logs are read. */
+/** How far back `__transaction_state` is read to find the partitions of committed transactions. */
 const HISTORY_MS = 86_400_000;
 /**
  * The margin for comparing an object's modification time with record timestamps. An object may enter the metadata some time after it was
@@ -48,8 +52,9 @@ const HISTORY_MS = 86_400_000;
  */
 const STORED_SLACK_MS = 300_000;
 /**
- * The longest wait before the search for commit markers that compaction or retention has removed. Most missing markers arrive with the next
- * upload, so the search waits for that. But the objects with removed markers may be deleted after only a minute.
+ * The longest time that a backup waits before it looks for commit markers in data that compaction or retention has removed. It first waits
+ * for the brokers' next upload, because most missing markers arrive with that. It cannot wait long, because objects with removed data may
+ * be deleted after only a minute.
  */
 const LATEST_SEARCH_MS = 15_000;
 
@@ -145,8 +150,8 @@ async function listRecent(image: ClusterImage, sinceMs: number, { cluster, point
 type Scanner = SearchOptions & { readonly tracker: CommitTracker; readonly world: BackupWorld };
 
 /**
- * Reads the records that were removed when the transaction coordinators rewrote their logs. Their objects stay in the bucket for a minute
- * or longer.
+ * Reads records of `__transaction_state` below its log start offsets, to find the partitions of committed transactions. The coordinators
+ * have removed those records when they rewrote their logs, but the objects stay in the bucket for a minute or longer.
  */
 async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanner): Promise<void> {
   const { topicId, name: topic, partitions } = [...image.topics()].find(({ name }) => name === TRANSACTIONS_TOPIC)!;
@@ -158,8 +163,8 @@ async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanne
 }
 
 /**
- * Scans objects, newest first, for batches that the point's image has or had. It stops at the first object that was stored before
- * `sinceMs`.
+ * Scans segment objects for commit markers and transaction state, newest first, for as long as `isNeeded` returns true. What it finds
+ * counts as a part of the restore point's own metadata. It stops at the first object that was stored before `sinceMs`.
  */
 async function scanNewest(
   scanner: Scanner,
@@ -203,8 +208,9 @@ function makeNewestFinder(image: ClusterImage, { log }: AuditedCluster): (place:
   const find = ({ topic: name, partition }: TopicPartition): number | undefined => {
     const topic = image.getTopic(name);
     const state = topic && image.getPartitionState(topic.topicId, partition);
-    // The point's metadata lacks the partition. If it was deleted, no marker is expected. If it was created since, a marker is expected
-    // although the point cannot have it.
+    // The restore point's metadata lacks this partition of a transaction. If the partition was deleted, no commit marker is expected
+    // (undefined). If it was created after the point, a marker is expected (0). The point cannot have it, so the transaction is reported as
+    // partial.
     if (topic === undefined || state === undefined) return partition < (log.image.getTopic(name)?.partitionCount ?? 0) ? 0 : undefined;
     if (!hasOwnTransactions(image, topic)) return undefined;
     let newestMs = state.ranges.count === 0 && state.committedEndOffset > 0 ? Number.POSITIVE_INFINITY : 0;

@@ -1,10 +1,11 @@
 /**
- * Decides which committed Kafka transactions belong to a backup point, and whether all their commit markers were seen. It does no I/O.
+ * Decides which committed Kafka transactions belong to a backup's restore point, and whether all their commit markers were seen. It does no
+ * I/O.
  *
  * A transaction is identified by its producer id and its commit time, which the coordinator's record and all its markers have. Each
- * producer has a time limit. Its transactions up to that time belong to the point, and later ones do not. The limit is never below a commit
- * that the point's metadata image includes in any partition. So clocks choose which other transactions belong to the point, but they cannot
- * split one.
+ * producer has a cutoff time (`limitMs`). Its transactions up to that time belong to the point, and later ones do not. The cutoff is never
+ * before a commit that the point's metadata includes in any partition. So a wrong clock can change which further transactions are included,
+ * but cannot split one.
  *
  * A rewrite of the coordinator's log may have removed the list of a transaction's partitions. Such a transaction counts as complete once
  * every broker has uploaded a newer record.
@@ -15,15 +16,20 @@ import type { PartialTransactions } from "../point-format.ts";
 
 export interface CommitTrackerOptions {
   /**
-   * Until `closeLimits` is called, transactions that were committed up to this time are added to the point too. A pipeline's later step is
-   * then not saved without its earlier one.
+   * Transactions that were committed up to this time are added to the restore point, even if they are uploaded only later, until
+   * `closeLimits` is called. Otherwise a pipeline's later transaction could be saved without an earlier one of another producer.
    */
   readonly pointMs: number;
   /** The caller passes all commit markers from this time on to `noteMarker`. */
   readonly sinceMs: number;
-  /** Returns the newest timestamp in the partition by the point's image, or undefined if no marker is expected there. */
+  /**
+   * Returns the newest record timestamp that the restore point's metadata has for the partition. Returns undefined if no commit marker is
+   * expected there, for example because the partition was deleted.
+   */
   readonly findNewestMs: (place: TopicPartition) => number | undefined;
-  /** Returns a time such that each WAL that owns partitions has uploaded a record of that time or a newer one. */
+  /**
+   * Returns the record timestamp up to which all partition leaders have uploaded their WALs: each has uploaded a record at least that new.
+   */
   readonly getUploadedMs: () => number;
 }
 
@@ -34,7 +40,7 @@ interface Producer {
   loggedMs: number;
   /** The partitions of each transaction, by commit time. */
   readonly commits: Map<number, readonly TopicPartition[]>;
-  /** When each transaction began, by commit time. This has only recent commits. */
+  /** Maps the commit time of each recent transaction of this producer to its start time. */
   readonly startsMs: Map<number, number>;
   /**
    * The start times of the transactions for which the coordinator's log has an Ongoing record. For those, the log also has the first
@@ -44,12 +50,16 @@ interface Producer {
   /** The offsets of the producer's commit markers, by `partitionKey` and commit time. */
   readonly markers: Map<string, Map<number, number>>;
   /**
-   * The time of the producer's last transaction marker that each partition's checkpoint (saved producer state) records, by `partitionKey`.
+   * For each partition (by `partitionKey`), the time of this producer's last commit or abort marker there, according to the partition's
+   * saved producer state.
    */
   readonly lastMarkersMs: Map<string, number>;
 }
 
-/** A commit whose marker was not seen in `place`. Without a place, the commit's partitions are unknown. */
+/**
+ * A reason why a transaction may be incomplete in the backup: its commit marker was not seen in the partition `place`. If `place` is
+ * absent, the transaction's partitions are unknown. `timeMs` is its commit time.
+ */
 interface Doubt {
   readonly timeMs: number;
   readonly place?: TopicPartition;
@@ -68,26 +78,28 @@ export class CommitTracker {
     this.#options = options;
   }
 
-  /** Whether any transaction that belongs to the point was committed shortly before it. */
+  /**
+   * Whether any transaction of the restore point was committed at or after `sinceMs`, so that some of its markers may not be uploaded yet.
+   */
   get hasRecentCommits(): boolean {
     return this.#producers.values().some(({ limitMs }) => limitMs >= this.#options.sinceMs);
   }
 
-  /** Whether the partitions of some commit are unknown, so that older records of the coordinators would help. */
+  /** Whether the list of partitions is unknown for some committed transaction, and older records of `__transaction_state` may have it. */
   get lacksPartitions(): boolean {
     const uploadedMs = this.#options.getUploadedMs();
     return this.#producers.values().some((producer) => listUnknown(producer, uploadedMs).some((timeMs) => timeMs <= producer.loggedMs));
   }
 
   /**
-   * Stops adding transactions that appear only in later uploads to the point. Otherwise a coordinator whose clock is behind would keep
-   * adding them for as long as it is behind.
+   * Fixes the set of transactions that belong to the restore point: commits that appear in later uploads are no longer added. Otherwise a
+   * coordinator whose clock is behind would keep adding commits with timestamps before the point.
    */
   closeLimits(): void {
     this.#areLimitsOpen = false;
   }
 
-  /** Notes a record of a transaction coordinator. `isInImage` says that the point's image has it. */
+  /** Processes one record of `__transaction_state`. `isInImage` is true if the record was uploaded before the restore point was taken. */
   noteState(transactionalId: string, fields: TransactionFields, isInImage: boolean): void {
     const { producerId, previousProducerId, state, lastUpdateTimestampMs: timeMs, partitions } = fields;
     for (const id of previousProducerId < 0 ? [producerId] : [producerId, previousProducerId]) {
@@ -101,21 +113,22 @@ export class CommitTracker {
     this.#raise(producer, timeMs, isInImage);
     const { sinceMs, findNewestMs } = this.#options;
     if (timeMs >= sinceMs) producer.startsMs.set(timeMs, fields.startTimestampMs);
-    // An old marker is taken as uploaded if its partition has a record that is at least as new.
+    // Decides in which of the transaction's partitions a commit marker must still be found. For a commit before `sinceMs`, the marker is
+    // assumed to be uploaded if the partition has a record that is at least as new.
     const isExpected = (place: TopicPartition): boolean => {
       const newestMs = findNewestMs(place);
       return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
     };
     const expected = [...partitions.values()].filter(isExpected);
-    // Keep the longest list of partitions. A rewrite of the coordinator's log repeats this record without the partitions that have their
-    // marker by then.
+    // The same PrepareCommit record may be seen twice, so the longer list of partitions is kept. A rewrite of `__transaction_state` repeats
+    // the record without the partitions that already have their marker.
     if (expected.length > (producer.commits.get(timeMs)?.length ?? 0)) producer.commits.set(timeMs, expected);
   }
 
   noteMarker(place: TopicPartition, producerId: number, timeMs: number, offset: number, isInImage: boolean): void {
     const producer = this.#get(producerId);
     this.#raise(producer, timeMs, isInImage);
-    // A coordinator may write a marker twice.
+    // A transaction coordinator may write the same commit marker twice. The offset of the first one seen is kept.
     producer.markers.getOrInsertComputed(partitionKey(place), () => new Map()).getOrInsert(timeMs, offset);
   }
 
@@ -136,7 +149,10 @@ export class CommitTracker {
     return commitMs <= (this.#producers.get(producerId)?.limitMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** Returns the offset after the last marker of a transaction that belongs to the point, by `partitionKey`. */
+  /**
+   * Returns for each partition (by `partitionKey`) the offset after its last commit marker that belongs to the restore point. The point
+   * must extend at least to there.
+   */
   listEnds(): ReadonlyMap<string, number> {
     const ends = new Map<string, number>();
     for (const { limitMs, markers } of this.#producers.values()) {
@@ -147,20 +163,26 @@ export class CommitTracker {
     return ends;
   }
 
-  /** Returns the partitions that lack a marker of a commit from `fromMs` on, by `partitionKey`. */
+  /**
+   * Returns the partitions, by `partitionKey`, in which the marker of a transaction that was committed at or after `fromMs` has not been
+   * seen.
+   */
   listLacking(fromMs: number): ReadonlyMap<string, TopicPartition> {
     const doubts = [...this.#producers.values()].flatMap((producer) => this.#listDoubts(producer));
     const places = doubts.flatMap(({ timeMs, place }) => (timeMs >= fromMs && place !== undefined ? [place] : []));
     return new Map(places.map((place) => [partitionKey(place), place]));
   }
 
-  /** Whether a later upload may complete a recent commit. `isFollowed` says whether the point can still get batches of a partition. */
+  /**
+   * Returns whether waiting for further uploads may complete a recently committed transaction whose markers are not all seen. `isFollowed`
+   * says whether new batches of a partition can still be added to the restore point.
+   */
   awaitsUploads(isFollowed: (place: TopicPartition) => boolean): boolean {
     const isAwaited = ({ timeMs, place }: Doubt): boolean => timeMs >= this.#options.sinceMs && (place === undefined || isFollowed(place));
     return this.#producers.values().some((producer) => this.#listDoubts(producer).some(isAwaited));
   }
 
-  /** Returns the transactions of the point that are not proven to be whole. */
+  /** Returns the committed transactions that the restore point may contain only in part, with one entry for each producer. */
   listPartial(): readonly PartialTransactions[] {
     return [...this.#producers].flatMap(([producerId, producer]) => {
       const doubts = this.#listDoubts(producer).sort((left, right) => left.timeMs - right.timeMs);
@@ -174,8 +196,8 @@ export class CommitTracker {
   #listDoubts(producer: Producer): Doubt[] {
     const { limitMs, loggedMs, commits, markers, lastMarkersMs } = producer;
     const doubts: Doubt[] = markers.size === 0 ? [] : listUnknown(producer, this.#options.getUploadedMs()).map((timeMs) => ({ timeMs }));
-    // A producer's markers are written in order. So a later marker in a partition proves that the earlier ones were uploaded, even if
-    // they can no longer be found, as after a rewrite of `__consumer_offsets`.
+    // A producer's markers are written in order. So a later marker in a partition proves that its earlier markers there were uploaded too.
+    // That holds even if those can no longer be found, for example after `__consumer_offsets` was rewritten.
     const isInPoint = (timeMs: number): boolean => timeMs <= limitMs && commits.has(timeMs);
     const lastMs = new Map(Array.from(markers, ([key, offsets]) => [key, offsets.keys().filter(isInPoint).reduce(max, -1)]));
     const findProvenMs = (place: TopicPartition, key = partitionKey(place)): number =>
@@ -207,7 +229,9 @@ export class CommitTracker {
 }
 
 /**
- * Returns the times of the point's commits that may have a marker in any WAL, because the records that name their partitions were not seen.
+ * Returns the commit times of this producer's transactions whose partitions are unknown, because their records in `__transaction_state`
+ * were not seen. Any broker's WAL could still hold a marker of such a transaction. Commits before `uploadedMs` are left out, because all
+ * brokers have uploaded that far.
  */
 function listUnknown({ limitMs, startsMs, ongoing, markers }: Producer, uploadedMs: number): number[] {
   const isUnknown = (timeMs: number): boolean => !startsMs.has(timeMs) || !ongoing.has(startsMs.get(timeMs)!);

@@ -9,8 +9,8 @@ import { isMergedKey, isPageKey } from "../../storage/upload/object-keys.ts";
 import type { PartitionRange } from "./range-batches.ts";
 
 /**
- * Returns false for a topic that a cluster link copies, because its transactions are those of another cluster. A restore fails the link
- * over, which aborts the open ones.
+ * Returns whether a backup must check this topic's transactions for completeness. It need not for a topic that a cluster link copies,
+ * because those are another cluster's transactions. A restore fails the link over, which aborts the open ones.
  */
 export function hasOwnTransactions(image: ClusterImage, { topicId }: Pick<TopicState, "topicId">): boolean {
   return findCopy(image, topicId) === undefined;
@@ -54,7 +54,8 @@ export class LaterRanges {
     for (let end = this.getEnd(stream); end < state.committedEndOffset; end = this.getEnd(stream)) {
       const found = state.ranges.find(end);
       const range = found?.baseOffset === end ? found : this.#findDeleted(image, stream, state, found);
-      // Stop collecting a partition's ranges if its new records were merged or compacted, or if a lost WAL has left a gap.
+      // The backup stops tracking a partition's new uploads if they are no longer in their original objects, because they were compacted or
+      // merged. It also stops at a large gap in the offsets, which a lost WAL leaves.
       if (end < (state.compactedEndOffset ?? 0)) return;
       if (range === undefined || range.endOffset - end >= MAX_EMPTY_OFFSETS || !isUpload(range.object.key)) return;
       this.ranges.push({ topicId, topic, partition, range, sinceMs: Number.NEGATIVE_INFINITY });
@@ -63,9 +64,9 @@ export class LaterRanges {
   }
 
   /**
-   * Finds a range that was deleted before it could appear in the metadata. Kafka Streams deletes the processed records of a repartition
-   * topic, sometimes before their upload. Their object is still stored for a while. It can be identified only if the newest metadata log
-   * entry has exactly one upload of the partition's leader.
+   * Reconstructs an uploaded offset range that never appeared in the metadata, because its records were already deleted. Kafka Streams
+   * deletes the processed records of a repartition topic, sometimes before their upload. The segment object with those records still exists
+   * for a while. It can be identified only if the newest metadata log entry adds exactly one object from the partition's leader.
    */
   #findDeleted(image: ClusterImage, stream: StreamId, state: PartitionState, next: RangeEntry | undefined): RangeEntry | undefined {
     const previous = this.#previous;

@@ -33,8 +33,9 @@ export function groupByObject(ranges: readonly PartitionRange[]): readonly (read
 }
 
 /**
- * All ranges lie in `object`. Yields the batches of one block at a time. Bytes that were damaged in transit are read again. Rejects with
- * Trouble `OBJECT_GONE`, "segment-damaged", or the store's.
+ * Reads the batches of some offset ranges from one segment object, and yields them one block at a time. All `ranges` must lie in `object`.
+ * Bytes that were damaged in transit are read again. Rejects with the Trouble `OBJECT_GONE` or "segment-damaged", or with one of the object
+ * store.
  */
 export async function* readBatches(
   store: ObjectStore,

@@ -1,7 +1,9 @@
 /**
- * Finds proof that a commit marker was uploaded, although the usual search of a point's offset ranges has not found it. Log compaction,
- * retention, DeleteRecords and the rewrite of a coordinator's log remove markers. The search also misses the markers of an undeleted topic,
- * and those in objects that are listed only in pages (index objects).
+ * The fallback search for a transaction's commit marker, when a backup has not found it in the partition's current data. It looks for proof
+ * that the marker was uploaded, in the partition's saved producer state and in recently dropped objects.
+ *
+ * Log compaction, retention, DeleteRecords and the rewrite of a coordinator's log all remove markers. The normal search also misses the
+ * markers of an undeleted topic, and those in objects that are listed only in index objects (pages).
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -26,7 +28,10 @@ export interface RemovedMarkersOptions {
   readonly tracker: CommitTracker;
   /** Objects are searched for the markers from this time on. */
   readonly sinceMs: number;
-  /** Reads the ranges of each object into the tracker, from the newest object on, while `isNeeded`. */
+  /**
+   * Scans the objects for commit markers, newest first, and passes them to the tracker. `listRanges` says which offsets to read in each. It
+   * stops when `isNeeded` returns false.
+   */
   readonly scanNewest: (
     objects: readonly SegmentObject[],
     listRanges: (object: SegmentObject) => readonly WantedRange[],
@@ -48,8 +53,8 @@ const PARALLEL_READS = 16;
  */
 export function listNewestObjects(image: ClusterImage): readonly SegmentObject[] {
   const objects = Array.from(image.objects(), ({ object }) => object);
-  // Pages (index objects) are recognized by their key, because the metadata lists a page as an ordinary object once its entries have
-  // moved back into the metadata.
+  // Index objects (pages) hold no records, so they are left out. They are recognized by their key and not by `object.page`, because that
+  // field is cleared once a page's entries have moved back into the metadata.
   return objects.filter(({ number, key }) => !isPageKey(key) && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
 }
 
@@ -64,7 +69,10 @@ export class RemovedMarkers {
     this.#world = world;
   }
 
-  /** Searches each partition once, when the tracker first misses a marker there. Rejects with a Trouble. */
+  /**
+   * Looks for removed commit markers in the partitions where the tracker misses one. Each partition is searched only once. Rejects with a
+   * Trouble.
+   */
   async search(): Promise<void> {
     const { image, tracker, sinceMs, scanNewest } = this.#options;
     const lacking = [...tracker.listLacking(Number.NEGATIVE_INFINITY)].filter(([key]) => !this.#searched.has(key));
@@ -79,8 +87,8 @@ export class RemovedMarkers {
     });
     await forEachAtOnce(places, PARALLEL_READS, (place) => this.#readCheckpoint(place));
 
-    // Search the objects for the markers that are still missing. A partition's checkpoint proves nothing for a producer that has an open
-    // transaction in it.
+    // The partitions' saved producer state has now been read. It proves nothing for a producer that had an open transaction when it was
+    // saved. So recent segment objects are searched for the markers that are still missing.
     const listOpen = (): readonly Place[] => {
       const recent = tracker.listLacking(sinceMs);
       return places.filter((place) => recent.has(partitionKey(place)));
@@ -114,12 +122,14 @@ export class RemovedMarkers {
     const { crc32c } = this.#world;
     const { topicState, state, partition } = place;
     const object = state.checkpoint?.object;
-    // Ignore a checkpoint that a forked topic shares with its source, because it may have markers that the fork lacks.
+    // A forked topic may still share the saved producer state (checkpoint) of its original. That is ignored, because it may reflect commit
+    // markers that the fork lacks.
     if (object === undefined || findSourceId(topicState, object) !== undefined) return;
     const index = await readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes);
     const stored = index?.findStream({ topicId: topicState.topicId, partition })?.checkpoint;
     const bytes = stored && (await cluster.store.get(object.key, { start: stored.position, end: stored.position + stored.sizeBytes }));
-    // A missing or damaged checkpoint proves nothing, so the transaction is then reported as partial.
+    // If the saved producer state (checkpoint) is missing or damaged, it proves no commit marker. The backup then reports the transaction
+    // as partial, unless the marker is found elsewhere.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
     for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
@@ -133,8 +143,8 @@ export class RemovedMarkers {
       if (object.page === undefined || maxTimestampMs < sinceMs) continue;
       const members = (await cluster.readPage(object)) ?? [];
       const recent = members.filter((member) => member.object.number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
-      // Stop at the first page without a recently added object. Otherwise record timestamps in the future would cause all pages to be
-      // read.
+      // Index objects (pages) are read newest first, and the search stops at the first one that lists no recently written object. The
+      // timestamp check above is not enough, because with record timestamps in the future all pages would be read.
       if (recent.length === 0) break;
       found.push(...recent.map((member) => member.object).filter(({ page }) => page === undefined), ...(await this.#listPaged(recent)));
     }

@@ -19,7 +19,8 @@ export class WalUploads {
   }
 
   /**
-   * The newest uploaded record timestamp of the WAL that is furthest behind. An idle WAL cannot be told from one that is unable to upload.
+   * The record timestamp up to which every broker has uploaded its WAL: the minimum of each WAL's newest uploaded timestamp. An idle broker
+   * holds it back too, because it cannot be told from one that is unable to upload.
    */
   get leastMs(): number {
     return Math.min(...this.#newestMs.values());
