@@ -5,7 +5,7 @@ import { UNKNOWN_ZONE } from "../protocol/cost-report.ts";
 export class KnownZones {
   /** This broker's zone. If it is undefined, the broker counts no zone traffic. */
   readonly own: string | undefined;
-  /** Set when the metadata log has been read. */
+  /** The cluster metadata, from which the brokers' zones are learned. It is set once the broker has read the metadata log at startup. */
   metadata: { readonly image: Pick<ImageView, "brokers" | "slot"> } | undefined;
   readonly #names = new Set<string>();
   #seenSlot = -1;

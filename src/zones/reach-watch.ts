@@ -1,9 +1,9 @@
 /**
  * Records in the metadata log which brokers of other zones this broker cannot reach, so that another broker becomes their zone proxy.
  *
- * A broker that is cordoned as `unproven`, because clients could not reach it, lists all brokers of other zones. That stops it from being
- * chosen as a proxy. The list is used for this because all brokers must choose the same proxies, and release 0.2.0 obeys the list but
- * ignores that cordon.
+ * The list has a second use. A broker that clients could not reach is cordoned with the reason `unproven`, and must not be a zone proxy. It
+ * then lists all brokers of other zones as unreachable. The cordon alone would not do, because all brokers must choose the same proxies,
+ * and release 0.2.0 obeys the list but ignores that cordon.
  */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
@@ -33,8 +33,8 @@ export class ReachWatch {
   /** The time since which each broker's reachability has differed from the stored list, by node id. */
   #differsSinceMs = new Map<number, number>();
   /**
-   * True while the stored list of unreachable brokers names all brokers of other zones, only because this broker is or was cordoned as
-   * `unproven`.
+   * True while this broker's stored list of unreachable brokers is artificial. While the broker is cordoned as `unproven`, it lists all
+   * brokers of other zones, so that it is not chosen as a zone proxy. The flag stays set until the list has been cleared again.
    */
   #isListForMark = false;
 
@@ -67,7 +67,7 @@ export class ReachWatch {
     const isStored = unreached.length === noted.length && unreached.every((nodeId) => noted.includes(nodeId));
     this.#isListForMark = isUnproven || (this.#isListForMark && !isStored);
     if (isStored) return;
-    // After a failure, the next check tries again.
+    // If this write to the metadata log fails, the next call of `check` repeats it.
     const outcomes = await metadata.alterConfigs([changeUnreached(image, own, unreached)], WRITE_DEADLINE_MS).catch(ignoreTrouble);
     if (outcomes?.[0] === "done" && !this.#isListForMark) this.#log(unreached);
   }

@@ -1,4 +1,7 @@
-/** Pooled memory for records that are relayed between zones. Each byte is copied several times, and new memory costs more than the copy. */
+/**
+ * Pooled buffers for records that are relayed between zones. Each relayed byte is copied several times, and allocating new memory for each
+ * copy would cost more CPU than the copy itself.
+ */
 import { allocateUnfilled, BufferPool, POISON_BYTE } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 

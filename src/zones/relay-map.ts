@@ -36,7 +36,8 @@ function assign(owners: readonly number[], candidates: readonly ZonedBroker[]): 
   const relays = new Map<number, number>();
   const counts = new Map<number, number>();
   const share = owners.length / candidates.length;
-  // The last round assigns the leaders that no broker with spare capacity can reach.
+  // Zone proxies are assigned in three rounds, each with a higher limit of leaders for one proxy. The last round has no real limit. It is
+  // for leaders that only the already full proxies can reach.
   for (const limit of [Math.floor(share), Math.ceil(share), owners.length]) {
     for (const owner of owners) {
       if (relays.has(owner)) continue;
@@ -50,7 +51,10 @@ function assign(owners: readonly number[], candidates: readonly ZonedBroker[]): 
   return relays;
 }
 
-/** Brokers of different releases must agree, so this function cannot change without a new cluster format. */
+/**
+ * The rendezvous hash of a leader and a candidate for its zone proxy. Brokers of different releases must choose the same proxies, so this
+ * function cannot change without a new cluster format.
+ */
 function hashPair(owner: number, relay: number): number {
   let hash = Math.imul(owner + 1, 0x9e3779b1) ^ Math.imul(relay + 1, 0x85ebca77);
   hash = Math.imul(hash ^ (hash >>> 16), 0x7feb352d);

@@ -1,8 +1,9 @@
 /**
  * The current routes between zones: which topics are relayed, and which broker is the zone proxy for each leader (`relay-map.ts`).
  *
- * It also remembers when a route has changed. A producer may then have its first batch on the old route and its second on the new one,
- * and a partition that does not know the producer would accept the second (`api/produce/first-batch-guard.ts`).
+ * It also remembers when a route has changed, because that can reorder a producer's batches. Its first batch may still be on the old route
+ * when its second arrives on the new one. A partition that does not know the producer yet would accept the second batch first.
+ * `api/produce/first-batch-guard.ts` prevents that.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
@@ -43,21 +44,21 @@ export class RelayRoutes {
   readonly #options: RelayRoutesOptions;
   /** The relay mode of each topic, by topic id. Topics with the mode "none" are left out. */
   readonly #modes = new Map<string, RelayMode>();
-  /** Topics that were relayed while this process ran, and are not any more. Their consumers may still come here. */
+  /** The ids of topics for which relaying was turned off while this process ran. Their consumers may still fetch from a zone proxy. */
   readonly #formerTopicIds = new Set<string>();
   /**
    * The cluster format level and the settings revision from which `#modes` was computed. If either changes, all modes are computed again.
    */
   #modesBasis = "";
-  /** The image that `#modes` was read from. */
+  /** The cluster metadata from which the topics' relay modes (`#modes`) were last computed. */
   #image: ImageView | undefined;
   /** The time at which relaying of Produce requests was last turned on or off for each topic, by topic id. */
   readonly #modeChangedMs = new Map<string, number>();
   #map: RelayMap = new Map();
   #mapBasis = "";
-  /** The time when the route to each leader last changed. */
+  /** For each leader's node id, the monotonic time at which one of its zone proxies last changed. */
   readonly #routeChangedMs = new Map<number, number>();
-  /** The time when this broker stopped being the relay of each leader. */
+  /** For each leader's node id, the monotonic time at which this broker stopped being its zone proxy. */
   readonly #replacedMs = new Map<number, number>();
 
   constructor(options: RelayRoutesOptions) {
@@ -66,7 +67,7 @@ export class RelayRoutes {
     this.refresh();
   }
 
-  /** False: no topic is relayed. */
+  /** Whether any topic is relayed between zones now. */
   get isInUse(): boolean {
     return this.#modes.size > 0;
   }
@@ -84,12 +85,15 @@ export class RelayRoutes {
     return this.#modes.has(topicId) || this.#formerTopicIds.has(topicId);
   }
 
-  /** Returns a leader's relays by zone. The leader's own zone has none. */
+  /** Returns the node ids of a leader's zone proxies, by zone. The leader's own zone needs none. */
   getRelays(owner: number): ReadonlyMap<string, number> {
     return this.#map.get(owner) ?? NO_RELAYS;
   }
 
-  /** The owner to which this broker forwards requests for the partition. Undefined: this broker answers them itself. */
+  /**
+   * Returns the node id of the leader to which this broker, as its zone proxy, forwards requests for the partition. Returns undefined if
+   * this broker does not forward them.
+   */
   findOwner(topic: TopicView, partition: number, isProduce: boolean): number | undefined {
     const mode = this.getMode(topic);
     if (mode === "none" || (isProduce && mode !== "all")) return undefined;
@@ -98,8 +102,8 @@ export class RelayRoutes {
   }
 
   /**
-   * Returns whether a route has changed recently, so that an earlier batch for this leader's partitions of the topic may still be on
-   * another route.
+   * Returns whether, in the last two minutes, the topic's relaying was turned on or off for producers, or a zone proxy of the leader
+   * `owner` has changed. A producer's earlier batch may then still be under way on the old route.
    */
   hasChangedLately(topic: TopicView, owner: number): boolean {
     if (this.#isWithin(this.#modeChangedMs.get(topic.topicId), FIRST_BATCHES_MS)) return true;
@@ -107,8 +111,8 @@ export class RelayRoutes {
   }
 
   /**
-   * Recomputes the routes. It is called for each new image. While `isInUse`, a timer must call it too, because a broker can count as down
-   * without a new image.
+   * Recomputes which topics are relayed and which brokers are the zone proxies. It runs at each change of the cluster metadata. While any
+   * topic is relayed, a timer must call it too, because a broker can be detected as down without such a change.
    */
   refresh(changedTopicIds: ReadonlySet<string> = new Set()): void {
     this.#refreshModes(changedTopicIds);
@@ -146,8 +150,8 @@ export class RelayRoutes {
     const basis = JSON.stringify(brokers);
     if (basis !== this.#mapBasis) this.#replaceMap(mapRelays(brokers));
     this.#mapBasis = basis;
-    // A suspected zone proxy counts as a change of route. Other brokers may consider it down and redirect its clients before this one
-    // does.
+    // If a zone proxy is suspected of having failed, that already counts as a change of route. Other brokers may consider it down, and
+    // redirect its clients, before this broker does.
     for (const [owner, relays] of this.#map) {
       if (relays.values().some((relay) => image.getSuspicion(relay) !== undefined)) this.#noteNow(this.#routeChangedMs, owner);
     }

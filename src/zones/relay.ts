@@ -32,9 +32,9 @@ export interface RelayOptions
   readonly config: Config;
   readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"] & ZoneStoresOptions["metadata"];
   readonly peers: PeerNetwork;
-  /** Is called with the bytes of records that this broker has relayed in one request. */
+  /** Called with the bytes of records that this broker has relayed for one request, so that they count towards its load. */
   readonly countWork: (bytes: number) => void;
-  /** For the simulator: memory that is given back is overwritten. */
+  /** If true, buffers are overwritten when they return to the pool, so that the simulator detects their use after that. */
   readonly poisonReused?: boolean;
 }
 
@@ -46,7 +46,7 @@ export type RelayWay = "parcel" | "segment" | "peer";
 
 /** The memory budgets of relaying. Each purpose has its own, because two brokers that relay for each other could otherwise deadlock. */
 export interface RelayBudgets {
-  /** Produce requests that this broker forwards, until they are answered. */
+  /** The memory for the Produce requests that this broker forwards as a zone proxy. It is held until the leader has responded. */
   readonly outgoing: MemoryBudget;
   /**
    * The memory for fetched records that this leader sends to zone proxies. It is held until they are stored in a temporary object (parcel).
@@ -61,7 +61,10 @@ export class Relay {
   readonly channels: OwnerChannels;
   readonly writer: ParcelWriter;
   readonly reader: ParcelReader;
-  /** The zone buckets stay open after `close`, because the writer deletes its parcels after that. */
+  /**
+   * The clients of the single-zone buckets. `close` leaves them open, because a broker that shuts down still deletes its temporary relay
+   * objects afterwards.
+   */
   readonly zoneStores: ZoneStores;
   readonly stranded: StrandedReaders;
   readonly buffers: RelayBuffers;
@@ -71,7 +74,7 @@ export class Relay {
   readonly #options: RelayOptions;
   readonly #tasks: PeriodicTasks;
   readonly #bytes = new Map<string, Counter>();
-  /** Requests whose clients would not learn their outcome if this broker stopped now. */
+  /** The forwarded requests that still await the leader's response. A shutdown waits for them, so that their clients learn the outcome. */
   readonly #forwarded = new Set<Promise<unknown>>();
   #inbound: InboundRelays | undefined;
   #isDraining = false;

@@ -1,6 +1,6 @@
 /**
- * Holds fetched records at a zone proxy (relay) until they are sent to the consumer. A consumer that does not read its socket must not
- * starve the others. So when memory is short, its records are dropped, and are read from their parcels again when needed.
+ * Holds fetched records at a zone proxy until they are sent to the consumer. A consumer that does not read its socket must not take the
+ * memory from the others. So when memory is short, its records are dropped, and are read from the object store again when it resumes.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
@@ -12,7 +12,7 @@ import { PARCEL_DEADLINE_MS } from "./parcels/parcel-place.ts";
 import type { LentBytes, RelayBuffers } from "./relay-buffers.ts";
 
 export interface RelayedRecords extends Pick<RecordsSlice, "firstOffset" | "nextOffset" | "sizeBytes"> {
-  /** Fills `target`. False: the records cannot be read. */
+  /** Reads the relayed records into `target`. Resolves to false if they cannot be read. */
   read(target: Uint8Array): Promise<boolean>;
   /**
    * True if the records can be read again from the object store. It is false if the leader sent them directly. Such records are kept in

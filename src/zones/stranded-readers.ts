@@ -20,8 +20,8 @@ export interface StrandedReadersOptions {
 }
 
 /**
- * The number of checks that are skipped after a failed epoch bump. A bump pauses its partitions for up to 2 s if the bucket is slow, so it
- * is not repeated at once.
+ * How many runs of `check`, at four a second, are skipped after a bump of leader epochs has failed. That is 10 s. A bump pauses its
+ * partitions for up to 2 s if the bucket is slow, so it is not repeated at once.
  */
 const RETRY_AFTER_CHECKS = 40;
 

@@ -1,7 +1,10 @@
 /**
  * Counts, for each topic, how many bytes stay in a zone and how many cross zones. It also counts the temporary objects (parcels) that
- * relaying needs or would need, and `weir cluster cost` compares the two. Records for share groups are counted apart, because they cross
- * zones even if relayed. The PUTs of an `express:` WAL are counted in the same way.
+ * relaying the topic through a bucket needs or would need. `weir cluster cost` compares the price of the cross-zone bytes with that of
+ * those objects.
+ *
+ * Records for share groups are counted separately, because they cross zones even if relayed. It also estimates the PUTs that a WAL in S3
+ * Express One Zone (`wal=express:`) needs or would need.
  */
 import type { Clock } from "../base/clock.ts";
 import { ZONE_BUCKET_TIMING } from "../config/zones/zone-buckets.ts";
@@ -18,7 +21,8 @@ import type { KnownZones } from "./known-zones.ts";
 import type { ParcelTiming } from "./parcels/parcel-timing.ts";
 
 /**
- * The number of entries at which deleted topics are first removed. After that, they are removed whenever the number of entries has doubled.
+ * When the traffic counters have entries for this many topics, those of deleted topics are removed. After that, this cleanup runs whenever
+ * the number of entries has doubled.
  */
 const FIRST_SWEEP_ENTRIES = 1024;
 
@@ -40,7 +44,10 @@ export interface TopicTrafficParts {
   readonly zones: KnownZones;
   readonly clientZones: ClientZones;
   readonly parcelTiming: ParcelTiming;
-  /** The minimum interval between two objects of a WAL with `express:`. */
+  /**
+   * The minimum interval between two PUTs of a WAL in S3 Express One Zone (`wal=express:`). It is used to estimate the number of those
+   * PUTs.
+   */
   readonly expressMs: number;
   exists(topicId: string): boolean;
 }

@@ -10,8 +10,8 @@ const IPV4_HEADER_BYTES = 14 + 20 + 32;
 const IPV6_HEADER_BYTES = 14 + 40 + 32;
 const ETHERNET_SEGMENT_BYTES = 1448;
 /**
- * The number of socket writes and received chunks between two readings of the kernel's counters. A reading costs one system call, so it
- * adds one to every 32.
+ * The kernel's TCP counters of a connection are read after this many socket writes and received chunks. A reading is a system call, so it
+ * adds one system call to every 32.
  */
 const READING_INTERVAL = 32;
 /** The number of segments that closing adds: a FIN, and the acknowledgement of the other side's FIN. */
@@ -30,7 +30,7 @@ class Direction {
     this.#callsSinceReading++;
   }
 
-  /** `segments` counts modulo 2^32. */
+  /** Stores a reading of the kernel's counters for this direction: the total bytes and TCP segments. The segment counter wraps at 2^32. */
   update(bytes: number, segments: number): void {
     this.#kernelBytes = bytes;
     this.#segments += (segments - this.#segments) >>> 0;
@@ -92,7 +92,7 @@ export class WireMeter implements ConnectionMeter {
     this.#onEnded();
   }
 
-  /** The bytes since the last call. */
+  /** Returns the bytes that the connection has sent and received since the last call, including packet headers. */
   take(): { readonly sentBytes: number; readonly receivedBytes: number } {
     if (!this.#read()) for (const direction of [this.#sent, this.#received]) direction.estimateRest(this.#segmentBytes);
     return { sentBytes: this.#sent.take(this.#headerBytes), receivedBytes: this.#received.take(this.#headerBytes) };

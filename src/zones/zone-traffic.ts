@@ -1,8 +1,9 @@
 /**
  * Counts the network bytes between each pair of availability zones. A broker counts both directions of its clients' connections, and of the
- * connections that it has made to other brokers. So the sum over all brokers has each byte once.
+ * connections that it has opened to other brokers. So the sum over all brokers has each byte once.
  *
- * Bytes are assigned to a pair when the totals are read, and when a connection ends. By then a client has usually named its zone.
+ * A connection's bytes are attributed to a zone only when the totals are read, or when the connection ends. By then a client has usually
+ * revealed its zone, for example in its client id.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
@@ -78,8 +79,8 @@ export class ZoneTraffic {
   }
 
   /**
-   * Meters a connection that this broker has opened. The other broker may have left the image before the connection ends, so its zone is
-   * cached.
+   * Starts to count the bytes of a connection that this broker has opened to another broker. That broker's zone is cached, because it may
+   * be removed from the cluster metadata before the connection ends.
    */
   readonly meterBroker = (connection: TransportConnection, nodeId: number): ConnectionMeter | undefined => {
     let zone = this.#zones.findOfBroker(nodeId);

@@ -1,30 +1,35 @@
 /**
- * The protocol between a zone proxy (relay) and a partition leader (owner). A lane is the requests of one client connection to one leader.
- * One stream from the relay to the owner carries all lanes between them. The relay begins it with the byte STREAM_BYTE. Each frame is a
- * length (4 bytes, big-endian), a type, the lane, and the fields below, coded by `metadata/byte-codec.ts`. These bytes cross zones, so they
- * are few.
+ * The protocol between a zone proxy (relay) and a partition leader in another zone. One connection from the proxy to the leader carries the
+ * requests of all clients. The requests of one client connection form a *lane*, which has a number.
  *
- * | type | from  | name   | fields                                        | meaning                                                  |
- * |------|-------|--------|-----------------------------------------------|----------------------------------------------------------|
- * | 1    | relay | open   | principal, host, listener, client id          | a client's connection has its first request for the owner |
- * | 2    | relay | ask    | number, API key, version, time left, head, body | the body is bytes or a place in a parcel               |
- * | 3    | relay | bytes  | number, bytes                                 | the body that the owner wants                            |
- * | 4    | relay | wake   |                                               | a Fetch that waits is answered now                       |
- * | 5    | owner | answer | number, bytes                                 |                                                          |
- * | 6    | owner | want   | number                                        | the owner cannot read the parcel                         |
- * | 7    | both  | end    | reason                                        | nothing more of this lane is admitted or answered        |
+ * The proxy begins the connection with the byte STREAM_BYTE. Each frame has a length (4 bytes, big-endian), a type, the lane's number, and
+ * the fields of its type, coded by `metadata/byte-codec.ts`. The encoding is compact, because these bytes are cross-zone traffic.
  *
- * An `ask` ends with the client's groups if they differ from those of the lane so far. A lane begins with none.
+ * | type | from   | name   | fields                                          | meaning                                                  |
+ * |------|--------|--------|-------------------------------------------------|----------------------------------------------------------|
+ * | 1    | proxy  | open   | principal, host, listener, client id            | a client connection has its first request for the leader |
+ * | 2    | proxy  | ask    | number, API key, version, time left, head, body | a request, numbered within its lane                      |
+ * | 3    | proxy  | bytes  | number, bytes                                   | the body that the leader has asked for with `want`       |
+ * | 4    | proxy  | wake   |                                                 | the leader must answer a waiting Fetch now               |
+ * | 5    | leader | answer | number, bytes                                   | the response to a request                                |
+ * | 6    | leader | want   | number                                          | the leader cannot read the body from the bucket          |
+ * | 7    | both   | end    | reason                                          | no further request of the lane is started or answered    |
+ *
+ * The body of an `ask` is either bytes, or a location in a temporary object in a bucket (a parcel). An `ask` ends with the authorization
+ * groups of the client's user if they have changed. A lane begins with none.
  *
  * A later release may append fields. A new type needs a new cluster format.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { type ParcelPlace, readPlace, writePlace } from "../parcels/parcel-place.ts";
 
-/** The first byte of a relay stream, "R". The streams of WAL replicas begin with other bytes. */
+/**
+ * The first byte that a zone proxy sends on its connection to a partition leader, "R". It distinguishes the connection from those for WAL
+ * replication, which begin with other bytes.
+ */
 export const STREAM_BYTE = 0x52;
 
-/** The client that sends the requests of a lane. */
+/** The Kafka client whose requests a zone proxy forwards to a partition leader. The leader authorizes them with this identity. */
 export interface LaneClient {
   readonly principal: string;
   readonly host: string;
@@ -37,7 +42,10 @@ export interface LaneRequest {
   readonly apiVersion: number;
   /** The time left for the request. The leader does not begin it after that, because its client has given up. */
   readonly leftMs: number;
-  /** The header that the relay adds to the client's request. It never goes into a parcel. */
+  /**
+   * The header that the zone proxy adds to the client's request. It is always sent directly to the leader, even if the request's body
+   * travels through a temporary object in a bucket (a parcel).
+   */
   readonly head: Uint8Array;
   /** The authorization groups of the client's user, from this request on. If the field is absent, they are unchanged. */
   readonly groups?: readonly string[];

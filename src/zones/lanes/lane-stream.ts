@@ -14,7 +14,7 @@ const WAITING_WRITES_MAX = 10_000;
 
 const PROTOCOL: FramedProtocol<LaneMessage> = {
   firstByte: STREAM_BYTE,
-  // A frame holds at most one request of a client, and the size of those is an int32.
+  // A frame holds at most one Kafka request, whose size is an int32.
   maxFrameBytes: 2 ** 31,
   isOverfull: ({ waitingFrames }) => waitingFrames > WAITING_WRITES_MAX,
   decode: decodeLaneMessage,

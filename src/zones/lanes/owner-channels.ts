@@ -20,7 +20,10 @@ export interface RelayedClient {
   readonly connection: Omit<LaneClient, "clientId"> & { readonly groups?: RelayLane["groups"]; readonly closed: AbortSignal };
 }
 
-/** The time without a response to a ping after which a leader counts as unreachable. A lost machine sends no TCP reset. */
+/**
+ * A zone proxy counts a leader as unreachable if it has not answered a ping for this long. Pings are needed because a lost machine sends no
+ * TCP reset.
+ */
 const SILENT_MS = 3_000;
 
 export class OwnerChannels {
@@ -69,12 +72,15 @@ export class OwnerChannels {
     return lane;
   }
 
-  /** Returns whether records go to this leader over the connection, because it has recently failed to read a parcel. */
+  /**
+   * Returns whether this zone proxy sends records to the leader `owner` over the network instead of through the object store. It does so
+   * for 5 s after the leader has failed to read relayed records from there.
+   */
   sendsDirectly(owner: number): boolean {
     return this.#channels.get(owner)?.sendsDirectly === true;
   }
 
-  /** Closes the channels to unreachable leaders. Call it several times a second. */
+  /** Closes this zone proxy's connections to leaders that no longer answer pings. Call it several times a second. */
   check(): void {
     for (const [owner, channel] of this.#channels) {
       if (!this.#isReached(owner)) channel.close("it does not respond");

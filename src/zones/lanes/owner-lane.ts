@@ -10,7 +10,7 @@ import type { ParcelReader } from "../parcels/parcel-reader.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import type { AskMessage, LaneClient, LaneContent, LaneRequest } from "./lane-messages.ts";
 
-/** Serves the requests of one lane. */
+/** Serves, at the leader, the requests that a zone proxy relays for one client connection. */
 export interface LaneHandler {
   /**
    * Starts a request. The connection's next request starts when `admitted` resolves. If `answer` rejects, the relayed connection (lane)
@@ -41,9 +41,12 @@ export class OwnerLane {
   readonly #onEnded: () => void;
   readonly #ending = new AbortController();
   readonly #handler: LaneHandler;
-  /** The requests that wait for a body that could not be read from its parcel, by request number. */
+  /**
+   * The relayed requests whose body the leader could not read from the object store, by request number. Each waits for the zone proxy to
+   * send the body directly.
+   */
   readonly #wanted = new Map<number, PromiseWithResolvers<Uint8Array>>();
-  /** Resolves when every request so far has been admitted. */
+  /** Resolves when all earlier requests of this relayed client connection have been started, so that the next one may start. */
   #queueTail: Promise<unknown> = Promise.resolve();
   #nextNumber = 0;
   #begunCount = 0;

@@ -1,6 +1,6 @@
 /**
- * Sends, at a zone proxy, the requests of one client connection to one leader (a lane). They keep their order, whichever of their temporary
- * objects is stored first. No request is sent twice.
+ * Runs at a zone proxy, and forwards the requests of one client connection to one leader (a lane). Their bodies travel through temporary
+ * objects in a bucket. The requests keep the client's order, even if a later body is stored first. No request is sent twice.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { PARCEL_DEADLINE_MS, type ParcelPlace } from "../parcels/parcel-place.ts";
@@ -15,7 +15,9 @@ export interface Ask extends Omit<LaneRequest, "groups"> {
   readonly place?: Promise<ParcelPlace | undefined> | undefined;
   /** Called just before the request is sent, to check whether it should still be sent. */
   readonly isStillWanted?: () => boolean;
-  /** Called if the body was sent over the connection. */
+  /**
+   * Called if the request's body was sent to the leader over the network, which is cross-zone traffic, instead of through the object store.
+   */
   readonly onSentDirectly?: () => void;
   /**
    * Called if the relayed connection (lane) ends before this request has a response. `isSent` says whether the request was sent to the
@@ -34,7 +36,7 @@ export type LaneEnd = "client" | "link" | "owner" | "timeout";
 
 /** The connection from a zone proxy to a leader, as one relayed client connection (lane) uses it. */
 export interface LaneCarrier {
-  /** Resolves when the stream is open, or when it is known that it will not be. */
+  /** Resolves when the connection to the leader is open, or when opening it has failed. */
   readonly whenSettled: Promise<void>;
   send(content: LaneContent): void;
   /**
@@ -50,8 +52,8 @@ interface Sent {
 }
 
 /**
- * How long a zone proxy waits for a response beyond the request's own timeout. The leader may first wait in vain for the body from the
- * object store, and then wait for the proxy to send it directly.
+ * How long a zone proxy waits for the leader's response beyond the request's own timeout. The margin allows for the worst case: the
+ * leader's read of the body from the object store times out, and the proxy then has to send the body directly.
  */
 const ANSWER_MARGIN_MS = 3 * PARCEL_DEADLINE_MS;
 
@@ -76,7 +78,7 @@ export class RelayLane {
     this.#queueTail = carrier.whenSettled;
   }
 
-  /** Undefined while the lane is open. */
+  /** Why the relaying of this client connection to the leader has ended, or undefined while it is still open. */
   get endReason(): string | undefined {
     return this.#endReason;
   }
@@ -102,7 +104,10 @@ export class RelayLane {
     });
   }
 
-  /** Records that the client has disconnected. Its requests are still forwarded, because with acks=0 it closes without waiting. */
+  /**
+   * Records that the client has disconnected. Its pending requests are still forwarded to the leader, because a producer with acks=0
+   * disconnects without waiting for them.
+   */
   noteClientGone(): void {
     this.#isClientGone = true;
     this.endWait();

@@ -6,9 +6,14 @@ import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { StoreCallOptions } from "../../objectstore/object-store.ts";
 
 export interface CallTimes {
-  /** The time without progress after which a request is abandoned. Its bytes are then sent over the connection between the brokers. */
+  /**
+   * The time without progress after which an object store request for relayed records is abandoned. The records are then sent directly
+   * between the two brokers.
+   */
   readonly deadlineMs: number;
-  /** The time after which a second request is sent. If it is undefined, none is sent. */
+  /**
+   * If an object store request has not finished after this time, a duplicate (hedged) request is sent. If it is undefined, none is sent.
+   */
   readonly hedgeAfterMs: number | undefined;
   /** The maximum fraction of calls for which a second, hedged request is sent. */
   readonly hedgedShare: number;
@@ -26,7 +31,7 @@ export interface HedgedOutcome<Answer> {
 export type CallOptions = StoreCallOptions & { readonly signal: AbortSignal };
 
 const HEDGES_AT_ONCE = 10;
-/** The assumed transfer rate, which gives a large request extra time for its bytes. */
+/** The assumed transfer rate to the object store, 50 MB/s. A large request gets extra time at this rate before it counts as slow. */
 const BYTES_PER_MS = 50_000;
 
 export function getTransferMs(sizeBytes: number): number {
@@ -45,7 +50,10 @@ export class HedgedCalls {
     this.#times = times;
   }
 
-  /** Resolves with the first answer, or with a Trouble when all requests have failed or the deadline has passed. */
+  /**
+   * Sends an object store request, and a duplicate if the first is slow or fails. Resolves with the first response, or with a Trouble when
+   * all requests have failed or the deadline has passed.
+   */
   call<Answer>(sizeBytes: number, request: (options: CallOptions, isSecond: boolean) => Promise<Answer>): Promise<HedgedOutcome<Answer>> {
     const { deadlineMs, hedgeAfterMs, hedgedShare } = this.#times;
     const { promise, resolve, reject } = Promise.withResolvers<HedgedOutcome<Answer>>();
@@ -57,7 +65,8 @@ export class HedgedCalls {
     let failure: Trouble | undefined;
     const end = (answer: Answer | Trouble): void => {
       for (const timer of timers) timer?.cancel();
-      // Abort only if a request is open, because an abort creates an exception with a stack trace.
+      // The abort signal is fired only if a request is still in flight. Aborting is costly, because it creates an exception with a stack
+      // trace.
       if (openCount > 0) ending.abort();
       resolve({ answer, settled: Promise.all(requests) });
     };

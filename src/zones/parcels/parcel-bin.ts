@@ -21,7 +21,10 @@ const KEPT_MS = 60_000;
 const DELETE_EVERY_MS = 10_000;
 /** The maximum number of keys in one delete request. */
 const KEYS_AT_ONCE = 1_000;
-/** The most keys that wait for deletion. If deletions keep failing, the oldest keys are forgotten. A listing finds them again. */
+/**
+ * The maximum number of temporary objects that are queued for deletion. If deletions keep failing, the oldest keys are dropped from the
+ * queue. Those objects are found again later by listing the folder.
+ */
 const KEYS_MAX = 100_000;
 const LAST_DELETION_MS = 1_000;
 
@@ -46,7 +49,10 @@ export class ParcelBin {
     );
   }
 
-  /** Schedules a parcel's deletion. Call it before the PUT, because a request that seems to fail may still create the object. */
+  /**
+   * Schedules the deletion of a temporary relay object (a parcel) in one minute. Call it before the object's PUT, because a PUT that seems
+   * to fail may still create the object.
+   */
   add(key: string): void {
     if (this.#dueMs.size === KEYS_MAX) this.#forgottenFolder = key.slice(0, key.lastIndexOf("/") + 1);
     this.#dueMs.set(key, this.#options.clock.monotonicMs() + KEPT_MS);
@@ -57,7 +63,10 @@ export class ParcelBin {
     this.#tasks.close();
   }
 
-  /** Deletes all parcels now. Those that are not deleted within a second are left to the garbage collector's sweep. */
+  /**
+   * Deletes all of this broker's temporary relay objects now, for a shutdown. Those that are not deleted within a second are left to the
+   * controller's periodic cleanup of the bucket.
+   */
   deleteAll(): Promise<void> {
     return this.#deleteDue(Number.POSITIVE_INFINITY, LAST_DELETION_MS);
   }

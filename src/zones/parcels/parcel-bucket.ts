@@ -47,7 +47,10 @@ export class ParcelBucket {
     return this.#isFailing;
   }
 
-  /** Whether the bucket is failing and was needed recently. Without records to relay, it is not probed. */
+  /**
+   * Whether records bypass this bucket now because it is failing. It turns false 6 s after the last PUT. A bucket is only tested again
+   * while there are records to relay, so on an idle broker an old failure would otherwise be reported for ever.
+   */
   get isAvoided(): boolean {
     return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs < 3 * PROBE_EVERY_MS;
   }
@@ -56,7 +59,7 @@ export class ParcelBucket {
     return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs > PROBE_EVERY_MS;
   }
 
-  /** Stores a parcel. Resolves to false if it may not have been stored. */
+  /** Stores one temporary object with relayed records (a parcel). Resolves to false if the PUT failed or timed out. */
   async put(key: string, { bytes, giveBack }: LentBytes): Promise<boolean> {
     const sentMs = this.#options.clock.monotonicMs();
     const isProbe = this.#isFailing;

@@ -1,11 +1,12 @@
 /**
- * A parcel is a temporary object that carries bytes from one zone to another. Nothing durable refers to it, and it has no index: a
- * message between brokers says where each item lies.
+ * The format of a *parcel*: a temporary object in a bucket that carries records from one zone to another, to avoid the cost of cross-zone
+ * traffic. Nothing durable refers to it. It has no index. Instead, a message between the brokers gives each item's location
+ * (`ParcelPlace`).
  *
- *   0   8   magic "WEIRPCL1"
- *   8       sections, each made of the items for one reader. A reader gets its whole section with one request.
+ * A parcel begins with the 8 bytes "WEIRPCL1". Then come its sections. A section has all items for one reader, which gets it with one GET.
  *
- * In a message, the place of an item in a zone's bucket begins with a 0, which is no broker epoch. That needs the cluster format `zoneParcels`.
+ * An encoded location normally begins with the writer's broker epoch. For a parcel in a single-zone bucket it begins with an extra 0, which
+ * is never a broker epoch. That needs the cluster format `zoneParcels`.
  */
 import type { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 
@@ -18,7 +19,7 @@ export interface ParcelPlace {
    * `brokerEpoch`. False if it is in the cluster's bucket.
    */
   readonly isInZoneBucket: boolean;
-  /** `brokerEpoch` and `number` form the parcel's key. */
+  /** The epoch of the broker that wrote the temporary object (parcel). Together with the sequence `number`, it forms the object's key. */
   readonly brokerEpoch: number;
   readonly number: number;
   readonly sectionAt: number;
@@ -45,5 +46,5 @@ export function readPlace(r: ByteReader): ParcelPlace {
   return { ...section, at: r.varint(), sizeBytes: r.varint() };
 }
 
-/** The longest deadline that any bucket gets for writing or reading a parcel. */
+/** The longest timeout for a PUT or GET of a temporary object with relayed records (a parcel). Single-zone buckets get a shorter one. */
 export const PARCEL_DEADLINE_MS = 2_000;

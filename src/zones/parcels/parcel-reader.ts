@@ -37,7 +37,10 @@ interface Section {
 }
 
 const CACHE_BYTES = 32 * 1024 * 1024;
-/** The minimum size that a section counts for in the cache, so that the cache has few entries even if parcels are small. */
+/**
+ * Each cached part (section) of a temporary relay object counts as at least this size. That limits the number of cache entries if the parts
+ * are tiny.
+ */
 const SECTION_BYTES_MIN = 16 * 1024;
 const CACHE_IDLE_MS = 10_000;
 
@@ -56,7 +59,10 @@ export class ParcelReader {
     this.#failures = options.metrics.counter("weir_parcel_failures_total", help, { step: "read" });
   }
 
-  /** Copies the item to the start of `target`. False: the parcel is missing or damaged, or the bucket does not answer in time. */
+  /**
+   * Reads one item, such as a relayed request body, from a temporary object (parcel) into the start of `target`. Returns false if the
+   * object is missing or damaged, or the bucket does not respond in time.
+   */
   async read(place: ParcelPlace, target: Uint8Array): Promise<boolean> {
     const name = `${place.brokerEpoch}/${place.number}/${place.sectionAt}`;
     const section = this.#cached.get(name) ?? this.#reading.get(name) ?? this.#beginRead(name, place);

@@ -8,7 +8,10 @@ import type { CallTimes } from "./hedged-calls.ts";
 import { PARCEL_DEADLINE_MS } from "./parcel-place.ts";
 
 export interface ParcelTiming {
-  /** The time between closing two parcels. A parcel is closed earlier when it has `fullBytes`. */
+  /**
+   * The interval at which a broker writes a temporary object (parcel) with the records to relay. It writes one earlier once it has
+   * `fullBytes`.
+   */
   readonly intervalMs: number;
   readonly fullBytes: number;
   readonly puts: CallTimes;
@@ -26,8 +29,8 @@ export const CLUSTER_TIMING: ParcelTiming = {
 };
 
 /**
- * The timing of requests to a zone bucket. A second, hedged request is sent a little after such a bucket's p99 latency. The deadline leaves
- * time to open the first connection and to create a session.
+ * The timing of requests to a single-zone bucket, such as S3 Express One Zone. A duplicate (hedged) request is sent after 12 ms, a little
+ * more than such a bucket's p99 latency. The deadline leaves time to open the first connection and to create a session.
  */
 const ZONE_CALLS: CallTimes = { deadlineMs: PARCEL_DEADLINE_MS / 2, hedgeAfterMs: 12, hedgedShare: 0.1 };
 

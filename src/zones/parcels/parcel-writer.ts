@@ -97,8 +97,8 @@ export class ParcelWriter {
   }
 
   /**
-   * Starts to use the zone bucket. Call it once, when the metadata log records that bucket. `store` is scoped to the cluster's prefix
-   * there.
+   * Starts to write temporary relay objects to this zone's own bucket instead of the cluster's. Call it once, after the metadata log
+   * records that bucket, so that readers can find it. `store` is that bucket, scoped to the cluster's prefix.
    */
   useZoneBucket(store: ObjectStore): void {
     if (this.#isStopped) return;
@@ -117,7 +117,10 @@ export class ParcelWriter {
     });
   }
 
-  /** Adds bytes to the open parcel. Resolves to their place, or to undefined if they were not stored. They must not change until then. */
+  /**
+   * Adds bytes to the next temporary object (parcel) that this broker writes. `section` says who will read them. Resolves to their location
+   * once the object is stored, or to undefined if it was not. The caller must not change the bytes until then.
+   */
   add(section: number, bytes: Uint8Array): Promise<ParcelPlace | undefined> {
     if (this.#isStopped) return Promise.resolve(undefined);
     if (this.#zone?.isProbeDue === true) this.#store(this.#zone, []);
@@ -177,7 +180,7 @@ export class ParcelWriter {
       });
     };
     const waitMs = this.#getWaitMs();
-    // Even a timer of 0 ms takes a millisecond.
+    // If the temporary object is due now, no timer is used, because even a timer of 0 ms would add a millisecond of latency.
     if (waitMs === 0) closeAfterIteration();
     else this.#timer = clock.schedule(waitMs, closeAfterIteration);
     return closing.promise;

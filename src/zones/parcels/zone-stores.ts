@@ -18,7 +18,7 @@ export interface ZoneStoresOptions {
   readonly config: Pick<Config, "rack" | "zoneBuckets">;
   readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs" | "readOn">;
   readonly brokerEpoch: number;
-  /** Opens the bucket with the given URL. It is the function of the same name in `World`. */
+  /** Opens an object store client for the bucket with the given URL. The broker passes `World.openSideStore`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
@@ -46,8 +46,8 @@ export class ZoneStores {
   }
 
   /**
-   * Opens the bucket of this broker's zone, once the metadata log records it. Resolves to undefined if it cannot be used now, and logs each
-   * reason once.
+   * Opens the bucket that `zone.buckets` names for this broker's zone. It first records that bucket in the metadata log, so that readers
+   * can find it. Resolves to undefined if the bucket cannot be used now. The reason is logged, but not repeatedly.
    */
   async tryOpenOwn(): Promise<ObjectStore | undefined> {
     const { config, metadata, brokerEpoch } = this.#options;
@@ -64,7 +64,10 @@ export class ZoneStores {
     return this.#open(own).catch((error: unknown) => this.#tell(keepTrouble(error).message));
   }
 
-  /** Opens the bucket that has the parcels of a broker epoch. Rejects with a Trouble, or with the reason of `signal`. */
+  /**
+   * Opens the single-zone bucket to which the broker with this epoch writes its temporary relay objects. Rejects with a Trouble, or with
+   * the reason of `signal`.
+   */
   async openOfEpoch(brokerEpoch: number, signal: AbortSignal): Promise<ObjectStore> {
     const { metadata } = this.#options;
     if (PARCEL_BUCKETS.get(metadata.image, brokerEpoch) === undefined) {
