@@ -52,8 +52,8 @@ export function findPresent(
   { nodeId, checkPresence }: { readonly nodeId: number; readonly checkPresence: CheckPresence },
 ): Promise<IsAbsent> | undefined {
   /**
-   * The brokers that were pinged, and those that responded. Each node id maps to the broker epoch. A restart changes that epoch, so a
-   * restarted broker is pinged again.
+   * `asked` has the brokers that were pinged, and `present` those that responded. Both map a node id to the broker's epoch. A restart
+   * changes that epoch, so a restarted broker is pinged again.
    */
   const asked = new Map<number, number>();
   const present = new Map<number, number>();
@@ -91,9 +91,9 @@ function namesResponder(change: Change, { nodeId, brokerEpoch }: BrokerState): b
 }
 
 /**
- * Returns a check that counts a broker as present when it responds to a ping. After a broker has lost its connection or missed a ping, it
- * is not waited for again until its connection shows that it is back. `getEpoch` returns a broker's current epoch. `patienceMs` counts
- * from the first unanswered ping.
+ * Returns a function that checks with a ping whether a broker is alive. If a broker has lost its connection or missed a ping, later checks
+ * fail at once, until its connection shows that it is back. `getEpoch` returns a broker's current epoch. `patienceMs` is the longest wait,
+ * counted from the first unanswered ping.
  */
 export function checkByPing(
   peers: Pick<PeerNetwork, "onLost" | "getState" | "request">,

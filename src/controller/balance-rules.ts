@@ -1,6 +1,7 @@
 /**
- * The controller's rules for cordoned brokers (marks), pinned partitions, and topics that are bound to a zone.
- * The balancer's plan is some seconds old when one of its moves arrives here, so the rules are checked again against the newest metadata.
+ * The controller's rules that restrict the load balancer. They cover cordoned brokers (a cordon is called a *mark*), partitions that are
+ * pinned to a broker, and topics that are bound to an availability zone. The balancer's plan is some seconds old when one of its moves
+ * arrives here, so the rules are checked again against the newest metadata.
  */
 
 import { getHomeZone, listHeldZones } from "../metadata/balance/home-zone.ts";

@@ -22,7 +22,7 @@ import { changedTrouble, oldReleaseTrouble, unretiredTrouble } from "./registrat
  */
 export type ControllerClient = (request: Request) => Promise<Answer>;
 
-/** Identifies a group of metadata changes, so that they can be withdrawn together. */
+/** A tag that a caller attaches to the metadata changes that it submits, so that it can later cancel them together (`withdraw`). */
 export type Ticket = symbol;
 
 interface QueuedChange {
@@ -77,9 +77,9 @@ export class BrokerChannel {
   }
 
   /**
-   * Registers the broker. Call it once, before the first change. If the cluster allows only one broker and another one uses it, that other
-   * broker is returned.
-   * Rejects with Trouble "broker-fenced", "node-id-taken", "registration-changed", "wal-unretired" or "cluster-old-release".
+   * Registers this broker with the controller. Call it once, before the first metadata change. Returns undefined on success. If the cluster
+   * allows only one broker and another one already uses it, nothing is registered, and that other broker is returned. Rejects with the
+   * Trouble "broker-fenced", "node-id-taken", "registration-changed", "wal-unretired" or "cluster-old-release".
    */
   async register(): Promise<Occupation | undefined> {
     const answer = await this.#client({ kind: "register", registration: this.#registration });
@@ -185,7 +185,10 @@ export function fencedTrouble(message: string): Trouble {
   });
 }
 
-/** The error for a broker that finds that it was failed over. Another broker has recovered its records from the WAL's remote replica. */
+/**
+ * Builds the error with which a broker stops when it discovers that it was declared dead. In that failover, another broker has recovered
+ * its records from its WAL's remote replica. `evidence` says how the broker found out.
+ */
 export function takenOverTrouble(evidence: string): Trouble {
   return new Trouble({
     code: "broker-fenced",

@@ -242,7 +242,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await this.#changeWithin({ kind: "note-retentions", notes }, deadlineMs);
   }
 
-  /** The settings for `weir topic undelete`. They are undefined if that is turned off, or if the cluster format is too old for it. */
+  /**
+   * The settings for keeping deleted data, so that `weir topic undelete` can restore it. They are undefined if that feature is turned off,
+   * or if the cluster's metadata format is too old for it.
+   */
   get #undelete(): UndeleteOptions | undefined {
     const { undelete } = this.#deps;
     return undelete !== undefined && undelete.keptMs > 0 && allows(this.image, "pages") ? undelete : undefined;
@@ -295,8 +298,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Returns a new producer id. A block of ids that was reserved before the cluster's first cluster link is discarded, because topics that a
-   * link copies or has copied do not accept those ids.
+   * Returns a new producer id from the block of ids that this broker has reserved. If the block was reserved before the cluster's first
+   * cluster link was created, it is discarded and a new one is reserved. Its ids could collide with those of the link's source cluster, so
+   * linked topics do not accept them.
    */
   async allocateProducerId(deadlineMs: number): Promise<number> {
     while (this.#producerIdsLeft === 0 || this.#nextProducerId < (PRODUCER_ID_FLOOR.get(this.image, null) ?? 0)) {
@@ -338,15 +342,18 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Sets a status flag, such as "leaving" or "slow", on a broker. The flag lasts until the wall time `untilMs`, or until it is removed.
-   * Returns the reason if the controller rejects the change. After `deadlineMs` the call fails with a timeout error, but the flag may still
-   * be set later.
+   * Cordons a broker, so that it is given no new partitions. `mark` is the reason, such as "leaving" or "slow". The cordon lasts until the
+   * wall time `untilMs`, or until it is removed. Returns the reason if the controller rejects the change. After `deadlineMs` the call fails
+   * with a timeout error, but the cordon may still be set later.
    */
   mark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
     return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: true, untilMs }, deadlineMs);
   }
 
-  /** Removes a mark, such as "leaving" or "slow", from a broker. Returns the reason if the controller rejects that. */
+  /**
+   * Removes one cordon from a broker. `mark` is the cordon's reason, such as "leaving" or "slow". Returns an error message if the
+   * controller rejects the change.
+   */
   unmark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number): Promise<string | undefined> {
     return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: false }, deadlineMs);
   }
@@ -366,7 +373,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     this.#deps.controller.placeBy(getLoads);
   }
 
-  /** Records a new remote replica for this broker's WAL. The request has no deadline. Returns the reason if the controller rejects it. */
+  /**
+   * Asks the controller to record that this broker's WAL has a new remote replica, in place of the previous one. The request has no
+   * deadline. Returns an error message if the controller rejects it.
+   */
   setSide(side: SideListing): Promise<string | undefined> {
     return this.#ask({ kind: "set-side", side });
   }
@@ -428,9 +438,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Returns the key for a new object in the bucket. The caller must later commit the object to the metadata log, or mark it for deletion.
-   * An object that is left undecided costs memory: the metadata of this broker's later objects cannot be paged out to the bucket until then
-   * (`key-tracker.ts`).
+   * Returns the key for a new object in the bucket. The caller must later record the object in the metadata log, or mark it for deletion.
+   * Until it does, the metadata of this broker's later objects cannot be moved from memory to the bucket (`key-tracker.ts`).
    */
   makeObjectKey(request?: KeyRequest): string {
     return this.#deps.keys.make(request);
@@ -530,8 +539,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Submits a change that sets or removes a broker's mark, such as "leaving" or "slow". In an old cluster format it returns a rejection
-   * instead, because the controller may run an older release that does not know such changes.
+   * Submits a change that cordons or uncordons a broker. If the cluster's metadata format is too old for cordons, it returns an error
+   * message and submits nothing. The controller may then run an older release that does not know such changes.
    */
   async #askToMark(change: Change, deadlineMs: number): Promise<string | undefined> {
     return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
@@ -602,9 +611,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Waits for the metadata change `work`, and fails with a timeout error after `deadlineMs`. On a timeout, the changes submitted with
-   * `ticket` are removed from the queue to the controller. If they stayed, one could be applied late and undo what the caller has since
-   * done through another broker. Nothing is removed if there is no ticket, or if the deadline is 1 s or less.
+   * Waits for the metadata change `work`, and fails with a timeout error after `deadlineMs`. On a timeout, the changes that were submitted
+   * with the tag `ticket` are removed from the queue to the controller. Otherwise one could be applied late, and undo what the client has
+   * since done through another broker. Nothing is removed if there is no ticket, or if the deadline is 1 s or less.
    */
   #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket, waitedMs = 0): Promise<T> {
     return withDeadline(this.#deps.clock, deadlineMs - waitedMs, work, () => {

@@ -96,14 +96,15 @@ export interface BrokerRegistration {
 }
 
 /**
- * Where a failover reads the failed broker's WAL: on its own device, or in a remote replica ("side"). "none" means that nothing needs to be
- * read, because the WAL was never opened or no partition uses it.
+ * Says from where a failover reads the failed broker's WAL. "device" is that broker's own disk. "side" is the WAL's remote replica with the
+ * given number. "none" means that nothing needs to be read, because the WAL was never opened or no partition uses it.
  */
 export type TakeoverSource = { readonly kind: "device" } | { readonly kind: "none" } | { readonly kind: "side"; readonly number: number };
 
 /**
- * The conditions under which a process asks the controller for permission to recover a failed broker's WAL. The controller rejects the
- * request if the broker has meanwhile replaced its WAL's replica, or has proved that it is alive.
+ * What a process tells the controller when it asks for permission to recover a failed broker's WAL. It names the copy of the WAL that it
+ * will read, and the evidence that the broker has failed. The controller rejects the request if the broker has meanwhile replaced its WAL's
+ * replica, or has proved that it is alive.
  */
 export interface TakeoverClaim {
   readonly source: TakeoverSource;
@@ -118,7 +119,10 @@ export interface TakeoverClaim {
 /** A partition that its leader wants to reassign to another broker. */
 export interface HandedPartition extends StreamId {
   readonly leaderEpoch: number;
-  /** The partition's last offset + 1. All records below it must be uploaded and committed, so that none is only in a WAL. */
+  /**
+   * The end offset of the partition's log at the old leader. All records below it must be uploaded and recorded in the metadata log, so
+   * that none is only in a WAL.
+   */
   readonly endOffset: number;
   /** The partition's load in bytes a second. The controller uses it to choose the new leader. */
   readonly work?: number | undefined;
@@ -155,9 +159,9 @@ export interface PagedRun {
 }
 
 /**
- * An ended broker epoch whose leftover objects, which were uploaded but never recorded in the metadata log, have been deleted from the
- * bucket. Several processes may upload in one epoch, and each puts a part of its WAL id into its object keys. `walParts` lists those parts
- * for the processes that had already stopped when the deletion began.
+ * Reports that garbage collection has finished with an ended broker epoch. It has deleted the objects that were uploaded under the epoch
+ * but never recorded in the metadata log. Several brokers can share an epoch, and each puts a part of its WAL id into its object keys.
+ * `walParts` lists those parts for the brokers that had already stopped when the deletion began.
  */
 export interface SweptEpoch {
   readonly epoch: EndedEpoch;
@@ -179,8 +183,8 @@ export interface RetentionNote {
 export interface PageRepair {
   readonly objectKey: string;
   /**
-   * Any one partition with records in the data objects that the damaged index object lists. It is undefined if no partition uses those data
-   * objects any more.
+   * One of the partitions that have records in the data objects which the damaged index object lists. Any of them will do. It is undefined
+   * if no partition uses those data objects any more.
    */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
@@ -210,7 +214,10 @@ export type Change =
       readonly retention?: TopicRetention | undefined;
       readonly responders?: readonly Responder[];
     }
-  /** Deletes a topic. With `hiddenAtMs`, its data is kept as a hidden clone for `weir topic undelete`. */
+  /**
+   * Deletes a topic. If `hiddenAtMs`, the time of the deletion, is set, the topic's data is kept for a while, so that `weir topic undelete`
+   * can restore it.
+   */
   | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
   /** A deleted topic is kept for a while, so that `weir topic undelete` can restore it. This change removes such topics for good. */
   | { readonly kind: "remove-hidden"; readonly topicIds: readonly string[] }
@@ -241,8 +248,8 @@ export type Change =
       readonly replacedAtMs: number;
       readonly replacements: readonly Replacement[];
       /**
-       * Set if the new data object is the output of log compaction. Brokers send this field to each other by name, so renaming it would
-       * break rolling upgrades.
+       * Is set if log compaction has written the new data object, and describes how far the partition is now compacted. The field's name is
+       * part of the protocol between brokers, so renaming it would break rolling upgrades.
        */
       readonly cleaning?: RangeCompaction | undefined;
     }
@@ -311,8 +318,8 @@ export type Change =
    */
   | { readonly kind: "pin"; readonly partitions: readonly StreamId[]; readonly untilMs: number }
   /**
-   * Sets or removes a mark, such as "leaving" or "slow", on a broker (`metadata/balance/marks.ts`). The mark expires at the wall time
-   * `untilMs`, if that is given.
+   * Cordons or uncordons a broker. `mark` is the reason for the cordon, such as "leaving" or "slow" (`metadata/balance/marks.ts`). The
+   * cordon expires at the wall time `untilMs`, if that is given.
    */
   | {
       readonly kind: "mark";
@@ -350,8 +357,8 @@ export type Change =
   /** Tells the controller that the sending broker has deleted the objects that held obsolete replicas of the WAL `walId`. */
   | { readonly kind: "note-sweep"; readonly walId: string; readonly note: SweepNote }
   /**
-   * Removes a fully uploaded WAL and its stopped broker from the metadata. Two cleanup passes must first have deleted the WAL's objects
-   * from the bucket. The second pass catches objects that a delayed PUT created after the first.
+   * Removes a fully uploaded WAL and its stopped broker from the metadata. The WAL's objects must first have been deleted from the bucket,
+   * in two passes. The second pass catches objects that a delayed PUT created after the first.
    */
   | { readonly kind: "remove-wal"; readonly walId: string }
   /** Unregisters the sending broker from the cluster. The controller rejects this while any partition still uses that broker's WAL. */
@@ -460,8 +467,8 @@ const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
 const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "conflict", "old-release"];
 
 /**
- * The most bytes that it takes to store one partition's leader in a metadata log record. This worst case occurs when the leader differs
- * from that of the partition listed before it.
+ * An upper estimate of the bytes that a metadata log record needs to store one new partition's leader. Consecutive partitions with the same
+ * leader share an item, so this is the case in which each partition's leader differs from the previous one's.
  */
 const PLACEMENT_BYTES = 48;
 /**
@@ -541,7 +548,10 @@ export function encodeOutcomes(outcomes: readonly ChangeOutcome[]): Uint8Array {
   return writer.finish();
 }
 
-/** Decodes a response that is stored in the metadata log. Throws DamagedBytes, or UnknownRecord for an unknown version. */
+/**
+ * Decodes the controller's response to a broker's last request, which the metadata log stores so that a retry gets the same answer. Throws
+ * DamagedBytes, or UnknownRecord for an unknown version.
+ */
 export function decodeOutcomes(bytes: Uint8Array): ChangeOutcome[] {
   const reader = new ByteReader(bytes);
   const version = reader.u8();

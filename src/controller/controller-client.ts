@@ -30,7 +30,10 @@ export interface ControllerClientOptions {
 
 export type CopiedAnswer = Answer & { readonly copy?: SlotCopy | undefined };
 
-/** The call that sends a broker's metadata changes to the controller. The handler rejects every other kind of request. */
+/**
+ * The broker-to-broker call with which a broker sends its own metadata changes to the controller. The controller rejects any other kind of
+ * request on this call, such as a registration.
+ */
 export const CONTROLLER = peerCall<Request, CopiedAnswer>("controller");
 
 /**
@@ -102,8 +105,8 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
         if (!(error instanceof Trouble) || !mayPass(error)) throw error;
         return undefined;
       }
-      // The broker that the metadata log names as the controller has replied that it is not the controller. If the log has no newer entry,
-      // that broker has not learned of its election yet. This broker then writes its request to the log itself.
+      // The broker that the metadata log names as the controller has replied that it is not the controller. If the log has no newer entry
+      // that names another one, that broker has not learned of its own election yet. This broker then writes its request to the log itself.
       if (log.image.slot === slot) return undefined;
     }
   };

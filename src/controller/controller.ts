@@ -43,9 +43,9 @@ export interface ControllerDependencies extends CatchUpDependencies {
   /** Whether more than one node id may use the cluster. The default is false, as with `cluster.brokers=one` (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
   /**
-   * The node ids of the other brokers that ran on this machine before the setting `brokers` was lowered. In a cluster that allows only one
-   * broker, a registration is normally rejected while another broker has partitions. The partitions of these brokers do not count for that
-   * rule.
+   * The node ids of brokers that used to run on this machine, and are no longer started because the setting `brokers` was lowered. In a
+   * cluster that allows only one broker, a registration is normally rejected while another broker has partitions. The partitions of these
+   * brokers do not block it.
    */
   readonly formerNeighbours?: readonly number[] | undefined;
   /** The version of the metadata format that a new cluster starts with (`metadata/cluster-format.ts`). An existing cluster ignores it. */
@@ -290,8 +290,8 @@ export class Controller {
     if (wasOverdue) this.#returnToAskers(({ mayReturn }) => mayReturn);
     await clock.sleep(drawPauseMs(BACKOFF, this.#lossesInARow, random), this.#abort.signal);
     // This broker has repeatedly lost the race to write the next metadata log entry, and has just backed off. It reads the log again,
-    // because other brokers may have added entries during the backoff. Without that read, its next conditional PUT could be aimed at an
-    // entry that already exists.
+    // because other brokers may have added entries during the backoff. Otherwise its next conditional PUT could again be for an entry that
+    // already exists.
     if (this.#lossesInARow >= READ_AGAIN_FROM_LOSSES) await catchUp(this.#deps, this.#abort.signal);
   }
 

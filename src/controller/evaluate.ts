@@ -1,7 +1,7 @@
 /**
- * Decides one requested metadata change against a draft of the next state of the metadata, and applies the resulting records to it.
- * The code is deterministic: the same draft, change, absent brokers and loads give the same records.
- * Nothing here awaits, so all changes of one log entry are decided against a consistent state.
+ * The controller's logic for accepting or rejecting a requested metadata change. Each change is checked against a mutable copy of the
+ * metadata (a draft), and its resulting records are applied to that copy. The code is deterministic: the same draft, change, absent brokers
+ * and loads give the same records. Nothing here awaits, so all changes of one log entry are decided against a consistent state.
  */
 
 import { assert } from "../base/assert.ts";
@@ -348,9 +348,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Commits an object with rewritten data, which replaces the same offset ranges in older objects. The leader and its epoch are not
-   * checked, because the data was already committed. Each partition is decided separately. So if retention, a topic's deletion or another
-   * rewrite has changed one partition meanwhile, the data of the others is still accepted.
+   * Records a new object that merging or log compaction has written, and points the rewritten offset ranges at it. The leader and its epoch
+   * are not checked, because the records were already part of the log. Each partition is decided separately. So if retention, a topic's
+   * deletion or another rewrite has changed one partition meanwhile, the data of the others is still accepted.
    */
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
@@ -448,7 +448,8 @@ export class Evaluation implements DraftEditor {
     // A new tenant is rejected if its name prefix, such as `shop.`, conflicts with an existing topic, group or principal. The controller's
     // response says only "conflict". The requesting broker then retries, and finds the exact cause in its own copy of the metadata.
     if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
-    // The first ACL raises the cluster format, because an older release would ignore ACLs and serve every client.
+    // Creating the first ACL upgrades the cluster's metadata format, which keeps older releases from joining. An older release would ignore
+    // ACLs and serve every client.
     if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";
     for (const { name, expected, value } of sets) {
       if (value === expected) continue;
@@ -570,7 +571,7 @@ export class Evaluation implements DraftEditor {
     if (!allows(this.draft, "members")) return refusedByFormat(this.draft, "members", "A cluster of several brokers");
     const left = this.#findTopic((partition) => partition.ownerWalId === walId);
     if (left !== undefined) return refused("broker-owns-partitions", `partitions of ${left} depend on WAL ${walId} of broker ${nodeId}`);
-    // A broker that shuts down in order may not leave the cluster while it stores replicas of other brokers' WALs. A failed broker may,
+    // A broker that shuts down gracefully may not leave the cluster while it stores replicas of other brokers' WALs. A failed broker may,
     // because those WALs get new replicas anyway.
     const heldReplica = reason === "drained" ? findHeldReplica(this.draft, nodeId) : undefined;
     if (heldReplica !== undefined) return heldReplica;

@@ -31,7 +31,7 @@ export interface KeyTrackerDependencies {
   readonly onBug: (error: unknown) => void;
 }
 
-/** A metadata change that commits an object or marks it for deletion. */
+/** A metadata change that either records an uploaded object in the metadata log, or marks it for deletion. */
 export type ObjectChange = Extract<Change, { readonly objectKey: string; readonly kind: Exclude<Change["kind"], "page-in"> }>;
 
 interface UnsettledKey {
@@ -107,8 +107,8 @@ export class KeyTracker {
   }
 
   /**
-   * Notes that this object will not be committed, so that it is marked for deletion later. It does nothing if the object is already
-   * committed or marked.
+   * Notes that the uploaded object `key` will not be recorded in the metadata log, so that it is marked for deletion later. It does nothing
+   * if the object is already recorded or marked.
    */
   giveUp(key: string): void {
     const unsettled = this.#unsettled.get(key);

@@ -46,8 +46,8 @@ const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
 const SHARED_POLL_MS = 250;
 /**
- * A poll of the metadata log can also check whether log entries were deleted before this broker read them. In a cluster with several
- * brokers that is rare, so only one poll in this many makes the check.
+ * A poll of the metadata log can also check whether log entries were deleted before this broker read them, which happens after a snapshot.
+ * In a cluster with several brokers that is rare, so only one poll in this many makes the check.
  */
 const SHARED_POLLS_PER_FLOOR = 16;
 /**
@@ -121,8 +121,9 @@ export class LogPoller {
   }
 
   /**
-   * Waits for the next regular poll of the metadata log, and starts no read of its own. So client requests for topics that do not exist
-   * cost no reads of the bucket. See `ClusterMetadata.readOn`.
+   * Waits until this broker's metadata is up to date, before a client is told that something does not exist (`ClusterMetadata.readOn`). It
+   * waits for the next regular poll of the metadata log, and starts no read of its own. So client requests for unknown topics cost no reads
+   * of the bucket.
    */
   readOn(): Promise<boolean> | undefined {
     if (!this.#isShared || this.#isOver) return undefined;
@@ -217,7 +218,10 @@ export class LogPoller {
     if (!this.#isOver) this.#deps.onPolled(beganMs);
   }
 
-  /** Runs a read of the metadata log, and returns false if it fails. An error that is not worth retrying fences this broker. */
+  /**
+   * Runs a read of the metadata log, and returns false if it fails. After an error that a retry cannot fix, such as a damaged log, polling
+   * ends and this broker is told to stop (`onFenced`).
+   */
   async #follow(read: () => Promise<void>): Promise<boolean> {
     const { logger } = this.#deps;
     try {

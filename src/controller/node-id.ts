@@ -19,7 +19,7 @@ type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
 
 /**
  * A new broker's automatic node id is normally above every earlier id. Once the ids reach this value, the lowest free id is chosen instead.
- * The gap up to the int32 maximum leaves room for ids that starting brokers reserved but never registered.
+ * The value is below the int32 maximum, to leave room for ids that starting brokers have reserved but never registered.
  */
 const LAST_RISING_ID = 2 ** 31 - 2 ** 20;
 /**

@@ -81,11 +81,17 @@ export interface OpenClusterOptions {
    * The time between two rounds of deleting the objects that stopped brokers have left, from `sweep.interval.ms`. The default is an hour.
    */
   readonly sweepIntervalMs?: number;
-  /** Opens another bucket that holds WAL replicas. Without this function, the process deletes no obsolete WAL objects. */
+  /**
+   * Opens a bucket other than the cluster's main one, so that garbage collection can delete the old WAL replicas there. If this function is
+   * left out, the process deletes no old WAL objects in any bucket.
+   */
   readonly openSideStore?: (store: string) => Promise<ObjectStore>;
   /** The other buckets in this broker's settings, which are always searched for obsolete WAL objects. */
   readonly sideStores?: readonly string[];
-  /** Overrides how many objects a metadata page lists. Tests set it low, so that a few objects make a deep tree of pages. */
+  /**
+   * Overrides how many objects one metadata page lists. A page is an index object in the bucket that lists other objects or pages. Tests
+   * set this low, so that a few objects already make several levels of pages.
+   */
   readonly pageWidth?: number | undefined;
   /** A snapshot of the metadata is due after this many log entries at the latest. The default is 1,000. */
   readonly snapshotEverySlots?: number;
@@ -119,8 +125,8 @@ export interface RegisterOptions {
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
   /**
-   * The node ids of the other brokers that ran on this machine before the setting `brokers` was lowered. Their partitions do not keep this
-   * broker from registering in a cluster that allows only one broker.
+   * The node ids of brokers that used to run on this machine, and are no longer started because the setting `brokers` was lowered. In a
+   * cluster that allows only one broker, their partitions do not keep this broker from registering.
    */
   readonly formerNeighbours?: readonly number[];
   readonly regionBytes?: BrokerRegistration["regionBytes"];
@@ -208,7 +214,10 @@ export class OpenedCluster {
     return this.#log.image.getBroker(this.nodeId);
   }
 
-  /** Lists the former WALs of this node id, other than `walId`, on which partitions still depend. Those partitions stay offline. */
+  /**
+   * Lists the WALs that this node id used before its current one, `walId`, and that may still hold records of some partitions which were
+   * never uploaded. Those partitions stay offline.
+   */
   getOrphanedWals(walId: string): readonly WalState[] {
     const { image } = this.#log;
     const isOrphaned = (wal: WalState): boolean => wal.nodeId === this.nodeId && wal.walId !== walId && image.hasPartitionsOf(wal.walId);

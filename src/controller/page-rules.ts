@@ -17,9 +17,11 @@ type PageReplaced = Extract<Change, { kind: "page-replaced" }>;
 const CHANGED = "the image no longer has the entries that it lists";
 
 /**
- * Returns a rejection if an object key was used before, and undefined if it is new. A key counts as used if the in-memory metadata has it.
- * But the metadata of a live object may have moved from memory to the bucket, and treating its key as new could get the object deleted. So
- * brokers number their uploads, and report for example "all below 500 are committed or marked for deletion". Those count as used too.
+ * Returns a rejection if an object key was used before, and undefined if it is new. A key counts as used in two cases:
+ * - The in-memory metadata has it.
+ * - Its sequence number is below the counter that its broker has reported, for example "all my objects below 500 are recorded or marked for
+ *   deletion". Such an object may be live although its metadata has moved from memory to the bucket. Treating its key as new could get it
+ *   deleted.
  */
 export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): ChangeOutcome | undefined {
   if (draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);

@@ -1,4 +1,7 @@
-/** Writes metadata pages, which list old objects, to the bucket, and has the controller commit them (`metadata/pages/README.md`). */
+/**
+ * Uploads metadata pages, and asks the controller to record them in the metadata log. A page is an index object that lists old segment
+ * objects, so that their metadata need not stay in memory (`metadata/pages/README.md`).
+ */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { ObjectState } from "../metadata/entities.ts";
 import { encodePage } from "../metadata/pages/page-format.ts";

@@ -1,5 +1,5 @@
 /**
- * Decides which brokers may register, and under which cluster format (`metadata/cluster-format.ts`).
+ * Decides whether a broker may register, and upgrades the cluster's metadata format (`metadata/cluster-format.ts`) where that is needed.
  * Format 1 allows only one broker. When a second node id registers, the format is raised to 2, if all running brokers can read that.
  */
 
@@ -32,7 +32,10 @@ import { beginCounts } from "./settling-rules.ts";
 import { isClaimCurrent, retireWal } from "./takeover-rules.ts";
 import { keepUpgradeDefaults } from "./upgrade-defaults.ts";
 
-/** Builds the next metadata log entry while the controller handles a broker's registration. */
+/**
+ * Lets the controller's rules add records to the metadata log entry that is being built. `moveToWal` adds the records that reassign all
+ * partitions of one WAL to another broker or WAL.
+ */
 export interface DraftEditor extends RecordEditor {
   moveToWal(fromWalId: string, nodeId: number, walId: string): void;
 }
@@ -56,7 +59,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
     const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
     const old = findOldRelease(draft, others);
     // Old releases support only one broker per cluster. So a registration is rejected while another broker may be running such a release.
-    // The node id that registered last is exempt, so that it can restart without an upgrade of the brokers that were used before it.
+    // The exception is the node id that registered most recently. It can restart without an upgrade of the brokers that were used before
+    // it.
     if (old !== undefined && others.some((other) => other.brokerEpoch > (current?.brokerEpoch ?? 0)))
       return { kind: "old-release", broker: old };
     if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
@@ -67,9 +71,9 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   assert(!isReplaceable || !isRunning(current), `the WAL of broker ${nodeId} is noted as empty while the broker runs`);
-  // When a broker registers again, its previous broker epoch is recorded as ended. Objects that were uploaded in that epoch but never
-  // committed can then be deleted. This is skipped after a clean stop, which has already recorded the end. A clean stop also starts a new
-  // epoch, but nothing is uploaded in that one.
+  // When a broker registers again, its previous broker epoch is recorded as ended. Garbage collection can then delete the objects that were
+  // uploaded in that epoch but never recorded in the metadata log. This is skipped after a clean stop, which has already recorded the end.
+  // The clean stop itself began a new epoch, but nothing was uploaded in that one.
   if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
   const isOverwritten = current !== undefined && side !== undefined && isFormattedOver(draft, current, member.walPlace);
@@ -127,9 +131,11 @@ function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side,
 }
 
 /**
- * Whether a broker's new WAL is on the same device as its old one, and the old one had no remote replica. The old WAL is then overwritten,
- * and can be removed from the metadata. An old WAL on another device must stay in the metadata. The broker may be started on that device
- * again, and it refuses to start with a used WAL that the metadata does not know.
+ * Returns whether a broker's new WAL, at `place`, has overwritten its old one. That is so if both are on the same device, and the old WAL
+ * had no remote replica. The old WAL can then be removed from the metadata.
+ *
+ * An old WAL on another device must stay in the metadata. The broker may be started on that device again, and it refuses to start with a
+ * used WAL that the metadata does not know.
  */
 function isFormattedOver(draft: ImageDraft, { nodeId, walId }: BrokerState, place: string): boolean {
   return !draft.takeovers.remoteWals.has(walId) && draft.getMember(nodeId)?.member.walPlace === place;
@@ -174,8 +180,8 @@ function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): Brok
 }
 
 /**
- * Raises the cluster format to `level`. Returns false and changes nothing if a running broker cannot read that format.
- * Format 1 needs no such check, because it has only one broker.
+ * Upgrades the cluster's metadata format to the version `level`. Returns false and changes nothing if a running broker cannot read that
+ * version. A cluster at version 1 needs no such check, because it has only one broker.
  */
 export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean {
   const { draft } = evaluation;
@@ -195,8 +201,8 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
  */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
-  // The defaults that depend on the cluster's earlier release are stored first. An upgrade from format 1 removes the process details of
-  // stopped brokers, and those details are needed to tell which release the brokers ran.
+  // The defaults of settings that depend on the cluster's earlier release are stored before the format is upgraded. They are derived from
+  // the details of the brokers' processes, and an upgrade from format 1 removes those details for stopped brokers.
   keepUpgradeDefaults(evaluation);
   const hadPages = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level });

@@ -1,6 +1,7 @@
 /**
- * The controller's rules for *settled counts* (`metadata/maps/settled-counts.ts`). A broker numbers its object keys. A count of 7 means
- * that its keys below 7 are all committed or marked for deletion.
+ * The controller's rules for the brokers' upload counters, called *settled counts* (`metadata/maps/settled-counts.ts`). A broker numbers
+ * the objects that it uploads. A counter of 7 means that each of its objects below 7 is either recorded in the metadata log or marked for
+ * deletion.
  */
 
 import { hasLeft } from "../metadata/broker-status.ts";
@@ -37,9 +38,10 @@ export function raiseCount(editor: RecordEditor, writer: Writer, count: number):
 }
 
 /**
- * When a broker's run (epoch) has ended, the objects that it uploaded but never recorded in the metadata are deleted. This removes the
- * epochs in `swept` from the metadata after that cleanup. Several processes can share an epoch. If one was still running when the cleanup
- * began, the metadata keeps track of that process, so that a later cleanup covers its objects.
+ * When a broker epoch has ended, garbage collection deletes the objects that were uploaded in it but never recorded in the metadata. This
+ * function is called after that cleanup, and removes the epochs in `swept` from the list of those that still need it. Several brokers can
+ * share an epoch. If one of them was still running when the cleanup began, its upload counter stays in the metadata, so that a later
+ * cleanup covers its objects.
  */
 export function forgetEpochs(editor: RecordEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {

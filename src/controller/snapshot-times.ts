@@ -9,8 +9,8 @@ const MIN_LOG_BYTES = 1_048_576;
 const MAX_LOG_BYTES = 33_554_432;
 /**
  * A cluster with several brokers takes metadata snapshots more often. A snapshot is due after 48 metadata log entries, if their total size
- * is at least 1/16 of the last snapshot's size. The reason is that in such a cluster, processes start while other brokers are serving
- * clients. A starting process needs one object store request for every log entry since the last snapshot.
+ * is at least 1/16 of the last snapshot's size. In such a cluster, brokers and failover processes start while clients are being served, so
+ * their start must be fast. A starting process needs one object store request for every log entry since the last snapshot.
  */
 const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 

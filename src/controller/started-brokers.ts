@@ -54,15 +54,16 @@ export class StartedBrokers {
   }
 
   /**
-   * Resolves with the brokers that have just started and respond now. It takes at most half of `deadlineMs`, which leaves the other half
-   * for the change. Returns undefined if there is nothing to wait for. `catchUp` reads the metadata log to its end.
+   * Pings the brokers that have just started, and resolves with those that respond. They can then be given some of the new partitions. The
+   * wait takes at most half of `deadlineMs`, which leaves the other half for creating the partitions. Returns undefined if there is no
+   * broker to wait for. `catchUp` reads the metadata log to its end.
    */
   findResponders(deadlineMs: number, catchUp: () => Promise<void>): Promise<readonly Responder[]> | undefined {
     const { log, peers, nodeId, clock } = this.#options;
     if (peers.local.port === NO_PEER_LISTENER.peerPort) return undefined;
     const isOwnStart = this.#isOwnStart;
-    // A broker that believes that it is the only one polls the metadata log seldom, and would learn of other brokers only when they
-    // connect. So if this broker has just started and knows no other, it reads the log before it pings.
+    // A broker that believes it is the only one rarely polls the metadata log, and would learn of other brokers only when they connect. So
+    // if this broker has just started and knows no other, it reads the log before it pings.
     const mayMissOthers = isOwnStart && !log.image.brokers().some((broker) => broker.nodeId !== nodeId && isRunning(broker));
     const asked = new Set<string>();
     const listUnasked = (): readonly BrokerState[] => this.#listAwaited(isOwnStart).filter((broker) => !asked.has(keyOf(broker)));

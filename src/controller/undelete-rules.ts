@@ -1,6 +1,7 @@
 /**
- * Decides when the controller makes and removes *hidden forks*, the clones of topics that `weir topic undelete` restores from.
- * `gc/hidden-expiry.ts` decides when they expire.
+ * `weir topic undelete` restores records from a hidden clone of their topic, called a *hidden fork*. This file has the controller's rules
+ * for making and removing such clones, when a topic is deleted or its retention is shortened. `gc/hidden-expiry.ts` decides when they
+ * expire.
  */
 import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";

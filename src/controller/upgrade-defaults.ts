@@ -1,9 +1,10 @@
 /**
- * Chooses the default of `rest.proxy.mode` by the release from which the cluster was upgraded, and stores it once (decision 0061).
+ * Chooses the default of the setting `rest.proxy.mode`, which depends on the release from which the cluster was upgraded, and stores it
+ * once (decision 0061).
  *
- * The cluster format does not show that release, because an upgrade to 0.3.0 leaves the format at 16. But each broker's registration has
- * the newest format that its release can read. A new registration or a restore from a backup overwrites that value. So the default is
- * stored earlier in the same metadata log entry.
+ * The cluster's metadata format does not show that release, because an upgrade to 0.3.0 leaves the format at 16. But each broker's
+ * registration has the newest format that its release can read. A new registration or a restore from a backup overwrites that value. So the
+ * default is stored before either happens, in the same metadata log entry.
  */
 import { REST_PROXY_MODE, type RestProxyMode } from "../config/rest-proxy-setting.ts";
 import { isRunning } from "../metadata/broker-status.ts";

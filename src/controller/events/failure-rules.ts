@@ -1,4 +1,7 @@
-/** Derives cluster events from registrations: a broker joins, stops, fails, is failed over, and returns or is replaced. */
+/**
+ * Derives the events for the cluster's history from broker registrations. A broker can join, stop or fail. A failed broker's WAL is
+ * recovered, and the broker then returns or is replaced by another one.
+ */
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { checkFailure, FAILURES, type Failure } from "../../metadata/maps/event-maps.ts";

@@ -29,13 +29,14 @@ interface Entry {
 type FailureTime = Pick<Failure, "atMs" | "isWitnessed">;
 
 /**
- * The time within which a broker's absence counts as a restart. A broker that left the cluster less than this long before another broker
- * failed, or after that failure, is only being restarted. So when it registers again, it does not count as the failed broker's replacement.
+ * Tells a restarting broker from a replacement for a failed one. Suppose that broker 1 fails, and broker 2 registers afterwards. If broker
+ * 2 had left the cluster less than this long before the failure, or after it, it is only being restarted. It then does not count as the
+ * replacement of broker 1.
  */
 const RESTART_MS = 600_000;
 /**
- * The time after its registration within which a new broker reports another broker that it cannot reach. If a report comes this early, the
- * unreachable broker was already lost when the new one registered.
+ * A newly registered broker soon reports any broker that it cannot reach. If it makes such a report within this time of its registration,
+ * the unreachable broker is assumed to have been lost before the new one registered.
  */
 const FIRST_SUSPICION_MS = 10_000;
 

@@ -20,8 +20,8 @@ import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./fa
 type Check = () => void;
 
 /**
- * Broker status flags that are too common to appear in the cluster's event history. "leaving" is set at every shutdown. "unproven" (the
- * broker's advertised address does not work yet) is set at many starts.
+ * The cordon reasons that are too common to appear in the cluster's event history. "leaving" is set at every shutdown. "unproven" means
+ * that the broker's advertised address does not work yet, and is set at many starts.
  */
 const EVERYDAY_MARKS: readonly string[] = ["leaving", "unproven"];
 
@@ -62,8 +62,8 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
     case "changes": {
       const asker = draft.getBroker(request.nodeId);
       if (asker === undefined) return [];
-      // A request to the controller may contain two metadata changes of the same kind for the same broker or WAL. Both would record the
-      // same event in the cluster's event history, so only one of them is watched.
+      // A request to the controller may contain two metadata changes of the same kind for the same broker or WAL. Both would add the same
+      // event to the cluster's event history. So the map keeps only one check for each kind and subject.
       const checks = new Map<string, Check>();
       for (const change of request.changes) {
         const check = watchChange(writer, change, asker);

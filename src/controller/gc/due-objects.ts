@@ -13,8 +13,8 @@ import { MAX_KEYS_PER_REQUEST } from "./limited-deletion.ts";
 import { REPLACED_PER_PAGE } from "./replaced-paging.ts";
 
 /**
- * Garbage collection finds more objects to delete by reading metadata pages, which are S3 objects that list other objects. It reads no more
- * pages while this many objects wait for their deletion. That limits memory use if the store rejects deletions.
+ * Limits how many objects may wait for their deletion during a garbage collection. At this number, the collector stops finding more by
+ * reading metadata pages, which are S3 objects that list other objects. That bounds memory use if the store rejects deletions.
  */
 const MAX_DUE_OBJECTS = 10_000;
 const PAGES_AT_ONCE = 64;

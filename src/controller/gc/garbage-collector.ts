@@ -44,9 +44,15 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly pageWriter: PageWriter;
-  /** Overrides how many objects a metadata page lists. Tests set it low, so that a few objects make a deep tree of pages. */
+  /**
+   * Overrides how many objects one metadata page lists. A page is an index object in the bucket that lists other objects or pages. Tests
+   * set this low, so that a few objects already make several levels of pages.
+   */
   readonly pageWidth: number | undefined;
-  /** Only the controller collects garbage. A second collector would do no harm, but would repeat the work. */
+  /**
+   * Returns whether this broker is the controller. Only the controller collects garbage. A second collector would do no harm, but would
+   * repeat the work.
+   */
   readonly isActiveController: () => boolean;
   /**
    * Returns true if this broker should delete the objects that stopped brokers left behind. That is the controller's job. While the
@@ -54,11 +60,11 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
    */
   readonly isStandingIn: () => boolean;
   readonly openSideStore: OtherBuckets["openSideStore"] | undefined;
-  /** How long an object is kept after its data was rewritten into other objects. */
+  /** How long an old segment object stays in the bucket after merging or log compaction has copied its data into other objects. */
   readonly replacedRetentionMs: number;
   /** How long log compaction can be undone. */
   readonly uncleanedRetentionMs: number;
-  /** How long deleted topics are kept for `weir topic undelete`. If it is undefined, this process lets none expire. */
+  /** How long deleted topics are kept for `weir topic undelete`. If it is undefined, this process never removes any of them. */
   readonly undeleteMs: number | undefined;
   /** True if the broker runs with `--memory`. Fewer deleted topics are then kept for undeletion (`memory-surplus.ts`). */
   readonly isInMemory?: boolean;
@@ -85,8 +91,8 @@ export class GarbageCollector {
   readonly #pages: DeadPages;
   readonly #rate = new DeletionRate();
   /**
-   * The unreferenced objects that the garbage collector will delete in its next run. They are noted one run ahead, because readers may
-   * still use them and get a grace period to finish. The grace period begins at the start of the run that notes them.
+   * The unreferenced objects that the garbage collector will delete in its next run. Each run notes the objects for the following one. That
+   * gives readers which still use an object a grace period to finish, counted from the start of the run that notes it.
    */
   #seen: Seen | undefined;
   /** The keys of the unreferenced index objects (metadata pages) that the garbage collector's last run left for the next run. */

@@ -1,6 +1,7 @@
 /**
- * Removes the hidden copies of topics that are kept for `weir topic undelete`, when they expire or exceed the limits. Their objects then
- * become garbage, unless other topics share them. A wrong clock changes only how long a deletion can be undone.
+ * A deleted topic is kept as a hidden copy, so that `weir topic undelete` can restore it. This class removes such copies when they expire,
+ * or when there are too many. Their objects can then be garbage-collected, unless other topics share them. A wrong clock changes only how
+ * long a deletion can be undone.
  *
  * A broker whose clock is ahead records a deletion time in the future. So a copy also expires once this process has seen it in the metadata
  * for the whole time that deleted topics are kept.

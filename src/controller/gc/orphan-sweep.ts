@@ -78,9 +78,9 @@ export class OrphanSweep {
       const planned = this.#planned.get(epoch);
       if (planned !== undefined && (planned.isLast || firstAtMs === undefined)) continue;
       const pauseMs = firstAtMs === undefined ? this.#getFirstPauseMs() : getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock);
-      // For each broker epoch that has ended, the bucket is normally searched twice for objects that were uploaded but never committed. If
-      // `epoch` is undefined, the search covers all epochs. Such a search runs only once, because every epoch that ends later gets its own
-      // two searches.
+      // For each broker epoch that has ended, the bucket is normally searched twice for objects that were uploaded but never recorded in
+      // the metadata log. If `epoch` is undefined, the search covers all epochs. Such a search runs only once, because every epoch that
+      // ends later gets its own two searches.
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + pauseMs, isLast: epoch === undefined || firstAtMs !== undefined });
     }
     this.#sweeps.reschedule();
@@ -110,14 +110,17 @@ export class OrphanSweep {
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
-    // Forces `#plan` to rebuild the schedule for deleting uncommitted objects. Normally `#plan` does so only when the list of ended broker
-    // epochs changes. But an epoch outside that list is also scheduled while the metadata has upload counters for it, and the cleanup that
-    // has just finished may have removed those counters.
+    // Clearing the token makes `#plan` rebuild the schedule of searches for leftover objects. Normally it does so only when the list of
+    // ended broker epochs changes. But it also schedules epochs for which the metadata still has upload counters (`settled-counts.ts`), and
+    // the search that has just finished may have removed those counters.
     this.#token = undefined;
     this.#plan();
   }
 
-  /** Deletes the objects that brokers of the given epochs uploaded but never committed. Returns false if some objects may be left. */
+  /**
+   * Deletes the objects that brokers of the given epochs uploaded but never recorded in the metadata log. Returns false if some may be
+   * left.
+   */
   async #deleteOrphans(epochs: readonly EndedEpoch[]): Promise<boolean> {
     const { log, store, clock, logger, isInCharge } = this.#deps;
     const { signal } = this.#tasks;
@@ -135,7 +138,8 @@ export class OrphanSweep {
   }
 
   /**
-   * Records in the metadata log that the uncommitted objects of these broker epochs were deleted. Returns false if that may have failed.
+   * Records in the metadata log that the bucket was searched for the leftover objects of these broker epochs. The epochs in `first` have
+   * had the first of their two searches, and those in `last` the final one. Returns false if the recording may have failed.
    */
   async #note(last: readonly SweptEpoch[], first: readonly EndedEpoch[]): Promise<boolean> {
     const { log, channel, clock } = this.#deps;
@@ -148,7 +152,10 @@ export class OrphanSweep {
   }
 }
 
-/** Yields the keys of uncommitted objects, for one LIST response at a time. Rejects if the object store fails. */
+/**
+ * Yields the keys of the objects that were uploaded under the given broker epochs but never recorded in the metadata log. Each yielded list
+ * comes from one LIST response. Rejects if the object store fails.
+ */
 async function* listOrphans(
   store: ObjectStore,
   getImage: () => ClusterImage,
@@ -177,8 +184,8 @@ function mayHaveParcels(image: ClusterImage): boolean {
 }
 
 /**
- * Returns the StartAfter key for the next LIST request in the search for uncommitted objects. It skips a broker's keys that are known to be
- * committed or marked for deletion, which may be millions.
+ * Returns the StartAfter key for the next LIST request in the search for objects that the metadata log has never recorded. A broker numbers
+ * its objects, and reports below which number all are recorded or marked for deletion. The result skips those keys, which may be millions.
  */
 function skipSettled(key: string, image: ClusterImage): string {
   const parsed = parseWriterKey(key);

@@ -1,10 +1,11 @@
 /**
- * Decides when the deletion of leftover objects (a *sweep*) skips a bucket that is no longer in this broker's settings and cannot be
- * listed. When an operator takes a dead bucket out of the settings, the sweeps must stop retrying it. But the bucket may instead be in
+ * Decides what garbage collection does with a bucket that is no longer in this broker's settings and cannot be listed. When an operator
+ * takes a dead bucket out of the settings, the attempts to delete leftover objects there must stop. But the bucket may instead be in
  * another broker's `wal` setting, and be only temporarily unavailable.
  *
- * Each folder is swept twice. The first sweep skips such a bucket. The second one retries it for 24 sweep intervals (a day by default) and
- * then gives up. It gives up at once if the error is permanent, such as denied access. Nothing is deleted from a skipped bucket.
+ * Each folder is normally searched for leftovers twice. The first search skips such a bucket. The second one retries it for 24 times
+ * `sweep.interval.ms` (a day by default), and then gives up. It gives up at once if the error is permanent, such as denied access. Nothing
+ * is deleted from a skipped bucket.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

@@ -150,7 +150,10 @@ export class Rescue {
   }
 }
 
-/** Whether a replica may have records that were never uploaded. That is not so if its broker closed the WAL after uploading everything. */
+/**
+ * Returns whether the WAL replica with this header may have records that were never uploaded to segment objects. It has none if its broker
+ * closed the WAL normally, after uploading everything.
+ */
 export function mayHaveMore({ walId, walEpoch, claimedBy }: WalHeader, image: RescueImage): boolean {
   if (walEpoch === 0 || claimedBy?.clusterId !== image.clusterId) return false;
   const remoteWal = image.getRemoteWal(walId);

@@ -1,8 +1,9 @@
 /**
- * Deletes the records that were saved after a failover (`rescue.ts`) when their topics are deleted for good.
- * All other saved records stay until an operator deletes them, because they may be the only copy.
- * Their keys have only the topic's name. So the records stay while a topic of that name exists or can be undeleted. They also stay while a
- * topic exists that was made from one of that name, for example by an undeletion under another name.
+ * Records that a failover has missed are saved under `rescued/` in the bucket (`rescue.ts`). This file deletes them when their topic is
+ * deleted for good. All other saved records stay until an operator deletes them, because they may be the only copy.
+ *
+ * Their keys have only the topic's name, not its id. So the records stay while a topic of that name exists or can be undeleted. They also
+ * stay while a topic exists that was made from one of that name, for example by an undeletion under another name.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
@@ -14,8 +15,8 @@ import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
   const tasks = new PeriodicTasks(dependencies, "garbage collection of objects");
-  // The cleanup of deleted topics' objects first runs within seconds of the broker's start, so that even a short-lived broker runs it. A
-  // later run is skipped if the metadata has not changed since the last successful one, because no topic can have been deleted.
+  // The search for rescued records of deleted topics first runs within seconds of the broker's start, so that even a short-lived broker
+  // runs it. A later run is skipped if the metadata has not changed since the last successful one, because no topic can have been deleted.
   let pauseMs = getFirstSweepPauseMs(sweepIntervalMs);
   let sweptSlot: number | undefined;
   tasks.every(

@@ -1,4 +1,7 @@
-/** Decides when the sweeps that delete leftover objects run, and on which broker. A wrong clock changes only how long leftovers stay. */
+/**
+ * Decides when, and on which broker, the bucket is searched for leftover objects to delete. Each such search is called a sweep. A wrong
+ * clock changes only how long leftovers stay.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

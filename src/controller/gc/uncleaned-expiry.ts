@@ -32,9 +32,10 @@ const SMALL_RANGE_BYTES = 1024 * 1024;
 const RELEASES_PER_CHANGE = 100;
 
 /**
- * Records that log compaction replaces are kept for a while, so that the compaction can be undone. `steps` lists a partition's past
- * compactions. Returns the newest one whose kept records may now be deleted, for either of two reasons. The first is that it ran at or
- * before `sinceMs`. The second bounds memory use: the compactions after it already keep 1,000 or more recent offset ranges of under 1 MiB.
+ * The records that log compaction replaces are kept for a while, so that the compaction can be undone. `steps` lists a partition's past
+ * compactions, oldest first. Returns the newest one whose old records need not be kept any more, or undefined. That is so in two cases:
+ * - The compaction ran at or before `sinceMs`.
+ * - The later compactions already keep 1,000 or more recent offset ranges of under 1 MiB. This bounds the brokers' memory use.
  */
 export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
   const countSmall = ({ ranges }: UncleanedStep): number =>
@@ -52,7 +53,7 @@ export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number
 export class UncleanedExpiry {
   readonly #deps: UncleanedExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** True if the metadata has changed since the start of the last check for expired records from before a log compaction. */
+  /** True if the metadata has changed since the last search began for pre-compaction records that have been kept long enough. */
   #hasChanged = true;
   #keptBytes = 0;
 

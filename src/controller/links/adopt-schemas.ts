@@ -1,6 +1,6 @@
 /**
- * When a cluster link stops copying the topic `_schemas`, this hands the topic to Weir's built-in schema registry. Both changes are in the
- * same metadata log entry, so a crash cannot leave the topic without a writer.
+ * When a cluster link's copy of the topic `_schemas` is promoted or failed over, this hands the topic to Weir's built-in schema registry.
+ * Both changes are in the same metadata log entry, so a crash cannot leave the topic without a writer.
  */
 
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";

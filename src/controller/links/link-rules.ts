@@ -87,8 +87,8 @@ export function noteLostWal(editor: RecordEditor, walId: string): void {
 }
 
 /**
- * Fails over all linked topics and deletes all cluster links. A cluster that is restored from a backup needs this. It must not copy from,
- * or forward Produce requests to, the clusters that the original cluster was linked to.
+ * Makes all topics that cluster links copy writable, as in a failover, and deletes all cluster links. A cluster that is restored from a
+ * backup needs this. It must not copy from, or forward Produce requests to, the clusters that the original cluster was linked to.
  */
 export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): void {
   const { draft } = editor;
@@ -129,8 +129,9 @@ export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: 
     // replicated by a cluster link, new records will reuse their offsets. The topic then no longer matches the link's source topic, so its
     // connection to the link is not restored.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // A cluster link chooses the first leader epoch (`firstTerm`) of each topic that it replicates. A topic that is restored after its
-    // deletion is a clone of the deleted topic, and must open its partitions like any other clone. So its `firstTerm` is reset to 0.
+    // A cluster link chooses the leader epoch with which the partitions of each of its topics begin (`firstTerm`). A topic that is restored
+    // after its deletion is a clone of the deleted topic, and its partitions must be opened like those of any other clone. So `firstTerm`
+    // is reset to 0, which means that the link's choice no longer applies.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }

@@ -76,7 +76,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const forkError = findForkError(draft, whole, partitionCount);
   if (forkError !== undefined) return refused("link-topic-invalid", forkError);
   // A resync replaces a diverged topic by a new copy of its source in another cluster. It may clone the diverged topic twice, and each
-  // cloning raises the leader epochs by one. So if the highest leader epoch is 7, those of the new copy must begin at 10 or above.
+  // cloning raises the leader epochs by one. The new copy's first leader epoch must be above the result. So if the highest leader epoch is
+  // 7, the copy begins at 10 or above.
   const firstTerm = partitions.reduce(
     (highest, { leaderEpoch }) => Math.max(highest, leaderEpoch + 3),
     edit.sourceEpoch + LEADER_EPOCH_DISTANCE,
@@ -101,7 +102,7 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
   if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
-  // A resync replaces a topic by a new copy, which takes over the topic's Iceberg table. That table still has rows from before the topic's
+  // A resync replaces a topic by a new copy, which takes over the topic's Iceberg table. That table may have rows from before the topic's
   // partition count was last increased. So the copy needs to know the offsets at which the increase happened. They are stored for it here,
   // because a copy that begins empty does not inherit them.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)

@@ -31,8 +31,8 @@ export type IsAbsent = (broker: BrokerState) => boolean;
 export type Loads = ReadonlyMap<number, Load>;
 
 /**
- * How much of a leaving broker's load each remaining broker should take over, by node id. It is undefined if the load to be moved is
- * unknown, or too small to matter.
+ * Maps the node id of each remaining broker to how much of a leaving broker's load it should take over, in bytes a second. It is undefined
+ * if the load to be moved is unknown, or too small to matter.
  */
 type Room = ReadonlyMap<number, number> | undefined;
 
@@ -66,8 +66,8 @@ export class PartitionPlacer {
    */
   readonly #rooms = new Map<string, Room>();
   /**
-   * Caches how a leaving broker's load is split among the other brokers when those in its own zone are preferred. The key is the leaving
-   * broker's node id. `isFull` is true if the other brokers of that zone are all at 80 % utilization (FULL_USE) or more.
+   * Caches how a leaving broker's load is split among the other brokers, when those in its own availability zone are preferred. The key is
+   * the leaving broker's node id. `isFull` is true if the other brokers of that zone are all at 80 % utilization (FULL_USE) or more.
    */
   readonly #zoneRooms = new Map<number, { readonly room: Room; readonly isFull: boolean }>();
   #counts: Map<number, number> | undefined;
@@ -85,8 +85,9 @@ export class PartitionPlacer {
   }
 
   /**
-   * Chooses the leaders of `count` new partitions. The requesting broker `asker` always counts as alive. `owners` has the broker of each
-   * partition, if a client has chosen them. `topicId` is set if the partitions are added to an existing topic.
+   * Chooses the leaders of `count` new partitions. `asker` is the broker that requests them, which always counts as alive. `zone` is the
+   * availability zone that the topic is bound to, if any. `owners` has the broker of each partition, if a client has chosen them. `topicId`
+   * is set if the partitions are added to an existing topic.
    */
   place(count: number, asker: BrokerState, zone: string | undefined, owners?: readonly number[], topicId?: string): Placement[] {
     const living = this.#living(asker);
@@ -156,8 +157,8 @@ export class PartitionPlacer {
   }
 
   /**
-   * Returns the brokers that are best suited to lead a partition. It prefers the zone that the topic is bound to, and brokers that are not
-   * marked as slow or faulty, for example. The result is empty if all brokers are leaving the cluster.
+   * Returns the brokers that are best suited to lead a partition. It prefers those in the availability zone that the topic is bound to, and
+   * those that are not cordoned, for example as slow or faulty. The result is empty if all brokers are leaving the cluster.
    */
   #prefer(brokers: readonly BrokerState[], zone: string | undefined): readonly BrokerState[] {
     const home = zone === undefined ? [] : brokers.filter((broker) => broker.rack === zone && holdsZone(this.#draft, broker));
@@ -166,8 +167,8 @@ export class PartitionPlacer {
     if (unmarked.length > 0) return unmarked;
     const fit = staying.filter((broker) => !isFaulty(this.#draft, broker));
     if (fit.length > 0) return fit;
-    // All brokers that could lead the partition are marked as faulty. Some may be marked only because their advertised address is not
-    // reachable yet. Among those, the broker that registered first is chosen, because its address is the most likely to work by now.
+    // All brokers that could lead the partition are cordoned as faulty. For some, the only fault may be that their advertised address is
+    // not reachable yet. Among those, the broker that registered first is chosen, because its address is the most likely to work by now.
     const unproven = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
     return unproven.length > 0 ? unproven.sort((left, right) => left.brokerEpoch - right.brokerEpoch).slice(0, 1) : staying;
   }
@@ -214,8 +215,9 @@ export class PartitionPlacer {
   }
 
   /**
-   * Returns the candidate brokers in the partition's current zone that do not lead too many partitions yet. If there is no such broker, it
-   * returns the candidates of all zones.
+   * Narrows the candidates for a partition's new leader when the brokers' loads are unknown. Returns those of `near`, the candidates in the
+   * partition's current zone, that lead less than 4/3 of the average number of partitions. If there is none, it returns `brokers`, the
+   * candidates of all zones.
    */
   #narrowByNumber(near: readonly BrokerState[], brokers: readonly BrokerState[]): readonly BrokerState[] {
     const counts = this.#count();
