@@ -7,7 +7,10 @@ const CHECK_INTERVAL_MS = 10_000;
 const LOG_EVERY_MS = 600_000;
 
 export interface ClockReportOptions extends PeriodicOptions {
-  /** Returns whether the store reports its time. If it does not, only a jump of this machine's clock can be noticed. */
+  /**
+   * Returns whether the object store reports its own time, against which this machine's clock can be checked. If it does not, only a jump
+   * of this machine's clock can be noticed.
+   */
   readonly hasStoreTime: () => boolean;
   readonly logger: Logger;
 }
@@ -23,7 +26,10 @@ export class ClockReport {
     this.#tasks.nowAndEvery(CHECK_INTERVAL_MS, () => this.#report());
   }
 
-  /** The warning text, or undefined if the clocks agree. */
+  /**
+   * A warning for the operator if this machine's wall clock is a minute or more away from the object store's, or has jumped by that much.
+   * Otherwise it is undefined.
+   */
   get warning(): string | undefined {
     const { clock, hasStoreTime } = this.#options;
     const aheadMs = 2 * clock.wallMs() - clock.earliestWallMs() - clock.latestWallMs();

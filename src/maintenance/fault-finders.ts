@@ -9,9 +9,15 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FindFault } from "./store-checks.ts";
 
 const RESTORE = "Stop whatever deletes objects there, such as a lifecycle rule, and restore them.";
-/** Every this many probes of conditional writes, one also tests concurrent creates of the same key, which costs four times as much. */
+/**
+ * The bucket's support for conditional writes is probed regularly. One probe in this many also tests concurrent creates of the same key,
+ * which costs four times as much.
+ */
 const RACE_EVERY = 15;
-/** The number of probes that must pass after a failure, because a faulty store can pass a race by luck. */
+/**
+ * After the bucket has failed a probe of conditional writes, this many probes in a row must pass before it is trusted again. One is not
+ * enough, because a faulty store can pass the test of concurrent creates by luck.
+ */
 const PASSES_AFTER_FAILURE = 10;
 
 /**
@@ -34,14 +40,15 @@ export function findLostClusterObject(clusterId: string, parts: { store: ObjectS
 }
 
 /**
- * Returns a check that the bucket still has the metadata log. It usually costs one GET, of the entry that was the newest at the previous
- * check. A newer entry would prove nothing, because it may have been written after the loss.
+ * Returns a function that checks whether the bucket still has the metadata log. A check usually costs one request, for the log entry that
+ * was the newest at the previous check. A newer entry would prove nothing, because it may have been written after the bucket was emptied.
  */
 export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeDescription: string): FindFault {
   let { mark } = log;
   return async () => {
     const next = log.mark;
-    // The loss is checked twice, so that one wrong response does not stop a broker.
+    // A missing object of the metadata log is looked for twice, so that one wrong response from the store does not stop the broker's
+    // writes.
     const key = (await log.findLoss(mark)) && (await log.findLoss(mark));
     if (key === undefined) {
       mark = next;
@@ -54,8 +61,8 @@ export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeD
 }
 
 /**
- * Returns a check that the bucket still enforces conditional writes. `probe` rejects like `probeConditionalWrites`. With `races`, it also
- * tests concurrent creates of one key.
+ * Returns a function that checks whether the bucket still enforces conditional writes. `probe` runs one test, and must reject with the
+ * Trouble "store-no-conditional-writes" if the test fails. If its argument `races` is true, it also tests concurrent creates of one key.
  */
 export function findIgnoredCondition(probe: (signal: AbortSignal, races: boolean) => Promise<void>): FindFault {
   let [count, hasFailed] = [0, false];

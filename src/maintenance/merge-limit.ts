@@ -11,7 +11,7 @@ export interface MergeLimitOptions {
   readonly config: Pick<Config, "getNumber" | "isSet">;
   readonly clock: Clock;
   readonly metrics: Metrics;
-  /** The size of all segment objects that this broker has uploaded. */
+  /** Returns the total size of the segment objects that this broker has uploaded since it started. */
   readonly getUploadedBytes: () => number;
 }
 
@@ -20,7 +20,10 @@ export interface MergeLimitOptions {
  * more.
  */
 const MOVED_PER_UPLOADED_BYTE = 2 + 4;
-/** The time constant of the exponential average. It spans several merge checks, so that the limit is still high when a burst is merged. */
+/**
+ * The time constant of the exponential moving average of the upload rate, from which the rate limit of merging is derived. It spans several
+ * of merging's checks for work, so that the limit is still high when a burst of uploads is merged.
+ */
 const AVERAGE_MS = 300_000;
 
 export class MergeLimit {

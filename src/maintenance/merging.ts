@@ -37,29 +37,38 @@ export interface MergingOptions extends ReclaimerOptions {
 
 type Run = readonly CommittedRange[];
 
-/** From this number of small objects on, a merge runs before it is due. It is the number of uploads in an hour. */
+/**
+ * If this many small uploaded objects wait, they are merged before `merge.interval.ms` has passed. It is the number of uploads in an hour.
+ */
 const MANY_INPUTS = 360;
-/** The number of checks for work within one merge interval. */
+/** How many times in each `merge.interval.ms` a broker checks whether there is merging work that cannot wait. */
 const CHECKS_PER_INTERVAL = 60;
 const RETENTION_SHARE = 1 / 8;
 /**
- * The approximate time limit for each long step of a pass, such as merging merged objects again or freeing deleted records. The step then
- * pauses, so that new uploads are merged in between.
+ * The approximate time limit for each long maintenance step, such as merging already merged objects again, or rewriting objects to free
+ * deleted records. The step then pauses, so that new uploads are merged in between.
  */
 const STEP_SECONDS = 120;
 
-/** The number of uncompressed objects that one pass compresses. Spare CPU is checked again between passes. */
+/**
+ * Objects that were uploaded uncompressed for lack of CPU time are compressed later, this many at a time. Between two such groups, the
+ * broker checks again that CPU time is spare.
+ */
 const YIELDED_INPUTS = 8;
 
-/** Returns the limits for the time span and the size of one range of a topic. */
+/**
+ * Returns the largest time span and size that a merged or compacted offset range of a topic may have. Retention deletes a range only as a
+ * whole, so each is limited to an eighth of `retention.ms` or `retention.bytes`.
+ */
 export function findRangeLimits({ isDeleted, retentionMs, retentionBytes }: TopicRules): RangeLimits {
   const shareOf = (limit: number): number => (isDeleted && limit >= 0 ? limit * RETENTION_SHARE : Number.POSITIVE_INFINITY);
   return { maxSpanMs: shareOf(retentionMs), maxBytes: shareOf(retentionBytes) };
 }
 
 /**
- * Returns the limits for the time span and the size of a range that is made from already merged ones. They are those of `findRangeLimits`,
- * but like a Kafka segment, such a range spans `segment.ms` at most.
+ * Returns the largest time span and size of an offset range that is made by merging already merged ranges. The limits of `findRangeLimits`
+ * apply. In addition, like a Kafka segment, such a range spans at most `segment.ms`. In a compacted topic, it spans at most an eighth of
+ * `max.compaction.lag.ms`.
  */
 function findTierLimits(rules: TopicRules): RangeLimits {
   const { maxSpanMs, maxBytes } = findRangeLimits(rules);
@@ -79,11 +88,20 @@ export class Merging {
   readonly #options: MergingOptions;
   readonly #tasks: PeriodicTasks;
   readonly #reclaimer: Reclaimer;
-  /** The partitions' range lists that were already checked for merging again. */
+  /**
+   * The partitions' lists of offset ranges that were already checked for ranges to merge a second time. A list is replaced whenever it
+   * changes, so the frequent checks can skip unchanged partitions.
+   */
   readonly #tiered = new WeakSet<object>();
-  /** True if the last merge pass has left work for the next check. */
+  /**
+   * True if a step of the last round of merging stopped at its byte limit. The next check then continues, without waiting for
+   * `merge.interval.ms`.
+   */
   #isBehind = false;
-  /** All uploads before this time are merged, or are too few for a merge to be due. */
+  /**
+   * A monotonic time up to which merging has kept up with uploads. The small objects from before it are merged, or are too few to need an
+   * early merge.
+   */
   #caughtUpMs: number;
   #checks = 0;
   #hasToldFormat = false;
@@ -108,7 +126,10 @@ export class Merging {
     this.#tasks.close();
   }
 
-  /** Returns whether the next passes will merge the range. */
+  /**
+   * Returns whether an offset range is in a small uploaded object that the next merge will join with others. It is false if merging is
+   * turned off.
+   */
   isMergedSoon(range: CommittedRange): boolean {
     const { config, merger } = this.#options;
     return config.getNumber("merge.interval.ms") >= 0 && merger.isPending(range);
@@ -143,7 +164,10 @@ export class Merging {
     this.#options.logger.warn("merge.format-old", message);
   }
 
-  /** `isDue` is true if a merge interval has passed. The checks in between do only what cannot wait. A step that fails is retried later. */
+  /**
+   * Runs the steps of merging once. `isDue` is true if `merge.interval.ms` has passed. Otherwise only the work that cannot wait is done. A
+   * step that fails is retried in a later call.
+   */
   async #run(isDue: boolean): Promise<void> {
     const { signal } = this.#tasks;
     const isThorough = isDue || this.#isBehind;
@@ -172,7 +196,7 @@ export class Merging {
     }
   }
 
-  /** Merges while there are at least `minInputs` small objects. */
+  /** Merges the small objects that uploads have written into larger ones, for as long as there are at least `minInputs` of them. */
   async #mergeUploads(minInputs: number): Promise<void> {
     const { merger, clock, logger } = this.#options;
     for (;;) {
@@ -195,7 +219,8 @@ export class Merging {
   async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
     const spareCount = isCrowded(metadata.image) ? TIER_RANGES : SPARE_RANGES;
-    // A thorough pass looks at unchanged partitions too, because a topic's settings may have changed.
+    // The frequent checks skip partitions that have few offset ranges, or whose ranges have not changed. A full check (`isThorough`) looks
+    // at all partitions, because a topic's settings may have changed.
     const isWorthChecking = ({ topicId, partition }: StreamId): boolean => {
       const { ranges } = metadata.image.getPartitionState(topicId, partition)!;
       if (!isThorough && (ranges.count <= spareCount || this.#tiered.has(ranges))) return false;
@@ -209,8 +234,9 @@ export class Merging {
   }
 
   /**
-   * Copies large offset ranges out of shared objects into objects of their own. It copies about `maxBytes` at most, and returns true if
-   * work is left. The step that frees deleted records has just read the object indexes, which show which objects are shared.
+   * Copies large offset ranges out of objects that they share with other partitions, into objects of their own. It copies about `maxBytes`
+   * at most, and returns true if work is left. Which objects are shared is known from their indexes, which the earlier step that frees
+   * deleted records has just read.
    */
   async #separate(maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
@@ -223,7 +249,8 @@ export class Merging {
   }
 
   /**
-   * Merges the sequences of adjacent ranges (runs) that `plan` finds, up to about `maxBytes`. `result` is undefined if nothing was written.
+   * Merges the groups of adjacent offset ranges that `plan` chooses for each partition, up to about `maxBytes` in total. `result` is
+   * undefined if nothing was written. `hasMore` says whether work is left.
    */
   async #mergeRuns(streams: readonly MergeStream[], plan: (stream: MergeStream) => readonly Run[], maxBytes: number) {
     const { merger, clock } = this.#options;
@@ -275,7 +302,8 @@ export class Merging {
     const topic = metadata.image.getTopicById(stream.topicId);
     if (topic === undefined) return [];
     const { isDeleted, retentionMs } = topicRules.get(topic);
-    // A replaced object stays for a while. If retention deletes the records about as soon, a copy only adds bytes.
+    // A range is not copied if retention will delete its records soon. The old object stays in the bucket for
+    // `replaced.object.retention.ms` after the copy, so the copy would only add bytes.
     const soonMs = clock.earliestWallMs() + 2 * getReplacedObjectRetentionMs(config);
     const isKeptLong = ({ maxTimestampMs }: CommittedRange): boolean =>
       !isDeleted || retentionMs < 0 || maxTimestampMs + retentionMs > soonMs;
@@ -304,11 +332,13 @@ export class Merging {
       if (isWanted(stream)) {
         const { image } = metadata;
         const { maxSpanMs, maxBytes } = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
-        // Keep the deleted batches above the partition's checkpoint, because they hold producer state that is stored nowhere else.
+        // A merge drops the batches below the log start offset, but only as far as the partition's newest checkpoint of producer state. The
+        // later ones are kept, because their headers hold producer state that is stored nowhere else.
         const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
         streams.push({ stream, maxSpanMs, maxBytes, keepFrom, border: metadata.getCompactedEnd(stream) });
       }
-      // Yield at the end of the loop body, not at its start. Otherwise this broker could lose a listed partition before it is checked.
+      // The loop yields to the event loop after each partition, not before it. Otherwise a partition could move to another broker between
+      // being returned by `ownership.list()` and being looked up.
       if (slices.isOver) await slices.next();
     }
     return streams;

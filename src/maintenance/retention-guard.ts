@@ -1,7 +1,7 @@
 /**
- * Makes a shortened retention undoable. The metadata records each topic's previous retention settings. Before retention deletes a record
- * that those would keep, the topic gets a hidden copy that `weir topic undelete` can restore (`metadata/undelete/topic-retention.ts`). If
- * that fails, the pass deletes nothing.
+ * Lets an operator undo a shortening of a topic's retention. The metadata stores each topic's previous retention settings. Before retention
+ * deletes a record that those settings would keep, a hidden copy of the topic is made, which `weir topic undelete` can restore
+ * (`metadata/undelete/topic-retention.ts`). If that fails, this retention check deletes nothing.
  */
 import type { Config } from "../config/config.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -18,12 +18,15 @@ export interface RetentionGuardOptions {
   readonly logger: Logger;
 }
 
-/** A function that returns whether this pass of retention deletes a record of the topic that the given limits would keep. */
+/**
+ * A function that returns whether the current retention check deletes a record of the topic that the given limits would keep. It is called
+ * with the topic's previous limits.
+ */
 export type DeletesMore = (limits: ReturnType<typeof toLimits>) => boolean;
 
 const NOTES_PER_CHANGE = 100;
 
-/** One instance serves one pass of retention. */
+/** Collects the topics whose retention settings have changed during one retention check. Each check creates a new instance. */
 export class RetentionGuard {
   readonly #options: RetentionGuardOptions;
   readonly #isOn: boolean;
@@ -35,8 +38,8 @@ export class RetentionGuard {
   }
 
   /**
-   * Notes whether the topic's retention was shortened or extended. Call it without an `await` after planning the topic's deletions, so that
-   * both see the same settings.
+   * Notes whether the topic's retention was shortened or extended since the metadata last recorded it. Call it directly after planning the
+   * topic's deletions, with no `await` in between, so that the plan and this check see the same settings.
    */
   check({ topicId, name, configs, isInternal, retention: noted }: TopicView, deletesMore: DeletesMore): void {
     if (!this.#isOn || isInternal) return;
@@ -48,7 +51,10 @@ export class RetentionGuard {
       this.#uses.push({ topicId, name, retention, isShortened });
   }
 
-  /** Writes the changed retention settings to the metadata log, which creates the hidden copies. Rejects with a Trouble. */
+  /**
+   * Records the topics' changed retention settings in the metadata log. For each topic whose retention was shortened, the controller then
+   * makes a hidden copy for `weir topic undelete`. Rejects with a Trouble.
+   */
   async commit(deadlineMs: number): Promise<void> {
     const { metadata, logger } = this.#options;
     while (this.#uses.length > 0) {

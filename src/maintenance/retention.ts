@@ -1,19 +1,20 @@
 /**
  * Retention (`cleanup.policy` with `delete`). Every `log.retention.check.interval.ms`, the leader of a partition advances its log start
  * offset past the uploaded offset ranges that `retention.ms` or `retention.bytes` no longer keeps. A range takes the place of a Kafka
- * segment, and is kept or dropped whole. Records that are not uploaded yet are never dropped. The new start is in the metadata log before
- * anybody sees it. An object is deleted later, when nothing refers to it.
+ * segment, and is kept or dropped whole. Records that are not uploaded yet are never dropped. The new log start offset is in the metadata
+ * log before any client sees it. An object is deleted later, when nothing refers to it.
  *
  * The rules are those of Kafka's UnifiedLog. Ranges are dropped oldest first, up to the first one that stays. A range has expired when its
  * newest record is older than `retention.ms`. For `retention.bytes`, a range is dropped while the rest is still at least that large.
  *
- * A topic with an Iceberg table keeps the ranges that the table lacks, for a limited time (`partition/record-hold.ts`).
+ * A topic with an Iceberg table keeps the ranges that the table has not copied yet, for a limited time (`partition/record-hold.ts`).
  *
- * If a page (an index object of old ranges) is not dropped whole, it is read, and its ranges are checked one by one. `paging/` loads it
- * back into the metadata afterwards.
+ * Old ranges may be listed in an index object in the bucket, called a page. If only a part of a page expires, the page is read, and its
+ * ranges are checked one by one. `paging/` loads it back into the in-memory metadata afterwards.
  *
- * Ranges above the newest checkpoint hold producer state that is stored nowhere else. They are released only once producers of that age
- * have expired anyway. A record may have an old timestamp while its producer still retries, so the release also waits for ten minutes.
+ * The batches above a partition's newest checkpoint hold producer state that is stored nowhere else. So their objects stay in use until
+ * those producers have expired (`producer.id.expiration.ms`), and then for another ten minutes. The extra wait is needed because a record
+ * may have an old timestamp while its producer still retries.
  */
 
 import { assert } from "../base/assert.ts";
@@ -41,7 +42,10 @@ export interface RetentionOptions extends PeriodicOptions, RetentionGuardOptions
 export interface RetentionRules {
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** A range that ends above this offset is kept, whatever the retention settings say. */
+  /**
+   * An offset range that ends above this offset is kept, whatever the retention settings say. It is set if the topic's Iceberg table has
+   * not copied the later records yet.
+   */
   readonly limit?: number;
 }
 
@@ -53,19 +57,25 @@ interface TopicTrim {
   partitions: number;
   /** The newest timestamp of the deleted records, or undefined if none are deleted. */
   newestMs: number | undefined;
-  /** The newest timestamp of the first range that stays, if it lies more than a day in the future and so blocks `retention.ms`. */
+  /**
+   * Is set if the first offset range that retention keeps has a timestamp more than a day in the future. It is that range's newest
+   * timestamp. Until it has expired, `retention.ms` deletes nothing more of the partition.
+   */
   blockedUntilMs: number | undefined;
 }
 
-/** The ranges that each page (an index object) lists, by partition and by the page's key. */
+/**
+ * The contents of the index objects (pages) that a retention check has read from the bucket. It maps a partition, and then a page's key, to
+ * the old offset ranges that the page lists.
+ */
 type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>;
 
-/** What a pass of retention reads before it plans its deletions. */
+/** The information that a retention check collects asynchronously, before it plans its deletions. */
 interface Findings {
   readonly pages: ReadPages;
   /**
-   * For each partition with an Iceberg table, the offset from which records are kept for that table. Such a partition without an entry
-   * keeps everything.
+   * For each partition with an Iceberg table, the offset from which the table has not copied the records yet, so that retention must keep
+   * them. If such a partition has no entry, all its records are kept.
    */
   readonly limits: ReadonlyMap<StreamKey, number>;
 }
@@ -81,12 +91,13 @@ const PAGES_AT_ONCE = 8;
 const KEEPS_ALL: RetentionRules = { retentionMs: -1, retentionBytes: -1 };
 
 /**
- * The earliest plausible timestamp. No Kafka server is older, so earlier timestamps are mostly seconds that were taken for milliseconds.
+ * Retention warns if it deletes records with a timestamp before this one. No Kafka broker is older than 2011, so such a timestamp usually
+ * means that the producer sent seconds instead of milliseconds.
  */
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
 const DAY_MS = 86_400_000;
 
-/** The number of log start offsets in one change of the metadata log. */
+/** The most partitions whose new log start offsets are sent to the controller in one metadata change. */
 const STARTS_PER_CHANGE = 1_000;
 const CHANGE_DEADLINE_MS = 60_000;
 
@@ -106,14 +117,17 @@ export function findRetainedStart(
     const isSurplus = retentionBytes >= 0 && sizeBytes - range.sizeBytes >= retentionBytes;
     if ((!hasExpired && !isSurplus) || range.endOffset > limit) break;
     sizeBytes -= range.sizeBytes;
-    // An offset gap (empty batches left by a lost WAL or a restore) has no age, and is deleted with the records after it. Until then,
-    // consumers whose position lies in it are not reset.
+    // Some ranges are only a gap in the offsets, left by a lost WAL or a restore. A gap has no age, so the log start offset passes it only
+    // together with the records after it. Until then, a consumer whose position is in the gap does not get OFFSET_OUT_OF_RANGE.
     if (!isGapRange(range)) start = range.endOffset;
   }
   return start;
 }
 
-/** Returns the ranges, with each page of `pages` replaced by the ranges that it lists. */
+/**
+ * Expands a partition's offset ranges. Each range that points to an index object (a page) in `pages` is replaced by the ranges that this
+ * page lists.
+ */
 function openPages(
   ranges: readonly CommittedRange[],
   pages: ReadonlyMap<string, readonly CommittedRange[]> | undefined,
@@ -122,7 +136,10 @@ function openPages(
   return ranges.flatMap((range) => (pages.has(range.objectKey) ? openPages(pages.get(range.objectKey)!, pages) : range));
 }
 
-/** End of the leading ranges, below `limit`, whose newest record is older than `ageMs`. */
+/**
+ * Returns the end offset of the first consecutive offset ranges whose newest record is older than `ageMs`, or 0 if there is none. Ranges
+ * that end above `limit` do not count.
+ */
 function findExpiredEnd(ranges: readonly CommittedRange[], limit: number, ageMs: number, nowMs: number): number {
   let end = 0;
   for (const range of ranges) {
@@ -159,7 +176,10 @@ interface WaitingRelease {
 export class Retention {
   readonly #options: RetentionOptions;
   readonly #tasks: PeriodicTasks;
-  /** The releases of producer state that wait, since a monotonic time. */
+  /**
+   * The partitions whose deleted batches still hold state of producers that have just expired. Each entry has the end offset of those
+   * batches, and the monotonic time at which the wait for the producers' last retries began.
+   */
   readonly #waitingReleases = new Map<StreamKey, WaitingRelease>();
 
   constructor(options: RetentionOptions) {
@@ -175,7 +195,7 @@ export class Retention {
     this.#tasks.close();
   }
 
-  /** One pass over the partitions that this broker owns. What fails is tried again by the next pass. */
+  /** Runs one retention check over the partitions that this broker leads. Anything that fails is tried again by the next check. */
   async run(): Promise<void> {
     const { metadata, clock, logger } = this.#options;
     this.#forgetNeedlessWaits();
@@ -189,7 +209,8 @@ export class Retention {
     const slices = new TimeSlices(clock, "retention");
     for (const { topicId } of metadata.image.topics()) {
       if (slices.isOver) await slices.next();
-      // Read the topic again after the pause, and plan it without another pause, so that one set of settings applies.
+      // The topic is looked up again, because it may have changed while the loop yielded. Nothing is awaited from here to `guard.check`, so
+      // that the planned deletions and that check use the same settings.
       const topic = metadata.image.getTopicById(topicId);
       if (topic === undefined) continue;
       const first = starts.length;
@@ -255,7 +276,10 @@ export class Retention {
     return new Map(await Promise.all(held.map(ask)));
   }
 
-  /** Reads the pages that will contain the new log start offsets. */
+  /**
+   * Reads from the bucket the index objects (pages) in which the partitions' new log start offsets will lie. Retention needs the offset
+   * ranges that they list, to decide on each one.
+   */
   async #readFrontPages(): Promise<ReadPages> {
     const { metadata, ownership, topicRules, clock } = this.#options;
     const slices = new TimeSlices(clock, "retention");
@@ -292,8 +316,8 @@ export class Retention {
   }
 
   /**
-   * Logs the topics with the oldest records first. The logger names only a limited number of topics, and records that are too old are the
-   * greatest surprise.
+   * Logs the topics from which retention has deleted records, beginning with those whose deleted records were oldest. The logger names only
+   * a limited number of topics, and implausibly old records are the most important to report.
    */
   #log(trims: readonly TopicTrim[]): void {
     const { logger } = this.#options;
@@ -356,7 +380,11 @@ export class Retention {
     return { topicId, partition, leaderEpoch: view.leaderEpoch, offset, releaseBelow };
   }
 
-  /** Returns up to where ranges may be released now. Those above the checkpoint must have been expired for as long as producers retry. */
+  /**
+   * Returns the offset below which a partition's deleted batches may now be dropped from the metadata. `expiredEnd` is the end of the
+   * batches whose producers have expired by their timestamps. Above the newest checkpoint of producer state, they are dropped only after a
+   * further wait, because a producer may still be retrying a batch with an old timestamp.
+   */
   #delayRelease(stream: StreamId, expiredEnd: number): number {
     const { ranges, config, clock } = this.#options;
     const [stateEnd, retryMs] = [ranges.getStateEnd(stream), getRetryMs(config)];

@@ -7,11 +7,12 @@
  * | `metadata-log`       | a known log entry is gone, and was not pruned       | acknowledges and writes nothing |
  * | `conditional-writes` | the bucket, or the WAL's, lets a key be made twice  | acknowledges and writes nothing |
  *
- * The broker does not exit. The fault may be a transient error of the store, the broker's memory may have the last copy of the metadata,
- * and its consumers can still read. It continues by itself when the check passes again.
+ * The broker does not exit, for three reasons. The fault may be a transient error of the store. The broker's memory may have the last copy
+ * of the metadata. And its consumers can still read. The broker resumes by itself when the check passes again.
  *
- * A broker that writes checks often. An idle one acknowledges nothing, so it checks seldom or never, and again as soon as it writes.
- * Some stores ignore the condition of a create while versioning is on. So the first response with a version id makes that check due.
+ * A broker that writes checks often. An idle one acknowledges nothing, so it checks seldom or never, and again as soon as it writes. Some
+ * stores ignore the condition of a conditional PUT while versioning is on. So conditional writes are also checked as soon as a response
+ * first has a version id.
  */
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -28,18 +29,27 @@ const CHECK_INTERVAL_MS = 2_000;
 const FAULTY_EVERY_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
 
-/** Returns what is wrong, or undefined. It rejects with a Trouble if the store does not respond. */
+/**
+ * A function that runs one health check of the object store. It resolves with the fault that it has found, or with undefined. It rejects
+ * with a Trouble if the store does not respond.
+ */
 export type FindFault = (signal: AbortSignal) => Promise<Trouble | undefined>;
 
 export interface StoreChecksOptions extends PeriodicOptions {
   readonly finders: Readonly<Record<StoreFault, FindFault>>;
-  /** Returns a number that changes whenever this broker writes, or sees a new entry of the metadata log. */
+  /**
+   * Returns a number that changes whenever this broker writes, or sees a new entry of the metadata log. While it does not change, the
+   * broker counts as idle, and checks the bucket less often.
+   */
   readonly getProgress: () => number;
-  /** Returns how many of the broker's stores return a version id for writes. */
+  /** Returns how many of the broker's buckets have responded to a write with a version id, which means that versioning is on. */
   readonly countVersioned: () => number;
-  /** If this is false, an idle broker sends no request for these checks. */
+  /** If false, a broker that writes nothing does not check the bucket's health at all, and so sends no requests for that. */
   readonly checksWhenIdle: boolean;
-  /** Called after each check with the fault that stops writes, or with undefined if there is none. */
+  /**
+   * Is called after each health check of the object store. Its argument is the fault because of which the broker must stop writing, or
+   * undefined if there is none.
+   */
   readonly onDistrust: (trouble: Trouble | undefined) => void;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -50,7 +60,9 @@ export class StoreChecks {
   readonly #tasks: PeriodicTasks;
   readonly #faults = new Map<StoreFault, { readonly trouble: Trouble; readonly loggedMs: number }>();
 
-  /** The first checks are not due at once, because the broker's start has just made them all. */
+  /**
+   * Starts the periodic health checks of the object store. They do not run at once, because the broker has just made them all at its start.
+   */
   constructor(options: StoreChecksOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
@@ -92,7 +104,10 @@ export class StoreChecks {
     });
   }
 
-  /** Returns false if the store did not respond, in which case nothing changes. */
+  /**
+   * Runs one health check of the object store, and records whether it has found the fault. Returns false if the store did not respond. The
+   * recorded state then stays as it was.
+   */
   async #check(fault: StoreFault, signal: AbortSignal): Promise<boolean> {
     const { finders, onDistrust } = this.#options;
     try {

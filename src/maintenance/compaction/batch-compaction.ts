@@ -36,37 +36,49 @@ export interface BatchCompactionOptions {
   readonly decompress: Decompress;
   readonly crc32c: Crc32c;
   readonly keyTables: KeyTables;
-  /** The newest offset of each key that has new records. */
+  /**
+   * The offset map of log compaction. It has the newest offset of each key that occurs in the part of the log which is not compacted yet.
+   */
   readonly map: KeyMap;
   /** Returns whether the batch belongs to an aborted transaction. */
   readonly isAborted: (batch: StoredBatch) => boolean;
-  /** The earliest that the current time can be, allowing for a wrong clock. Delete horizons before it have passed. */
+  /**
+   * A lower bound for the current time, which allows for a wrong clock. A batch's tombstones may be removed if its delete horizon is before
+   * this time.
+   */
   readonly nowMs: number;
-  /** The latest that the current time can be, allowing for a wrong clock. New delete horizons count from it. */
+  /**
+   * An upper bound for the current time, which allows for a wrong clock. A new delete horizon, after which a batch's tombstones may be
+   * removed, is this time plus `delete.retention.ms`.
+   */
   readonly latestMs: number;
   readonly deleteRetentionMs: number;
   /**
-   * The keys of all records below this offset were added to the offset map, in this run or an earlier one. A tombstone above it may still
-   * have older values to delete.
+   * The offset up to which log compaction has seen all keys, in this run or an earlier one. A tombstone at or above it must not begin to
+   * expire, because older values of its key may still be in the log.
    */
   readonly endOffset: number;
   /**
-   * The log's last offset, whose batch keeps its tombstones or its transaction marker. It is Infinity if that batch gets no such exception.
+   * The last offset of the partition's log. As in Kafka, the batch with this offset keeps its tombstones or its transaction marker. The
+   * value is Infinity if the last batch is compacted like any other.
    */
   readonly keptOffset: number;
-  /** Called for each batch that keeps tombstones until a delete horizon. */
+  /** Is called for each batch that still has tombstones, with the time after which they may be removed (the delete horizon). */
   readonly onHorizon: (horizonMs: number) => void;
 }
 
 /**
- * A `delete.retention.ms` above this value means for ever, and no delete horizon is written. Go clients overflow at timestamp deltas of 292
- * years.
+ * If `delete.retention.ms` is above this value (100 years), tombstones are kept for ever, and no delete horizon is written into their
+ * batch. The records' timestamps are stored relative to the horizon, and Go clients overflow at a difference of 292 years.
  */
 const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
-/** The size limit for a batch's decompressed records. A delete horizon adds up to 9 bytes to each record, and the smallest record has 7. */
+/**
+ * The size limit for a batch's decompressed records during log compaction. It is three times the limit for producers, because compaction
+ * can enlarge a batch. Storing a delete horizon adds up to 9 bytes to each record's timestamp delta, and the smallest record has 7 bytes.
+ */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
-/** Records of a batch, decompressed. Throws the Trouble "batch-unreadable". */
+/** Returns the records of a batch, decompressed if necessary. Throws the Trouble "batch-unreadable" if they cannot be decompressed. */
 export function openRecords(bytes: Uint8Array, attributes: number, decompress: Decompress): Uint8Array {
   const codec = attributes & COMPRESSION_MASK;
   if (codec === CODEC_NONE) return bytes.subarray(BATCH_HEADER_BYTES);
@@ -79,8 +91,8 @@ export function openRecords(bytes: Uint8Array, attributes: number, decompress: D
 }
 
 /**
- * Returns the time at which the batch's tombstones may be removed (its delete horizon). Returns Infinity if it has no horizon or no
- * tombstones, or if it reaches `keptOffset`.
+ * Returns the time after which the batch's tombstones may be removed (its delete horizon). Returns Infinity if the batch has no horizon or
+ * no tombstones. It also does so if the batch contains `keptOffset`, the log's last offset, because that batch keeps its tombstones.
  */
 export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: Decompress): number {
   const batch = readStoredBatch(viewOf(bytes), 0);
@@ -117,7 +129,11 @@ export function compactBatch(bytes: Uint8Array, options: BatchCompactionOptions)
   return writeBatch(bytes, batch, rest, horizonMs, options);
 }
 
-/** Returns the new delete horizon, or undefined if the batch's timestamps cannot be written relative to it. */
+/**
+ * Returns the time after which a batch's tombstones may be removed (its delete horizon), which is now plus `delete.retention.ms`. The
+ * horizon replaces the batch's base timestamp. So undefined is returned if it is too far away to store the records' timestamps relative to
+ * it.
+ */
 function chooseHorizon({ baseTimestampMs }: StoredBatch, { latestMs, deleteRetentionMs }: BatchCompactionOptions): number | undefined {
   const horizonMs = latestMs + deleteRetentionMs;
   return deleteRetentionMs <= MAX_DELETE_RETENTION_MS && Math.abs(baseTimestampMs - horizonMs) <= Number.MAX_SAFE_INTEGER
@@ -145,7 +161,8 @@ function writeBatch(
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
   bytes.set(old.subarray(0, BATCH_HEADER_BYTES));
   bytes.set(packed, BATCH_HEADER_BYTES);
-  // A DataView would give each batch an ArrayBuffer, and those slow down garbage collection.
+  // The batch header is updated with helper functions instead of a DataView. A DataView would force an ArrayBuffer to be allocated for each
+  // batch, which slows down garbage collection.
   setInt32(bytes, LENGTH_AT, bytes.length - BATCH_LOG_OVERHEAD);
   setInt32(bytes, RECORD_COUNT_AT, count);
   if ((attributes & LOG_APPEND_TIME_BIT) === 0) setInt64Number(bytes, MAX_TIMESTAMP_AT, Math.max(maxTimestampMs, NO_TIMESTAMP));
@@ -158,8 +175,8 @@ function writeBatch(
 }
 
 /**
- * Returns the empty batch that replaces one with no records left, where its offsets or its header are still needed. A transaction marker
- * becomes an ordinary empty batch.
+ * Returns a batch without records that has the offsets of the batch `bytes`. Log compaction writes it in place of a batch whose records are
+ * all removed, if the offsets or the header are still needed. A transaction marker becomes an ordinary empty batch.
  */
 export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
   const { attributes, baseOffset, leaderEpoch } = readStoredBatch(viewOf(bytes), 0);

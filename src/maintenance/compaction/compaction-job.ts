@@ -24,25 +24,34 @@ export interface CompactionTools extends RewriteTools {
   readonly keyTables: KeyTables;
 }
 
-/** The offsets and settings that decide what happens to each batch. */
+/** The offsets and settings that decide which records and batches one run of log compaction removes. */
 export interface BatchPlan {
   /** The offset below which the previous run has compacted the log. */
   readonly compactedEnd: number;
   /** The offset up to which this run compacts the log. It equals `compactedEnd` for a run that only removes expired tombstones. */
   readonly endOffset: number;
   /**
-   * The log's last offset, whose batch keeps its tombstones or its transaction marker. It is Infinity if that batch gets no such exception.
+   * The last offset of the partition's log. As in Kafka, the batch with this offset keeps its tombstones or its transaction marker. The
+   * value is Infinity if the last batch is compacted like any other.
    */
   readonly keptOffset: number;
-  /** The offset up to which the partition's newest checkpoint covers its producer state. A new leader replays the batches above it. */
+  /**
+   * The offset of the partition's newest checkpoint of producer state. A new leader rebuilds that state from the headers of the batches
+   * above this offset, so compaction must keep those headers.
+   */
   readonly stateEnd: number;
   /** An offset below which every transaction that has records in the compacted ranges has its commit or abort marker. */
   readonly decidedEnd: number;
   readonly aborted: readonly AbortedTransaction[];
-  /** Transactions that were aborted below this offset are no longer listed in Fetch responses, by this leader or any later one. */
+  /**
+   * Transactions that were aborted below this offset are no longer listed in Fetch responses, by this leader or any later one. So
+   * compaction may remove their abort markers.
+   */
   readonly purgedEnd: number;
   readonly deleteRetentionMs: number;
-  /** `nowMs` is the earliest that the current time can be, and `latestMs` the latest, allowing for a wrong clock. */
+  /**
+   * `nowMs` is a lower bound for the current wall time, and `latestMs` an upper bound. They differ if this machine's clock may be wrong.
+   */
   readonly nowMs: number;
   readonly latestMs: number;
   readonly mapBytes: number;
@@ -55,25 +64,33 @@ export interface CompactionInput extends BatchPlan, RewriteInput {
 
 export interface CompactionCounts {
   readonly keyCount: number;
-  /** Records that were removed because they have no key. */
+  /** The number of records that log compaction has removed because they have no key. */
   readonly keylessCount: number;
   readonly mapBytes: number;
-  /** The earliest delete horizon of the remaining tombstones, or Infinity if there is none. */
+  /** The earliest time at which one of the remaining tombstones may be removed (its delete horizon), or Infinity if there is none. */
   readonly horizonMs: number;
 }
 
 /**
- * One run of log compaction as a background job. Its steps come in this order: `prepare`, `scan` for the first pass, `endFirstPass`, the
- * steps of `RewriteJob` for the second pass, and `count`.
+ * One run of log compaction, as a background job. The caller invokes its methods in this order:
+ * 1. `prepare` faults in the memory of the map from keys to their newest offsets.
+ * 2. `scan` fills that map from the records that are not compacted yet (the first pass). `endFirstPass` ends it.
+ * 3. The methods of `RewriteJob` copy the log without its superseded records (the second pass).
+ * 4. `count` returns statistics.
  */
 export class CompactionJob extends RewriteJob {
   readonly #plan: BatchPlan;
   readonly #tools: CompactionTools;
   readonly #map: KeyMap;
   readonly #isAborted: BatchCompactionOptions["isAborted"];
-  /** The producers whose transaction is still open after the last batch of the first pass. */
+  /**
+   * The ids of the producers that have an open transaction at the batch which compaction's first pass, the scan for keys, has read last.
+   */
   readonly #open = new Set<number>();
-  /** The offset at which the offset map became full. It may be inside a range and inside a batch. */
+  /**
+   * The offset at which the map from keys to their newest offsets became full, or undefined if it has not. This compaction run then ends
+   * there, which may be in the middle of a batch.
+   */
   #fullAt: number | undefined;
   #rules: BatchRules | undefined;
   #horizonMs = Number.POSITIVE_INFINITY;
@@ -102,16 +119,19 @@ export class CompactionJob extends RewriteJob {
   }
 
   /**
-   * Ends the first pass, and returns the offset up to which this run compacts. That is the planned end, or the offset at which the key map
-   * became full.
+   * Ends the first pass of log compaction, which has collected the newest offset of each key. Returns `endOffset`, up to which this run
+   * compacts. That is the planned end, or the offset at which the key map became full.
    */
   endFirstPass(): { readonly endOffset: number; readonly forkLimit: number } {
     const plan = this.#plan;
-    // A full map may contain keys from above its end offset. That does no harm, because those keys have newer records, which are kept.
+    // If the key map became full in the middle of a batch, it may also have keys of records at or above `#fullAt`. That does no harm. Older
+    // records of those keys are removed, and the newer ones are kept.
     const hasKeysBehind = this.#fullAt !== undefined;
     const endOffset = this.#fullAt ?? Math.max(plan.endOffset, plan.compactedEnd);
-    // `forkLimit` is the lowest offset at which the topic can be forked (cloned) after this run. A fork that ends within a transaction
-    // aborts it, and would need the older records that the transaction has superseded.
+    // `forkLimit` is the lowest offset at which a clone of the topic may end after this run. Suppose that a record in a transaction has
+    // superseded an older one, which compaction removes. A clone that ends before the commit marker aborts that transaction, and would then
+    // lack the key. So if a transaction is open here, or the map has keys from above `endOffset`, the limit is an offset by which all those
+    // transactions have ended.
     const forkLimit = this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;
     const onHorizon = (horizonMs: number): void => {
       this.#horizonMs = Math.min(this.#horizonMs, horizonMs);
@@ -142,8 +162,9 @@ export const COMPACTION_JOB: JobKind<CompactionInput, CompactionJob, CompactionT
 };
 
 /**
- * Adds the keys of the records from `fromOffset` on to the map. If the map fills up, it returns an offset below which all keys were added.
- * An empty map accepts at least one key.
+ * Adds the keys of a batch's records, from `fromOffset` on, to compaction's map of newest offsets. Returns undefined if all keys fit. If
+ * the map fills up, it returns an offset below which all keys were added. An empty map accepts at least one key, so every run makes
+ * progress.
  */
 function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }: StoredBatch, fromOffset: number): number | undefined {
   const nextOffset = (): number => {
@@ -162,10 +183,15 @@ function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }
   return nextOffset();
 }
 
-/** The second pass: what becomes of each batch, in offset order. */
+/**
+ * Returns the functions for the second pass of log compaction, which decide for each batch whether it is kept, reduced or removed. They
+ * must be called in offset order.
+ */
 function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionOptions): BatchRules {
   const { endOffset, keptOffset, crc32c } = options;
-  /** The producers that have retained records in a transaction that has not ended yet. */
+  /**
+   * The ids of the producers whose current transaction has records that compaction has kept. That transaction's marker must be kept too.
+   */
   const remaining = new Set<number>();
   let lastEpoch = -1;
   const empty = (old: Uint8Array): NewBatch => ({ bytes: emptyBatch(old, crc32c), maxTimestampMs: NO_TIMESTAMP });
@@ -182,8 +208,9 @@ function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionO
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
     if (bytes !== undefined) return { bytes, maxTimestampMs: toEntryTime(getInt64Number(bytes, MAX_TIMESTAMP_AT)) };
-    // An emptied batch stays if a new leader needs its header, or if it is the last one of this run. A fork of the topic may end there,
-    // and a stored offset range must not end with missing offsets.
+    // This batch has no records left. It is still kept as an empty batch in two cases. One is that a new leader needs its header to rebuild
+    // producer state. The other is that it is the last batch of this run: a clone of the topic may end there, and a stored offset range
+    // must not end with missing offsets.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };
   return { compact, empty };

@@ -1,17 +1,23 @@
 /**
- * What a partition's leader remembers between two checks of log compaction. None of it is stored. A new leader begins without it, and reads
- * the compacted part once to learn when its tombstones expire.
+ * The state that a partition's leader keeps between its periodic checks whether the partition needs log compaction. It is only in memory.
+ * So a new leader must read the compacted part of the log once, to learn when its tombstones expire.
  */
 import type { CompactionRules } from "../../partition/topic-rules.ts";
 
 /**
- * The longest time that expired tombstones wait for an ordinary compaction run, which removes them in a busy partition. After it, the
- * partition is compacted just to remove them.
+ * The longest time that expired tombstones are left for the next ordinary compaction run, which comes soon in a busy partition. After this
+ * time, the partition is compacted just to remove them.
  */
 const EXPIRY_DELAY_MS = 6 * 3_600_000;
-/** The longest wait before the log is scanned for its delete horizons. An ordinary run finds them too. */
+/**
+ * A new leader does not know when the tombstones in the compacted part of a log expire. It waits at most this long before it scans that
+ * part to find out. An ordinary compaction run in the meantime makes the scan unnecessary.
+ */
 const SCAN_DELAY_MS = 3_600_000;
-/** The longest backoff of a partition that keeps failing, in check intervals. The backoff doubles after each failure. */
+/**
+ * The longest pause in the compaction of a partition that keeps failing, in multiples of `log.cleaner.backoff.ms`. The pause about doubles
+ * after each failure.
+ */
 const MAX_PAUSE_INTERVALS = 63;
 
 export class CompactionNotes {
@@ -19,19 +25,22 @@ export class CompactionNotes {
   /** When this broker first saw the current end of the compacted part of the log. */
   #seenMs = 0;
   #dirtySinceMs: number | undefined;
-  /** The earliest delete horizon below the compacted end, or undefined if it is not known. */
+  /** The earliest time at which a tombstone in the compacted part of the log may be removed, or undefined if that is not known yet. */
   #horizonMs: number | undefined;
   #minLagMs = 0;
   #agedEnd = 0;
-  /** The log end offset at `sinceMs`. Once `min.compaction.lag.ms` has passed since then, it becomes `agedEnd`. */
+  /**
+   * A sample of the log end offset, taken at the monotonic time `sinceMs`. Once `min.compaction.lag.ms` has passed since then, the records
+   * below that offset are old enough to compact, and it becomes `agedEnd`.
+   */
   #aging: { readonly endOffset: number; readonly sinceMs: number } | undefined;
   #keepsLastBatch = false;
   #failures = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * When this broker first saw a dirty (not yet compacted) record. The ranges cannot tell, because each has only its newest producer
-   * timestamp.
+   * When this broker first saw a record that is not compacted yet (dirty). The metadata cannot tell the age of such records, because it has
+   * only the newest producer timestamp of each offset range.
    */
   get dirtySinceMs(): number | undefined {
     return this.#dirtySinceMs;
@@ -42,7 +51,10 @@ export class CompactionNotes {
     return this.#agedEnd;
   }
 
-  /** Advances `agedEnd`, given the log's current end offset. `nowMs` is the time of the monotonic clock. */
+  /**
+   * Tracks which records have been in the log for `min.compaction.lag.ms`, and raises `agedEnd` accordingly. `endOffset` is the log's
+   * current end offset. `nowMs` is the time of the monotonic clock.
+   */
   age(endOffset: number, minLagMs: number, nowMs: number): void {
     if (minLagMs !== this.#minLagMs) {
       this.#minLagMs = minLagMs;
@@ -75,8 +87,8 @@ export class CompactionNotes {
   }
 
   /**
-   * Records whether the log's last batch is exempt from tombstone removal. If that exemption ends, the known delete horizon is forgotten,
-   * because it did not include that batch.
+   * Records whether the log's last batch keeps its tombstones, which depends on the topic's `max.compaction.lag.ms`. If it no longer does,
+   * the known expiry time of the tombstones is forgotten, because that time did not include the last batch.
    */
   noteRule(keepsLastBatch: boolean): void {
     if (this.#keepsLastBatch && !keepsLastBatch) this.#horizonMs = undefined;

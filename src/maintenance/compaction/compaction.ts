@@ -4,15 +4,15 @@
  *
  * A partition is due when its dirty (not yet compacted) part is at least `min.cleanable.dirty.ratio` of the log, and has 16 MiB or is six
  * hours old. `segment.bytes` and `segment.ms` lower these two limits. `max.compaction.lag.ms` makes it due in any case. The dirtiest
- * partitions come first, `log.cleaner.threads` at a time. Expired tombstones get a run of their own if no other one comes
+ * partitions come first, `log.cleaner.threads` at a time. If no ordinary run is due, expired tombstones get a run of their own
  * (`compaction-notes.ts`).
  *
- * A run also reads the old ranges that are listed in pages (index objects). In a log with pages, it rewrites only the ranges that change,
- * and loads only those back into the metadata.
+ * The metadata of old offset ranges may have moved from memory to index objects in the bucket, called pages. A run reads those ranges too.
+ * In such a log it rewrites only the ranges that change, and loads only their metadata back into memory.
  *
- * A topic with an Iceberg table is compacted only below the offset that the table has reached, and not at all while that is below the
- * compacted end. A tombstone could otherwise expire after the table has read the value that it deletes. That hold ends after
- * `table.hold.ms` (`partition/record-hold.ts`).
+ * A topic with an Iceberg table is compacted only below the offset up to which the table has copied it. It is not compacted at all while
+ * that offset is inside the already compacted part. Otherwise a tombstone could expire after the table has copied the value that it
+ * deletes. This restriction ends after `table.hold.ms` (`partition/record-hold.ts`).
  *
  * The coordinators' internal topics are skipped, because the coordinators rewrite them (decision 0008).
  */
@@ -46,11 +46,14 @@ export interface CompactionOptions extends PartitionCompactionOptions, PeriodicO
   readonly ranges: CommittedRangesPort;
   readonly topicRules: TopicRulesCache;
   readonly hold?: RecordHold;
-  /** Returns whether the range's object is small, and merging is about to join it with others. */
+  /** Returns whether an offset range is in a small uploaded object that will soon be merged with others. */
   readonly isMergedSoon: (range: CommittedRange) => boolean;
-  /** Stops serving the records below `endOffset` from memory or from the WAL. */
+  /**
+   * Tells storage that the partition is compacted up to `endOffset`. Records below it are then read only from the bucket, because the WAL
+   * may still have records that compaction has removed.
+   */
   readonly noteCompacted: (stream: StreamId, endOffset: number) => void;
-  /** Resolves when all records of the WAL are in objects. Rejects with a Trouble, or with `signal.reason`. */
+  /** Uploads the WAL now, and resolves when all its records are in segment objects. Rejects with a Trouble, or with `signal.reason`. */
   readonly upload: (signal: AbortSignal) => Promise<void>;
   readonly config: Config;
   readonly logger: Logger;
@@ -61,28 +64,35 @@ interface Candidate {
   readonly topic: TopicView;
   readonly stream: StreamId;
   readonly notes: CompactionNotes;
-  /** The dirty ratio, or undefined if the new records can wait. */
+  /** The share of the log's bytes that are not compacted yet, or undefined if those records are not due for compaction. */
   readonly dirtyRatio: number | undefined;
   readonly tombstones: "scan" | "expire" | undefined;
-  /** The offset at which a run would end if it started now. */
+  /** The offset up to which a compaction run would compact the partition if it started now. */
   readonly dueEnd: number;
 }
 
 const WORTHWHILE_BYTES = 16 * 1024 * 1024;
 /**
- * The age of dirty records from which a run is worthwhile. A run costs at least two write requests. With 1,000 partitions at 1 MB/s, one
- * run an hour for each would cost as much as all uploads and merges.
+ * Once uncompacted records are this old, they are worth a compaction run even if they are few. The age is not lower because a run costs at
+ * least two write requests. With 1,000 partitions at 1 MB/s, one run an hour for each would cost as much as all uploads and merges.
  */
 const WORTHWHILE_MS = 6 * 3_600_000;
-/** The size below which a range counts as small. Reading a range costs two or three requests, whatever its size. */
+/**
+ * An offset range below this size counts as small, and compaction waits for many such ranges to be merged first. Reading a range from the
+ * bucket costs two or three requests, whatever its size.
+ */
 const SMALL_RANGE_BYTES = 1024 * 1024;
 const FEW_RANGES = 16;
-/** The time after which the due partitions are listed again. Checking all partitions may take longer than compacting one. */
+/**
+ * After this time of compacting, the list of partitions that are due is built again. It is not rebuilt after each partition, because
+ * checking all partitions may take longer than compacting one.
+ */
 const LIST_AGAIN_MS = 5_000;
 
 /**
- * Returns the leading ranges that may be compacted. They are below `limit`, and either old enough by their timestamps or below `agedEnd`. A
- * `minLagMs` of 0 allows any age.
+ * Returns the first offset ranges of a log, up to the first one that may not be compacted. A range may be compacted if it ends at or below
+ * `limit`, and is older than `minLagMs` (`min.compaction.lag.ms`). A range that ends at or below `agedEnd` counts as old enough, whatever
+ * its timestamps. A `minLagMs` of 0 allows any age.
  */
 export function findCompactable(
   ranges: readonly CommittedRange[],
@@ -97,8 +107,9 @@ export function findCompactable(
 }
 
 /**
- * Leaves out the small ranges that are about to be merged, if there are many. An hour of uploads has 360 small ranges for each of 1,000
- * partitions. Reading all of them costs a hundred times as much as merging them first.
+ * Shortens the list of offset ranges to compact if more than 16 of them are small and about to be merged. The list then ends before the
+ * first of those. An hour of uploads leaves 360 small ranges for each of 1,000 partitions. Reading all of them separately costs a hundred
+ * times as much as merging them first.
  */
 export function leaveToMerging(
   ranges: readonly CommittedRange[],
@@ -116,20 +127,21 @@ export function leaveToMerging(
   return ranges;
 }
 
-/** Returns the dirty ranges of a log, which no run has compacted yet. */
+/** Returns the offset ranges of a log that have records which are not compacted yet (dirty). */
 function findDirty(ranges: readonly CommittedRange[], compactedEnd: number): readonly CommittedRange[] {
   const first = ranges.findIndex((range) => range.endOffset > compactedEnd);
   return first < 0 ? [] : ranges.slice(first);
 }
 
-/** The ranges that begin below `compactedEnd`. The last one may reach above it. */
+/** Returns the offset ranges that hold the compacted part of a log, which ends at `compactedEnd`. The last range may extend beyond it. */
 function findCompacted(ranges: readonly CommittedRange[], compactedEnd: number): readonly CommittedRange[] {
   return ranges.filter((range) => range.baseOffset < compactedEnd);
 }
 
 /**
- * The last offset of the log. Kafka never compacts its last batch, and many programs load a table until they get the record at that offset.
- * So its tombstones stay, unless `max.compaction.lag.ms` asks for removal within a time.
+ * Returns the last offset of the log, whose batch keeps its tombstones. Kafka never compacts a log's last batch, and many applications read
+ * a compacted topic until they get the record at that offset. Returns Infinity, so that no batch is exempt, if the topic's
+ * `max.compaction.lag.ms` demands removal within a limited time.
  */
 function findKeptOffset(ranges: readonly CommittedRange[], { maxLagMs }: TopicRules["compaction"]): number {
   return maxLagMs < Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : (ranges.at(-1)?.endOffset ?? 0) - 1;
@@ -140,14 +152,17 @@ function sizeOf(ranges: readonly CommittedRange[]): number {
 }
 
 /**
- * Returns the age of the oldest record, which already existed at `sinceMs`. The first range alone is not enough, because its timestamps may
- * lie in the future.
+ * Returns the age of the oldest of these offset ranges, by their newest timestamps. All ranges are checked, because the timestamps of the
+ * first may lie in the future. `sinceMs` is a time at which the records are known to have existed, so the age counts at least from then.
  */
 function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = nowMs): number {
   return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), sinceMs);
 }
 
-/** Returns the dirty share of the log, or undefined if compaction can wait. */
+/**
+ * Returns the share of the log's bytes that are not compacted yet, if compaction is due by the topic's settings. Otherwise it returns
+ * undefined.
+ */
 export function getDirtyRatio(
   ranges: readonly CommittedRange[],
   compactedEnd: number,
@@ -175,7 +190,8 @@ export class Compaction {
   readonly #running = new Set<StreamKey>();
   #dirtyBytes = 0;
   /**
-   * Whether the last check found records that are only in the WAL, and whose `max.compaction.lag.ms` is shorter than the upload interval.
+   * True if the last check found a compacted partition with records that are only in the WAL, and whose `max.compaction.lag.ms` is shorter
+   * than the upload interval. The WAL is then uploaded early, because only uploaded records can be compacted.
    */
   #isUploadWanted = false;
   #uploadedMs = Number.NEGATIVE_INFINITY;
@@ -220,8 +236,9 @@ export class Compaction {
   }
 
   /**
-   * Gives each due partition one run, and returns true if some need another. `finishedMs` has the time at which each partition that needs
-   * no further run was finished.
+   * Runs log compaction once for each partition that is due. Returns true if some partition needs another run, because its keys did not fit
+   * into the offset map. `finishedMs` records when each other partition was finished, so that later rounds skip it for
+   * `log.cleaner.backoff.ms`.
    */
   async #runRound(finishedMs: Map<StreamKey, number>): Promise<boolean> {
     const { metadata, clock } = this.#options;
@@ -257,8 +274,9 @@ export class Compaction {
   }
 
   /**
-   * Lists the due partitions, and first uploads the WAL if that is needed. Only objects are compacted, so the wait for an upload would
-   * otherwise add to the wait for the next check. `mayUpload` is true if no run has begun yet.
+   * Lists the partitions that are due for compaction. If a short `max.compaction.lag.ms` requires it, the WAL is uploaded first. Only
+   * uploaded records can be compacted, so they would otherwise wait for the regular upload and then for the next check. `mayUpload` is true
+   * if no partition has been compacted in this round yet.
    */
   async #listDueAfterUpload(mayUpload: boolean): Promise<readonly Candidate[]> {
     const { clock, config, upload } = this.#options;
@@ -268,7 +286,7 @@ export class Compaction {
     try {
       await upload(this.#tasks.signal);
     } catch (error) {
-      // The uploader reports its own failures.
+      // An expected failure of the upload (a Trouble) is not logged here, because the uploader reports it itself.
       if (!this.#tasks.isClosed && !(error instanceof Trouble)) throw error;
     }
     return this.#tasks.isClosed ? [] : this.#listDue();
@@ -281,7 +299,7 @@ export class Compaction {
     return log instanceof PartitionLog && log.highWatermark > log.stream.committedEndOffset;
   }
 
-  /** Lists the due partitions, the dirtiest first. */
+  /** Lists this broker's partitions that are due for log compaction. Those with the largest share of uncompacted bytes come first. */
   async #listDue(): Promise<readonly Candidate[]> {
     const { metadata, ownership, topicRules, clock } = this.#options;
     const nowMs = clock.earliestWallMs();
@@ -318,7 +336,10 @@ export class Compaction {
     return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
   }
 
-  /** Like `#getRanges`, but each metadata page is replaced by the live ranges that it lists. Rejects with a Trouble. */
+  /**
+   * Returns the partition's offset ranges, all of them pointing to segment objects. Old ranges whose metadata is in index objects in the
+   * bucket (pages) are read from there, except those below the log start offset. Rejects with a Trouble.
+   */
   async #readRanges(stream: StreamId, listed = this.#getRanges(stream)): Promise<readonly CommittedRange[]> {
     const { metadata, ranges } = this.#options;
     const found: CommittedRange[] = [];
@@ -338,8 +359,8 @@ export class Compaction {
   }
 
   /**
-   * Returns the partition's offset ranges. For a forked topic, it leaves out shared ranges below the log start offset, because merging may
-   * have removed their batches from the object.
+   * Returns the partition's offset ranges from the in-memory metadata. A cloned topic shares ranges with its source. Those below its log
+   * start offset are left out, because merging may have removed their batches from the object.
    */
   #getRanges(stream: StreamId): readonly CommittedRange[] {
     const { metadata, ranges } = this.#options;
@@ -362,13 +383,16 @@ export class Compaction {
     const compactedEnd = metadata.getCompactedEnd(stream);
     const dirty = findDirty(compactable, compactedEnd);
     const isOld = findAge(dirty, nowMs, notes.dirtySinceMs) > Math.min(compaction.maxLagMs, compaction.segmentMs);
-    // Compact without waiting for merging only if `segment.bytes` is small. Kafka Streams sets 50 MiB for all its topics, which must not
-    // count as that.
+    // Compaction normally waits until many small offset ranges have been merged. It does not wait if a whole `segment.bytes` is
+    // uncompacted, but only if that setting is below 16 MiB. Kafka Streams sets 50 MiB for all its topics, and those should still wait.
     const isSegmentFull = compaction.segmentBytes < WORTHWHILE_BYTES && sizeOf(dirty) >= compaction.segmentBytes;
     return isOld || isSegmentFull ? compactable : leaveToMerging(compactable, compactedEnd, isMergedSoon);
   }
 
-  /** Compacts or scans one partition. Returns true if the offset map was full, so that another run can follow at once. */
+  /**
+   * Compacts one partition, or only scans it to learn when its tombstones expire. Returns true if the run ended early because the offset
+   * map was full, so that another run can follow at once.
+   */
   async #takeTurn(candidate: Candidate): Promise<boolean> {
     const { logger, clock, metadata, topicRules } = this.#options;
     const { topic, stream, notes } = candidate;
@@ -437,8 +461,9 @@ export class Compaction {
     const limit = log.uploadedStableOffset;
     const compactedEnd = metadata.getCompactedEnd(stream);
     const allowed = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, Math.min(limit, heldFrom), rules, nowMs);
-    // If an Iceberg table limits how far the log may be compacted, wait until the allowed part is worth a run. Each run rewrites the
-    // whole compacted part, so it must not follow the table in small steps.
+    // A topic with an Iceberg table may be compacted only as far as the table has copied it. The run is skipped until that part is large or
+    // old enough by the usual rules. Each run rewrites the whole compacted part, so a run after each small advance of the table would be
+    // costly.
     const isTooLittle = isHeld && getDirtyRatio(allowed, compactedEnd, rules.compaction, nowMs, candidate.notes.dirtySinceMs) === undefined;
     const selected = isTooLittle ? [] : allowed;
     const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, compactedEnd);
@@ -473,11 +498,13 @@ export class Compaction {
       limits: findRangeLimits(rules),
       keepsUnchanged: hasPages,
       uncover: (baseOffset, endOffset) => opener.uncover(stream, baseOffset, endOffset),
-      // Stop serving these offsets from memory or the WAL before their objects are replaced. A consumer that has read an old record must
-      // also get the later tombstone, wherever the rest is read from, even if this run fails halfway.
+      // Before the old objects are replaced, reads of these offsets are switched from the WAL to the bucket. The WAL may still have records
+      // that compaction removes. A consumer that reads such a record must also get its later tombstone, wherever the rest is read from,
+      // even if this run fails halfway.
       onReplacing: (endOffset) => noteCompacted(stream, endOffset),
-      // Tells whether the run may continue. The metadata log checks only the topic's own `cleanup.policy`, but the default for all
-      // topics may change as well.
+      // Tells whether this compaction run may continue. The controller rejects a run's result if the topic's own `cleanup.policy` has
+      // changed. But it does not see a change of the broker-wide default, so the effective policy is checked here. The run also stops if
+      // the topic has got an Iceberg table meanwhile.
       isWanted: () => {
         const now = metadata.image.getTopicById(topicId);
         return now !== undefined && topicRules.get(now).isCompacted && (isHeld || hold?.covers(now) !== true);

@@ -1,4 +1,7 @@
-/** A background job of log compaction that finds the earliest delete horizon of the tombstones below `keptOffset`. */
+/**
+ * A background job that scans a compacted log for the earliest time at which a tombstone may be removed (its delete horizon). It ignores
+ * the batch at `keptOffset`, the log's last offset, which keeps its tombstones.
+ */
 import type { JobKind } from "../../base/jobs.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
 import { ScanJob } from "../../storage/compaction/scan-job.ts";
@@ -27,7 +30,7 @@ class HorizonJob extends ScanJob {
     return true;
   }
 
-  /** Returns Infinity if there is no delete horizon. */
+  /** Returns the earliest time at which a tombstone in the scanned batches may be removed, or Infinity if no batch has such a time. */
   getHorizonMs(): number {
     return this.#horizonMs;
   }

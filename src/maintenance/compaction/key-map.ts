@@ -1,10 +1,10 @@
 /**
- * The offset map of log compaction: the newest offset of each key, in a fixed amount of memory. An entry has 24 bytes, whatever the key's
- * length. A key is identified by a 128-bit hash. The hash uses a random secret, so no client can construct two keys with the same hash, of
- * which the older would be lost.
+ * The offset map of log compaction, which has the newest offset of each key in a fixed amount of memory. An entry has 24 bytes, whatever
+ * the key's length, because a key is identified by a 128-bit hash. If two keys had the same hash, the older one's record would be lost. So
+ * the hash uses a random secret, which keeps clients from constructing such keys.
  *
- * The native addon processes a whole batch in one call (native/src/key_table.rs). A call, a view and two large integers for each record
- * would cost ten times as much.
+ * The native addon processes a whole batch in one call (native/src/key_table.rs). A separate call for each record would cost ten times as
+ * much, because it needs a view of the key and two large integers.
  */
 
 import { freeNow } from "../../base/buffer-pool.ts";
@@ -27,7 +27,10 @@ export class KeyMap {
   #size = 0;
   #keylessCount = 0;
 
-  /** The map has at most `maxBytes`, and is no larger than `keyCount` keys need. `secret` has `SECRET_BYTES` random bytes. */
+  /**
+   * Creates an offset map that is large enough for `keyCount` keys, but takes at most `maxBytes`. `secret` seeds the hash of the keys, and
+   * must have `SECRET_BYTES` random bytes.
+   */
   constructor(maxBytes: number, keyCount: number, secret: Uint8Array, tables: KeyTables) {
     const cellCount = Math.max(16, Math.min(Math.floor(maxBytes / CELL_BYTES), Math.ceil(keyCount / MAX_LOAD) + 1));
     this.#capacity = Math.floor(cellCount * MAX_LOAD);
@@ -40,12 +43,12 @@ export class KeyMap {
     return this.#size;
   }
 
-  /** Records without a key that `sift` has taken out. */
+  /** The number of records that `sift` has removed because they have no key. */
   get keylessCount(): number {
     return this.#keylessCount;
   }
 
-  /** The number of keys that still fit. */
+  /** The number of further keys that fit into this offset map. */
   get room(): number {
     return this.#capacity - this.#size;
   }
@@ -55,8 +58,8 @@ export class KeyMap {
   }
 
   /**
-   * Makes the memory resident, a little in each time slice. Otherwise the first batches would do it. Each of their keys lies in another
-   * memory page, and page faults for a thousand keys can take tens of milliseconds.
+   * Touches every memory page of the offset map, and yields to the event loop in between. Otherwise the first batches would cause the page
+   * faults all at once. Each of their keys lies in another page, and page faults for a thousand keys can take tens of milliseconds.
    */
   async prepare(slices: TimeSlices): Promise<void> {
     for (let at = 0; at < this.#table.length; at += PAGE_BYTES) {
@@ -66,8 +69,8 @@ export class KeyMap {
   }
 
   /**
-   * Adds the keys of a batch's uncompressed records, whose offsets must increase. Returns false if the map is full. At least the first
-   * `room` records were added then.
+   * Stores the key and offset of each of a batch's `count` uncompressed records in the map. The offsets must increase. Returns false if the
+   * map has become full. At least as many records were then added as `room` showed before the call.
    */
   note(records: Uint8Array, count: number, baseOffset: number): boolean {
     const added = this.#tables.noteKeys(this.#table, this.#secret, records, count, baseOffset, this.room);
@@ -76,7 +79,10 @@ export class KeyMap {
     return added >= 0;
   }
 
-  /** Removes the records that have no key or whose key has a newer record, and also tombstones if `dropsTombstones` is set. */
+  /**
+   * Filters a batch's uncompressed records for log compaction. It removes those that have no key, and those whose key has a newer offset in
+   * this map. With `dropsTombstones`, it removes tombstones too.
+   */
   sift(records: Uint8Array, count: number, baseOffset: number, dropsTombstones: boolean): SiftedRecords {
     const sifted = this.#tables.siftRecords(this.#table, this.#secret, records, count, baseOffset, dropsTombstones);
     if (sifted === null || sifted === undefined) throw malformedRecords();
@@ -84,7 +90,7 @@ export class KeyMap {
     return sifted;
   }
 
-  /** Gives the memory back. The map is not used any more. */
+  /** Frees the memory of this offset map. The map must not be used afterwards. */
   free(): void {
     freeNow(this.#table);
   }

@@ -1,17 +1,17 @@
 /**
  * One run of log compaction over one partition (`cleanup.policy=compact`). Of the records with the same key, the newest stays. The first
- * pass notes the newest offset of each key in the part that no run has seen yet, until the key map is full. The second pass rewrites the
- * log from its start to there, without the superseded records.
+ * pass reads the part of the log that is not compacted yet, and notes the newest offset of each key until the key map is full. The second
+ * pass rewrites the log from its start up to where the first pass ended, without the superseded records.
  *
- * Only this removes records. It skips records that are not uploaded yet, are younger than `min.compaction.lag.ms`, or lie at or above a
- * transaction whose marker is not uploaded.
+ * No other rewrite removes superseded records. A run does not touch records that are not uploaded yet, or are younger than
+ * `min.compaction.lag.ms`. It also stops at the first transaction whose marker is not uploaded.
  *
  * Aborted records are removed. A commit marker is removed with the last record of its transaction. An abort marker is removed in a later
- * run, when Fetch responses no longer list the transaction. Without the marker, consumers would skip all that its producer has committed
- * since.
+ * run, when Fetch responses no longer list the transaction. If they listed it without its marker, consumers would skip everything that its
+ * producer has committed since.
  *
- * The next leader rebuilds producers, transactions and leader epochs from the batch headers above the newest checkpoint. In that part,
- * markers stay, and so do the headers of batches that have a producer or begin an epoch.
+ * A new leader rebuilds producers, transactions and leader epochs from the batch headers above the newest checkpoint of producer state. So
+ * in that part, transaction markers stay. So do the headers of batches that have a producer id or begin a leader epoch.
  */
 import type { Jobs } from "../../base/jobs.ts";
 import type { Random } from "../../base/random.ts";
@@ -32,10 +32,13 @@ export interface PartitionCompactionOptions {
 /** The offset ranges and settings for one run of log compaction over a partition. */
 export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnchanged" | "uncover"> {
   readonly stream: StreamId;
-  /** The ranges from the log's start, with each metadata page replaced by the ranges that it lists. */
+  /**
+   * The partition's offset ranges, from the start of its log. All point to segment objects. Old ranges that are listed in index objects in
+   * the bucket (pages) have been read from there.
+   */
   readonly ranges: readonly CommittedRange[];
   readonly policy: string | undefined;
-  /** The limits for one output range, which retention keeps or deletes as a whole. */
+  /** The limits on the size and time span of each new offset range. They are needed because retention deletes a range only as a whole. */
   readonly limits: RangeLimits;
   /** Returns false if the run must be abandoned, for example because the topic is no longer compacted. */
   readonly isWanted: () => boolean;
@@ -69,14 +72,20 @@ export async function compactPartition(
   }
 }
 
-/** Copies only the fields that can be sent to a job. */
+/**
+ * Copies only the plain data fields of a compaction plan. The full plan also has functions, which cannot be sent to a job on another
+ * thread.
+ */
 function toBatchPlan(plan: BatchPlan): BatchPlan {
   const { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, aborted, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes } =
     plan;
   return { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, aborted, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes };
 }
 
-/** The earliest delete horizon of the tombstones in the ranges. It is Infinity if there is none. Rejects with a Trouble. */
+/**
+ * Reads the given offset ranges of a compacted log, and returns the earliest time at which one of their tombstones may be removed. Returns
+ * Infinity if there is none. Rejects with a Trouble.
+ */
 export async function scanHorizons(
   { stream, ranges, keptOffset }: Pick<CompactionPlan, "stream" | "ranges" | "keptOffset">,
   { rewriter, jobs }: PartitionCompactionOptions,

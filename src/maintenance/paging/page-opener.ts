@@ -1,6 +1,6 @@
 /**
- * Loads the offset ranges that a metadata page lists back into memory. That is needed before they can be changed, and when the page may
- * list deleted records (rule I4 in `metadata/pages/README.md`).
+ * The metadata of old offset ranges is moved from memory to index objects in the bucket, called pages. This class loads it back. That is
+ * needed before those ranges can be rewritten, and when a page may list deleted records (rule I4 in `metadata/pages/README.md`).
  */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -30,8 +30,8 @@ export class PageOpener {
   }
 
   /**
-   * Replaces a page (an index object) in the metadata with the ranges that it lists. Returns false if somebody else has already done so.
-   * Rejects with a Trouble.
+   * Reads an index object in the bucket (a page), and has the controller put the offset ranges that it lists back into the in-memory
+   * metadata. Returns false if somebody else has already done so. Rejects with a Trouble.
    */
   async pageIn(stream: StreamId, { object, baseOffset }: RangeEntry): Promise<boolean> {
     const isNamed = (): boolean => this.#find(stream, baseOffset)?.object.key === object.key;
@@ -45,7 +45,10 @@ export class PageOpener {
     return refusal === undefined;
   }
 
-  /** Loads all pages that overlap the offsets [baseOffset, endOffset) back into the metadata, one at a time. Rejects with a Trouble. */
+  /**
+   * Makes sure that the metadata of a partition's offsets [baseOffset, endOffset) is in memory. It loads the index objects in the bucket
+   * (pages) that list any of them, one at a time. Rejects with a Trouble.
+   */
   async uncover(stream: StreamId, baseOffset: number, endOffset: number): Promise<void> {
     for (let offset = baseOffset; offset < endOffset; ) {
       const range = this.#find(stream, offset);

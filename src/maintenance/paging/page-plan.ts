@@ -1,4 +1,7 @@
-/** Chooses the old offset ranges whose metadata moves to a page in the bucket, and the pages to load back (`README.md`). Pure. */
+/**
+ * To save memory, the metadata of old offset ranges is moved to index objects in the bucket, called pages (`README.md`). This file chooses
+ * the ranges to move, and the pages to load back into memory. The code has no side effects.
+ */
 import { assert } from "../../base/assert.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { allows } from "../../metadata/cluster-format.ts";
@@ -12,17 +15,18 @@ import { isGapRange } from "../../partition/offset-gap.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 
-/** The number of ranges (members) in a full page. */
+/** The number of offset ranges that a full page lists. A page is an index object in the bucket that holds the metadata of old ranges. */
 export const PAGE_WIDTH = 32;
 /**
- * How many of a partition's uncompressed objects are kept in the metadata in memory while they wait to be compressed. The unit is full
- * pages.
+ * Objects that were uploaded uncompressed can be compressed later only while their metadata is in memory. This limits how many of a
+ * partition's such objects are kept in memory for that, instead of being moved to an index object (a page). The unit is full pages, so it
+ * is 8 times PAGE_WIDTH objects.
  */
 const YIELDED_PAGES = 8;
 
 /**
- * The inputs for choosing which ranges move to pages, apart from the cluster metadata. The functions are called only for ranges in segment
- * objects, never for pages.
+ * The rules for choosing the offset ranges whose metadata moves from memory to index objects in the bucket (pages). `width` is the number
+ * of ranges in a full page. The functions are called only for ranges that point to segment objects, never for those that point to pages.
  */
 export interface PageRules {
   readonly width: number;
@@ -31,28 +35,36 @@ export interface PageRules {
    * page). Retention deletes these ranges next. The default is `width`, the number of ranges in a full page.
    */
   readonly keptCount?: number;
-  /** Returns whether merging is done with the range. The default is true. */
+  /**
+   * Returns whether an offset range will not be merged again. Only then may its metadata move to the bucket. By default, that holds for all
+   * ranges.
+   */
   readonly isFinal?: (range: RangeEntry) => boolean;
   /**
-   * Returns whether the range must not move to a page, because its object is damaged or is known to hold other records too. The default is
-   * false.
+   * Returns whether the metadata of an offset range must stay in memory, because its object is damaged or is known to hold other records
+   * too. By default, no range must.
    */
   readonly isUnfit?: (range: RangeEntry) => boolean;
-  /** If true, uncompressed objects do not move to pages yet, because merging is about to compress them. */
+  /**
+   * If true, the metadata of objects that were uploaded uncompressed stays in memory for now, because merging is about to compress them.
+   */
   readonly holdsYielded?: boolean;
-  /** If true, ranges that are not compacted yet do not move to pages, because log compaction must see the age of each. */
+  /** If true, the metadata of offset ranges that are not compacted yet stays in memory, because log compaction must see the age of each. */
   readonly holdsDirty?: boolean;
 }
 
 /**
- * Whether a range's metadata may move to a page. "waits" means that it is expected to move later, together with the adjacent ranges.
- * "stays" means that it is not. Any other value allows it, and lists the ids of the topics that share the range through forks. Only ranges
- * with the same topics fit into one page.
+ * Says whether the metadata of an offset range may move from memory to an index object in the bucket (a page):
+ * - "waits": Not yet. It is expected to move later, together with the adjacent ranges.
+ * - "stays": It is not expected to move.
+ * - "with TOPIC_IDS": It may move. The ids are those of its topic and of the clones that share the range. Only ranges with the same ids can
+ *   go into one page.
  */
 type Verdict = "waits" | "stays" | `with ${string}`;
 
 /**
- * A topic that may share offset ranges with another one through a fork. Only its ranges within [fromOffset, endOffset) may move to pages.
+ * A topic, or a clone that may share offset ranges with it. For this topic, only the metadata of ranges within [fromOffset, endOffset) may
+ * move from memory to the bucket.
  */
 interface Relative {
   readonly topic: TopicState;
@@ -61,8 +73,9 @@ interface Relative {
 }
 
 /**
- * Returns the sequences of adjacent ranges that the partition's leader should now move to pages, one page for each. They do not overlap.
- * Once they have moved, the next call may find sequences of pages, which go into a higher page.
+ * Chooses the offset ranges of a partition whose metadata should now move from memory to index objects in the bucket (pages). Each returned
+ * list has adjacent ranges, and becomes one page. The lists do not overlap. After the move, each page is a single range, so a later call
+ * may combine several pages into a page of the next level.
  */
 export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageRules): readonly (readonly RangeEntry[])[] {
   const topic = image.getTopicOrHidden(stream.topicId);
@@ -76,13 +89,15 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
     if (verdict === "waits" || verdict === "stays") continue;
     const depth = depthOf(ranges[from]!.object);
     while (verdicts[to] === verdict && depthOf(ranges[to]!.object) === depth) to += 1;
-    // A partition's first and newest range never move to a page, so there is a range before and after this sequence.
+    // The ranges [from, to) are the candidates for new index objects (pages). The indexes `from - 1` and `to` are always valid, because the
+    // metadata of a partition's first and newest range never moves to a page.
     const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
     const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
     if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
-    // A short sequence between two ranges that cannot join it gets a page too. If it consists of pages, it must fill half a page. Such
-    // borders come and go, and pages that list only two pages would make the tree deep.
+    // Too few offset ranges for a full index object (page) still get one, if the ranges on both sides cannot join them. If these ranges are
+    // pages themselves, they must fill at least half a page. The obstacles on both sides are often temporary, and pages that list only two
+    // pages would make the tree of pages deep.
     else if (isBorder(from - 1) && isBorder(to)) shortest = depth === 0 ? 2 : Math.max(2, rules.width / 2);
     for (const run of divide(ranges.slice(from, to), rules.width, shortest)) runs.push(run);
   }
@@ -91,8 +106,8 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
 }
 
 /**
- * Asserts that a sequence of ranges may move to a page. It must have no deleted records (rule P3 in `metadata/pages/README.md`), and a new
- * leader must be able to open the partition without reading the page.
+ * Asserts that the metadata of these adjacent offset ranges may move to an index object in the bucket (a page). They must have no deleted
+ * records (rule P3 in `metadata/pages/README.md`). A new leader must also be able to open the partition without reading the page.
  */
 function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry[]): void {
   const { ranges, logStartOffset } = topic.partitions[partition]!;
@@ -109,8 +124,9 @@ function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry
 }
 
 /**
- * Divides the ranges into runs of `width`, and a remainder of at least `shortest`. No run ends with an offset gap, because retention
- * deletes a gap only with the records after it.
+ * Divides adjacent offset ranges into groups of `width`, one for each new index object (page). A remainder becomes a group only if it has
+ * at least `shortest` ranges. No group ends with a range that is only a gap in the offsets, because retention deletes a gap together with
+ * the records after it.
  */
 function* divide(ranges: readonly RangeEntry[], width: number, shortest: number): Generator<readonly RangeEntry[]> {
   const end = ranges.findLastIndex((range) => !isGapRange(range)) + 1;
@@ -124,7 +140,10 @@ function* divide(ranges: readonly RangeEntry[], width: number, shortest: number)
   if (end - from >= shortest) yield ranges.slice(from, end);
 }
 
-/** Returns a function that tells whether a range may move to a page. It must be called for each range of the partition, in order. */
+/**
+ * Returns a function that tells whether the metadata of an offset range may move from memory to an index object in the bucket (a page). The
+ * function must be called for each range of the partition, in offset order.
+ */
 function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Verdict {
   const { width, keptCount = width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
   const own = toRelative(topic, partition, keptCount);
@@ -135,13 +154,13 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
     const { object, baseOffset, endOffset } = range;
     if (isYieldedKey(object.key) && holdsYielded === true && ++yieldedCount <= (YIELDED_PAGES + 1) * width) return "waits";
     if (isNeeded(own, partition, range)) return "waits";
-    // A range that spans the end of the compacted part stays out of pages, because log compaction measures the bytes on each side of
-    // that offset.
+    // The metadata of the offset range in which the compacted part of the log ends stays in memory. Log compaction needs it to measure the
+    // bytes before and after that offset.
     if (endOffset >= compactedEndOffset && (baseOffset < compactedEndOffset || holdsDirty === true)) return "waits";
     if (object.page === undefined) {
       if (isUnfit?.(range) === true) return "stays";
-      // Wait until merging is done with the range. That does not apply to a hidden topic that retains deleted records, which is never
-      // merged.
+      // The metadata of an offset range stays in memory while the range may still be merged. That does not apply to the hidden copy of a
+      // deleted topic, which is never merged.
       if (topic.hidden === undefined && isFinal?.(range) === false) return "waits";
     }
     if (!isSettled(image, object.key)) return "waits";
@@ -156,8 +175,9 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
 }
 
 /**
- * Returns the span of offsets whose ranges may move to pages. It excludes the first `keptCount` ranges, on which retention works. It also
- * excludes the newest range and those above the checkpoint, which are read when the partition is opened.
+ * Returns the offsets of a partition whose metadata may move from memory to the bucket. They exclude the oldest `keptCount` offset ranges,
+ * which retention deletes next. They also exclude the newest range and those above the checkpoint of producer state, which are read when
+ * the partition is opened.
  */
 function toRelative(topic: TopicState, partition: number, keptCount: number): Relative {
   const { ranges } = topic.partitions[partition]!;
@@ -167,7 +187,7 @@ function toRelative(topic: TopicState, partition: number, keptCount: number): Re
   return { topic, fromOffset: ranges.get(first).baseOffset, endOffset };
 }
 
-/** Returns whether the partition needs the range's metadata in memory for now, so that it must not move to a page. */
+/** Returns whether the partition still needs the metadata of this offset range in memory, so that it must not move to the bucket yet. */
 function isNeeded({ topic, fromOffset, endOffset }: Relative, partition: number, range: RangeEntry): boolean {
   if (range.baseOffset < fromOffset || range.endOffset > endOffset || mayBeCut(topic, partition, range)) return true;
   const { checkpoint, uncleaned = [] } = topic.partitions[partition]!;
@@ -175,7 +195,10 @@ function isNeeded({ topic, fromOffset, endOffset }: Relative, partition: number,
   return uncleaned.some(({ ranges }) => ranges[0]!.baseOffset < range.endOffset && range.baseOffset < ranges.at(-1)!.endOffset);
 }
 
-/** Returns the index of the first range with live records, which retention checks next. */
+/**
+ * Returns the index of the partition's first offset range that has records at or above the log start offset. Retention checks that range
+ * next.
+ */
 function findFront(topic: TopicState, partition: number): number {
   const { ranges, logStartOffset } = topic.partitions[partition]!;
   let at = 0;
@@ -184,8 +207,9 @@ function findFront(topic: TopicState, partition: number): number {
 }
 
 /**
- * Returns whether a forked topic may use only the first part of this page. That is so if the page is older than the fork, and the shared
- * offsets end with it. Only the page's content shows whether it extends beyond that end.
+ * Returns whether a cloned topic may use only the first part of the offset ranges that an index object (a page) lists. That is possible if
+ * the page is older than the clone, and the offsets that the clone shares with its source end with this page. Only the page's content shows
+ * whether it extends beyond that end.
  */
 function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }: RangeEntry): boolean {
   if (object.page === undefined || fork === undefined) return false;
@@ -193,8 +217,8 @@ function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }
 }
 
 /**
- * Lists the topics that descend from the same original topic through forks, in a fixed order with hidden ones last. If several share a
- * range, only the first of them moves it to or from a page.
+ * Lists a topic's original and all clones that descend from it, in a fixed order with the hidden copies of deleted topics last. If several
+ * of them share an offset range, only the first moves its metadata between memory and the bucket.
  */
 function listFamily(image: ClusterImage, topic: TopicState, partition: number): readonly TopicState[] {
   const rootOf = ({ fork, topicId }: TopicState): string => fork?.sources[0]?.topicId ?? topicId;
@@ -209,8 +233,9 @@ function hasRange({ partitions }: TopicState, partition: number, { object, baseO
 }
 
 /**
- * Returns the pages that must be loaded back into memory, because they may list records that the partition no longer has or deletes next
- * (rule I4 in `metadata/pages/README.md`). They may list further such pages.
+ * Returns the index objects in the bucket (pages) whose offset ranges must be loaded back into memory. Those are the pages that may list
+ * records which the partition no longer has, or which retention deletes next (rule I4 in `metadata/pages/README.md`). A loaded page may
+ * list further such pages, which a later call returns.
  */
 export function planPageIns(image: ClusterImage, { topicId, partition }: StreamId): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
@@ -232,8 +257,9 @@ export function planPageIns(image: ClusterImage, { topicId, partition }: StreamI
 }
 
 /**
- * Returns the pages that list uncompressed objects, oldest first, so that they can be loaded and the objects compressed. It returns none
- * while the metadata in memory has enough such objects for merging to work on.
+ * Returns a partition's index objects in the bucket (pages) that list objects which were uploaded uncompressed, oldest first. Such a page
+ * must be loaded into memory before merging can compress those objects. The result is empty while enough such objects are already in memory
+ * for merging to work on.
  */
 export function findYieldedPages(image: ClusterImage, { topicId, partition }: StreamId, width: number): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
@@ -244,8 +270,8 @@ export function findYieldedPages(image: ClusterImage, { topicId, partition }: St
     else if (isYieldedKey(range.object.key)) yieldedCount += 1;
   });
   if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
-  // If forked topics share a page, only the one that also writes it loads it. Otherwise that topic's leader, which may lack CPU, would
-  // move the ranges out again.
+  // If a topic and its clones share an index object (a page), only the topic that would write the page may load it back into memory.
+  // Otherwise that topic's leader, which may lack the CPU time to compress the listed objects, would move their metadata out again.
   const family = listFamily(image, topic, partition);
   return pages.filter((page) => family.find((each) => hasRange(each, partition, page)) === topic);
 }

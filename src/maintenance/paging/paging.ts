@@ -1,7 +1,9 @@
 /**
- * Moves the metadata of old offset ranges of this broker's partitions to pages in the bucket, and loads the first pages of a partition back
- * (`README.md`). The controller also writes the pages of hidden topics, which retain deleted records for an undo. The two directions are
- * separate tasks, so that writing many pages after an upgrade does not delay loading those with deleted records.
+ * Saves memory by moving the metadata of old offset ranges to index objects in the bucket, called pages (`README.md`). It also loads a
+ * partition's oldest pages back when retention reaches them. Each broker does this for the partitions that it leads. The controller also
+ * writes the pages of deleted topics that are kept for undeletion.
+ *
+ * Writing and loading are separate tasks. So writing many pages after an upgrade does not delay loading those that list deleted records.
  */
 import { assert } from "../../base/assert.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -39,8 +41,8 @@ export interface PagingOptions extends PeriodicOptions {
   readonly opener: PageOpener;
   readonly wholeObjects: WholeObjects;
   /**
-   * Returns true while log compaction is working on the partition. It may just have loaded pages, which must not be written again
-   * meanwhile.
+   * Returns true while log compaction is working on the partition. Compaction may just have loaded the metadata of old offset ranges into
+   * memory, and it must not be moved to the bucket again meanwhile.
    */
   readonly isCompacting: (stream: StreamId) => boolean;
   readonly pageWidth?: number | undefined;
@@ -52,10 +54,13 @@ export interface PagingOptions extends PeriodicOptions {
 const MAX_PAUSE_MS = 60_000;
 const MIN_PAUSE_MS = 100;
 const PAGES_AT_ONCE = 8;
-/** The number of object indexes that are read concurrently for each page. */
+/**
+ * Before the metadata of segment objects moves to the bucket, each object's index is checked. This many indexes are read concurrently for
+ * each new list of objects (page).
+ */
 const INDEXES_AT_ONCE = 4;
 const PROGRESS_MS = 30_000;
-/** A page that is missing or damaged is read and logged again after this time. */
+/** If an index object in the bucket (a page) is missing or damaged, it is read again after this time. Each failed attempt logs an error. */
 const UNREADABLE_RETRY_MS = 600_000;
 
 export class Paging {
@@ -64,7 +69,7 @@ export class Paging {
   readonly #width: number;
   readonly #written: Counter;
   readonly #refused: Counter;
-  /** Maps the key of each unreadable page to the time of its next attempt. */
+  /** Maps the key of each missing or damaged index object (page) to the monotonic time at which it is read again. */
   readonly #unreadable = new Map<string, number>();
   #lastSpareMs = Number.NEGATIVE_INFINITY;
 
@@ -92,7 +97,10 @@ export class Paging {
     this.#tasks.close();
   }
 
-  /** Loads pages until none is due. The next pass retries any failures. */
+  /**
+   * Loads the metadata of old offset ranges from index objects in the bucket (pages) back into memory, wherever this broker's partitions
+   * need it. A page that fails is retried by the next call.
+   */
   async pageIn(): Promise<void> {
     const { metadata, ownership, clock, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return;
@@ -110,7 +118,10 @@ export class Paging {
       logger.info("pages.paged-in", "the metadata of old segment objects was loaded from the bucket back into memory", { pageCount });
   }
 
-  /** Writes pages until none is due, or the store fails. */
+  /**
+   * Moves the metadata of old offset ranges from memory to index objects in the bucket (pages). It ends when nothing more can move, or when
+   * the object store fails.
+   */
   async pageOut(): Promise<void> {
     const { metadata, clock, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return;
@@ -142,8 +153,8 @@ export class Paging {
   }
 
   /**
-   * Returns the pause between paging passes. It is no longer than the check intervals of retention and merging, so that the ranges which
-   * those need are back in memory however often they run.
+   * Returns the pause between two rounds of moving metadata between memory and the bucket. It is no longer than the check intervals of
+   * retention and merging. So the offset ranges that those need are back in memory in time, however often they run.
    */
   #getPauseMs(): number {
     const { config } = this.#options;
@@ -151,7 +162,10 @@ export class Paging {
     return Math.max(Math.min(MAX_PAUSE_MS, ...intervals.filter((intervalMs) => intervalMs >= 0)), MIN_PAUSE_MS);
   }
 
-  /** Returns the next page to load, and adds it to `due`, the set of pages that this pass has seen. */
+  /**
+   * Returns the partition's next index object (page) to load from the bucket back into memory, or undefined if there is none. `due` has the
+   * keys of the pages that were already returned in this round, and the new key is added to it.
+   */
   #findDue(stream: StreamId, due: Set<string>): RangeEntry | undefined {
     const { metadata, ownership, merger, clock } = this.#options;
     const { image } = metadata;
@@ -210,7 +224,10 @@ export class Paging {
     }
   }
 
-  /** Returns the partition's topic if this broker may write pages for the partition now, and otherwise undefined. */
+  /**
+   * Returns the partition's topic if this broker may now move the partition's metadata to the bucket, and otherwise undefined. It may if it
+   * leads the partition, or if the topic is a hidden copy and this broker is the controller. It may not during log compaction.
+   */
   #findKept(stream: StreamId): TopicState | undefined {
     const { metadata, ownership, isCompacting } = this.#options;
     const { topicId, partition } = stream;
@@ -228,21 +245,23 @@ export class Paging {
     };
     if (topic.hidden !== undefined) return rules;
     const { isCompacted, compaction } = topicRules.get(topic);
-    // CPU counts as spare if it was within the last two merge intervals, because it comes and goes faster than merging checks for it.
+    // CPU time counts as spare if it was spare at any moment in the last two merge intervals. It changes faster than merging checks for it,
+    // and merging needs the metadata of uncompressed objects to stay in memory until it can compress them.
     const wasSpare = clock.monotonicMs() - this.#lastSpareMs <= 2 * Math.max(config.getNumber("merge.interval.ms"), MAX_PAUSE_MS);
     const holdsDirty = isCompacted && compaction.maxLagMs < Number.MAX_SAFE_INTEGER;
     return { ...rules, holdsYielded: this.#isCompressed(topic) && (wasSpare || merger.hasSpareProcessors()), holdsDirty };
   }
 
-  /** Returns whether merging compresses the topic's uncompressed objects when CPU is spare. */
+  /** Returns whether merging will later compress those of the topic's objects that were uploaded uncompressed for lack of CPU time. */
   #isCompressed(topic: TopicState): boolean {
     const { topicRules, config } = this.#options;
     return config.getNumber("merge.interval.ms") >= 0 && isWorthCompressing(topicRules.get(topic), config);
   }
 
   /**
-   * Moves one sequence of ranges to a new page. Returns false if it may no longer move. Rejects with a Trouble, or with the reason of the
-   * tasks' signal.
+   * Moves the metadata of the adjacent offset ranges `run` from memory to a new index object in the bucket (a page). Returns false if that
+   * is no longer allowed, for example because the ranges have changed. Rejects with a Trouble, or with the abort reason if the broker is
+   * closing.
    */
   async #pageOutRun(stream: StreamId, run: readonly RangeEntry[]): Promise<boolean> {
     const { metadata, logger } = this.#options;
@@ -267,8 +286,8 @@ export class Paging {
   }
 
   /**
-   * Returns whether each object of `run` holds only the records of its own range, which a page requires. All indexes are read even after a
-   * failure, so that the next plan knows every unfit object.
+   * Returns whether each segment object of the offset ranges `run` holds only the records of its range. Only then may their metadata move
+   * to the bucket. The indexes of all objects are read even if one fails the check, so that the next plan can leave out all that fail.
    */
   async #areWhole(topic: TopicState, partition: number, run: readonly RangeEntry[]): Promise<boolean> {
     const { merger, wholeObjects } = this.#options;
@@ -281,7 +300,9 @@ export class Paging {
     return segments.every((range) => wholeObjects.isWhole(topic, partition, range) === true);
   }
 
-  /** Logs a Trouble, and rethrows any other error. */
+  /**
+   * Logs a warning for an expected error (a Trouble) in moving metadata to or from the bucket. Any other error is a bug, and is rethrown.
+   */
   #noteFailure(error: unknown): undefined {
     if (this.#tasks.isClosed) return;
     if (!(error instanceof Trouble)) throw error;

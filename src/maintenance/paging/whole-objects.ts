@@ -1,7 +1,10 @@
 /**
- * Checks that a segment object holds only the records of one offset range, before its metadata moves to a page (rule P3 in
- * `metadata/pages/README.md`). Objects in a page are never checked for deleted records, so other records would stay in them for ever. An
- * object's index is read at most once for this, and not at all if this process has written the object or has read the index before.
+ * Checks that a segment object holds only the records of one offset range. That is required before the object's metadata moves from memory
+ * to an index object in the bucket, called a page (rule P3 in `metadata/pages/README.md`). Objects that a page lists are never checked for
+ * deleted records, so any other records would stay in them for ever.
+ *
+ * An object's index is read at most once for this. It is not read at all if this process has written the object, or has read the index
+ * before.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -13,22 +16,28 @@ import { FOOTER_BYTES } from "../../storage/segment/segment-format.ts";
 import { SegmentIndex } from "../../storage/segment/segment-index.ts";
 import type { StreamId } from "../../storage/types.ts";
 
-/** The offsets from an object's first block to its last one. */
+/** The partition whose records a segment object holds, and the offsets from the start of its first block to the end of its last. */
 interface Extent extends StreamId {
   readonly baseOffset: number;
   readonly endOffset: number;
 }
 
-/** The number of written objects that are remembered. It covers the unfinished pages of 1,000 partitions. */
+/**
+ * For this many segment objects that it has written, a broker remembers which offsets they hold. That saves reading their indexes before
+ * their metadata moves to the bucket. It is enough for 1,000 partitions that each wait to fill a list (page) of 32 objects.
+ */
 const WRITTEN_OBJECTS = 32_000;
 
 export class WholeObjects {
   readonly #crc32c: Crc32c;
-  /** These extents are kept by object key, because the objects are not in the metadata image yet when they are written. */
+  /**
+   * Maps the key of each segment object that this broker has written to the offsets that it holds. The key string is used because an object
+   * is not in the cluster's metadata yet when it is written.
+   */
   readonly #written = new BoundedMap<string, Extent>(WRITTEN_OBJECTS);
   /**
-   * The offsets that each object holds. The value is null unless it has records of exactly one partition. An entry is removed when its
-   * object leaves the metadata in memory.
+   * Maps each segment object whose index was read to the offsets that it holds. The value is null unless the object has records of exactly
+   * one partition. An entry disappears when its object leaves the in-memory metadata.
    */
   readonly #extents = new WeakMap<SegmentObject, Extent | null>();
 
@@ -51,7 +60,10 @@ export class WholeObjects {
     this.#extents.set(object, findExtent(index));
   }
 
-  /** Returns whether the object holds only this range, or undefined if its index is not known. */
+  /**
+   * Returns whether the segment object of an offset range holds no records outside that range. Returns undefined if that is unknown,
+   * because the object's index has not been read.
+   */
   isWhole(topic: TopicState, partition: number, { object, baseOffset, endOffset }: RangeEntry): boolean | undefined {
     const extent = this.#written.get(object.key) ?? this.#extents.get(object);
     if (extent === undefined) return undefined;
@@ -61,8 +73,8 @@ export class WholeObjects {
 }
 
 /**
- * Returns the partition and offsets that an object holds, or null unless it has records of exactly one partition. Checkpoints do not count.
- * They hold no record, and the metadata refers to one that is in use separately.
+ * Returns the partition and offsets that a segment object holds, or null unless it has records of exactly one partition. Checkpoints of
+ * producer state are ignored. They hold no records, and the metadata has a separate reference to each one that is in use.
  */
 function findExtent(index: SegmentIndex): Extent | null {
   let extent: Extent | null = null;

@@ -1,6 +1,6 @@
 /**
- * Removes the deleted records from the batch that contains the log start. The batch keeps its offsets, producer and sequences, as a batch does in
- * log compaction, so that clients read it in the same way.
+ * Removes the deleted records from the batch that contains the log start offset. As in log compaction, the batch keeps its offsets,
+ * producer id and sequence numbers, so that clients read it in the same way.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -25,7 +25,10 @@ export interface BatchTrimmingOptions {
   readonly crc32c: Crc32c;
 }
 
-/** The batch without its records below `offset`. A batch whose records cannot be read stays as it is, because it holds live records too. */
+/**
+ * Returns a copy of the batch without its records below `offset`. A batch whose records cannot be parsed is returned unchanged, because it
+ * holds live records too.
+ */
 export function trimBatch(old: Uint8Array, offset: number, { compress, decompress, crc32c }: BatchTrimmingOptions): Uint8Array {
   const { attributes, baseOffset, recordCount } = readStoredBatch(viewOf(old), 0);
   if (recordCount === 0) return old;

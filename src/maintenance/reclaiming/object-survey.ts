@@ -1,12 +1,13 @@
 /**
- * Finds out how much of each segment object is dead (deleted or replaced), for the objects with data of this broker's partitions. The
- * metadata log does not know what an object held when it was written, so the object's index is read. It is read once, and again only when
- * the references have changed. A cluster in which nothing is deleted therefore causes no requests.
+ * Measures how much of each segment object is dead, which means deleted or copied to another object. It covers the objects with data of
+ * this broker's partitions. The metadata log does not know what an object held when it was written, so the object's index is read. It is
+ * read once, and again only when the references to the object have changed. So a cluster in which nothing is deleted causes no further
+ * requests.
  *
- * A page (an index object) and the objects that it lists have no dead parts, and are not read (rules P3 and I4 of
- * `metadata/pages/README.md`).
+ * Old objects whose metadata has moved to an index object in the bucket (a page) have no dead parts, and are not read. Nor is the page
+ * (rules P3 and I4 of `metadata/pages/README.md`).
  *
- * Nothing here is stored. A new process, or the new leader of a partition, measures again.
+ * The measurements are only in memory. A new process, or the new leader of a partition, measures again.
  */
 import type { Clock } from "../../base/clock.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
@@ -26,7 +27,7 @@ export interface ObjectSurveyOptions {
   readonly topicRules: TopicRulesCache;
   readonly merger: Pick<Merger, "readIndex" | "canCopy">;
   readonly clock: Clock;
-  /** Called with each index that was read. */
+  /** Is called with the index of each segment object that was read to measure its dead bytes, so that other code need not read it again. */
   readonly onIndex?: (object: SegmentObject, index: SegmentIndex) => void;
 }
 
@@ -41,14 +42,20 @@ export interface SurveyedObject {
   readonly key: string;
   readonly sizeBytes: number;
   readonly liveBytes: number;
-  /** The bytes that a rewrite would write. Each fork gets its own copy, so this can exceed the live bytes. */
+  /**
+   * The bytes that a rewrite of this segment object would write. A topic and each of its clones get their own copy of shared records, so
+   * this can exceed `liveBytes`.
+   */
   readonly copyBytes: number;
-  /** This is undefined if the object holds no deleted record. */
+  /** Says since when the segment object has held deleted records. It is undefined if the object holds none. */
   readonly deletion: DeletionTime | undefined;
-  /** Wall time at which retention has deleted all records in the object. */
+  /**
+   * The wall time by which retention will have deleted all records in the segment object. It is Infinity if some of its data never expires.
+   */
   readonly expiryMs: number;
   /**
-   * True if the object is kept for `weir topic restore-uncleaned` or `weir topic undelete`, even if its live records are copied elsewhere.
+   * True if the segment object must stay in the bucket for `weir topic restore-uncleaned` or `weir topic undelete`. Copying its live
+   * records elsewhere would then free no space.
    */
   readonly isPinned: boolean;
   /** True if the object has data of this broker's partitions that can be copied to a new object. */
@@ -57,10 +64,13 @@ export interface SurveyedObject {
   readonly isCounted: boolean;
 }
 
-/** What is known about an object from the metadata image alone. */
+/**
+ * What the cluster's metadata says about the use of one segment object, summed over all partitions that refer to it. Collecting it needs no
+ * request to the bucket.
+ */
 interface Tally {
   readonly isCounted: boolean;
-  /** A hash of the object's used parts. When it changes, the object is measured again. */
+  /** A hash of which parts of the segment object are in use. When it changes, the object's dead bytes are measured again. */
   signature: number;
   count: number;
   expiryMs: number;
@@ -68,40 +78,56 @@ interface Tally {
   isPinned: boolean;
   isMovable: boolean;
   /**
-   * An id for each of the object's ranges that contains its partition's log start offset. The id stays the same when log compaction or
-   * merging copies the range, so the deletion time follows the copy.
+   * Identifies each offset range in this object that begins below its partition's log start offset, and so has deleted records. An id is
+   * the partition and the range's base offset. It stays the same when log compaction or merging copies the range, so the time of the
+   * deletion is remembered for the copy too.
    */
   cutRanges: string[] | undefined;
-  /** The wall-clock creation time of the oldest hidden topic that uses the object. Such a topic retains deleted records for an undo. */
+  /**
+   * A deleted topic is kept as a hidden copy, so that the deletion can be undone. This is the wall time at which the oldest such copy that
+   * uses this object was made, or undefined if none uses it.
+   */
   hiddenAtMs: number | undefined;
 }
 
 interface Hold {
   readonly hiddenAtMs: number;
-  /** The deletion time that applies, once the hidden topic is gone, to the records that only it retained. */
+  /**
+   * Some records of the object may be kept only for a hidden copy from which a topic can be undeleted. Once that copy is gone, they count
+   * as deleted since this time.
+   */
   readonly deletion: DeletionTime;
 }
 
 interface Measured extends Liveness {
   /**
-   * The hash of the object's used parts when it was measured. It is undefined if the object's index could not be read, which is then tried
-   * again.
+   * The hash of which parts of the segment object were in use when its dead bytes were measured. It is undefined if the object's index
+   * could not be read, so that the next survey tries again.
    */
   readonly signature: number | undefined;
   readonly copyBytes: number;
 }
 
 const INDEXES_AT_ONCE = 4;
-/** The number of references to objects that are held in memory at once. */
+/**
+ * To measure segment objects, the survey lists which offset ranges and checkpoints use each of them. It handles the objects in groups with
+ * about this many such references, to limit its memory.
+ */
 const USES_AT_ONCE = 100_000;
 
 export class ObjectSurvey {
   readonly #options: ObjectSurveyOptions;
-  /** The measurements, by object key. */
+  /** Maps the key of each segment object to the last measurement of its live and dead bytes. */
   readonly #measured = new Map<string, Measured>();
-  /** The time since which each object holds deleted records. The keys are object keys, and the range ids of `Tally.cutRanges`. */
+  /**
+   * The time since which each segment object has held deleted records, by the object's key. The same time is also stored under the id of
+   * each partly deleted offset range (`Tally.cutRanges`), so that it carries over when the range is copied to a new object.
+   */
   #deletions = new Map<string, DeletionTime>();
-  /** For each object key, the oldest hidden topic that retained deleted records in that object at the last run. */
+  /**
+   * Maps the key of a segment object to the oldest hidden copy of a topic that used it at the last survey. Such a copy keeps deleted
+   * records, so that the deletion can be undone.
+   */
   #holds = new Map<string, Hold>();
   #last: { readonly atMs: number; readonly nextObjectNumber: number; readonly keys: ReadonlySet<string> } | undefined;
 
@@ -110,8 +136,8 @@ export class ObjectSurvey {
   }
 
   /**
-   * Returns the live and dead bytes of each object with data of this broker's partitions. Rejects with a Trouble of the object store. The
-   * indexes that were read until then are not read again.
+   * Returns the live and dead bytes of each segment object with data of this broker's partitions. Rejects with a Trouble if the object
+   * store fails. The objects that were measured before the failure need not be measured again by the next call.
    */
   async run(image: ClusterImage, signal: AbortSignal): Promise<readonly SurveyedObject[]> {
     const atMs = this.#options.clock.monotonicMs();
@@ -168,8 +194,9 @@ export class ObjectSurvey {
   }
 
   /**
-   * Counts an object's deleted records as deleted since the hidden topic that retains them was created. If that topic existed when this
-   * process first checked, the time is marked as unknown, which shortens the wait. A full wait would begin again at each restart.
+   * A hidden copy of a topic keeps deleted records, so that the deletion can be undone. Returns the time from which those records count as
+   * deleted, which is when the copy was made. If the copy already existed at this process's first survey, the time is marked as unknown.
+   * That shortens the wait before the records are removed, because a full wait would begin again at each restart.
    */
   #makeHold(hiddenAtMs: number): Hold {
     const { clock } = this.#options;
@@ -206,7 +233,8 @@ export class ObjectSurvey {
         tally.isPinned ||= use.isUncleaned || hidden !== undefined;
         if (hidden !== undefined) tally.hiddenAtMs = Math.min(tally.hiddenAtMs ?? hidden.hiddenAtMs, hidden.hiddenAtMs);
         tally.isMovable ||= isOwn && !use.isUncleaned && merger.canCopy(use.stream, use.object.key);
-        // A checkpoint never expires.
+        // An object that holds a partition's current checkpoint of producer state never expires, because retention does not delete
+        // checkpoints.
         tally.expiryMs = Math.max(tally.expiryMs, use.isCheckpoint ? Number.POSITIVE_INFINITY : use.maxTimestampMs + keptMs);
         if (use.fromOffset <= use.baseOffset || use.isUncleaned) return;
         tally.cutRanges ??= [];
@@ -266,8 +294,8 @@ function measureUses(
 ): Omit<Measured, "signature"> {
   if (index === undefined) return { liveBytes: sizeBytes, copyBytes: sizeBytes, hasCutBlock: false, unused: [] };
   const needed = uses.map((use) => ({ ...use, fromOffset: use.neededFrom }));
-  // Forked topics that share a part of the object each get their own copy of it in a rewrite. So the first topic's parts are counted in
-  // `copies[0]`, the second topic's in `copies[1]`, and so on.
+  // A topic and its clones may share a part of the object, and a rewrite gives each of them its own copy. To add up those copies, the first
+  // topic's parts are counted in `copies[0]`, the second topic's in `copies[1]`, and so on.
   const copies: ObjectUse[][] = [];
   for (const ofStream of Map.groupBy(needed, ({ storedAs }) => streamKey(storedAs)).values()) {
     for (const [at, ofTopic] of [...Map.groupBy(ofStream, ({ stream }) => stream.topicId).values()].entries()) {
@@ -280,8 +308,9 @@ function measureUses(
 }
 
 /**
- * Returns whether an object holds records that were deleted or compacted away. Its unused records may instead be old copies of records that
- * were merged into another object. Those only take space, and do not count until the records are deleted.
+ * Returns whether a segment object holds records that were deleted, or removed by log compaction. Not all unused records are of that kind.
+ * Some are old copies of live records that were merged into another object. Those only waste space, and do not count here until the records
+ * are deleted.
  */
 function holdsDeleted({ hasCutBlock, unused }: Liveness, image: ClusterImage): boolean {
   if (hasCutBlock) return true;

@@ -1,8 +1,10 @@
-/** Chooses the segment objects that are rewritten to free the space of their deleted (dead) records. Pure. */
+/** Chooses the segment objects to rewrite, so that the space of their deleted (dead) records is freed. The code has no side effects. */
 import type { SurveyedObject } from "./object-survey.ts";
 
 export interface ReclaimRules {
-  /** How long deleted records may stay in an object that is in use. */
+  /**
+   * How long deleted records may stay in a segment object that also holds live data. After that, the object must be rewritten without them.
+   */
   readonly waitMs: number;
   /** The current time by the monotonic (boot-time) clock. */
   readonly nowMs: number;
@@ -20,16 +22,19 @@ export interface ReclaimPlan {
   readonly wasteful: readonly SurveyedObject[];
 }
 
-/** The dead share from which an object is always rewritten. Such a rewrite frees at least as much as it writes. */
+/**
+ * A segment object is always rewritten if at least this share of its bytes is no longer needed. Such a rewrite frees at least as much as it
+ * writes.
+ */
 const MOSTLY_DEAD_SHARE = 1 / 2;
 /**
- * The limit for the dead bytes of all objects, as a share of their live bytes. A rewrite for this reason writes at most five times what it
- * frees.
+ * The limit for the unneeded bytes in all segment objects, as a share of their live bytes. Above it, the objects with the most waste are
+ * rewritten. Such a rewrite writes at most five times what it frees.
  */
 const MAX_WASTE_SHARE = 1 / 5;
 /**
- * If it is unknown when an object's records were deleted, its rewrite waits this long at most. The wait lets producers finish their
- * retries, and retention its work.
+ * If it is unknown when the records in a segment object were deleted, as after a restart, the object is rewritten after this time at the
+ * latest. It is not rewritten at once, so that producers can finish their retries, and retention may delete the object first.
  */
 const UNKNOWN_WAIT_MS = 3_600_000;
 

@@ -1,12 +1,12 @@
 /**
- * Removes deleted and replaced (dead) data from the bucket. An object is deleted only when nothing refers to it, so the live parts of an
- * object with dead parts are copied into a new one. Each broker copies the parts of its own partitions.
+ * Frees the space of deleted records, and of old copies of merged ones, in segment objects that also hold live data. An object is deleted
+ * only when nothing refers to it, so its live parts are copied into a new object. Each broker copies the parts of its own partitions.
  *
  * Live parts of different objects are packed together, but never with new uploads. So data that has outlived the rest of its object once is
  * not mixed with short-lived data again.
  *
- * `object-survey.ts` measures the objects, `reclaim-plan.ts` chooses among them, and `restating.ts` rewrites producer state that keeps them
- * alive. `../merging.ts` calls this class.
+ * `object-survey.ts` measures the objects, and `reclaim-plan.ts` chooses among them. `restating.ts` rewrites the checkpoints of producer
+ * state that would keep a chosen object in use. `../merging.ts` calls this class.
  */
 import { assert } from "../../base/assert.ts";
 import type { Config } from "../../config/config.ts";
@@ -60,8 +60,8 @@ export class Reclaimer {
   }
 
   /**
-   * Copies up to about `maxBytes`. `listStreams` gives this broker's partitions. Returns true if more is due. Rejects with a Trouble, or
-   * with `signal.reason`.
+   * Rewrites segment objects to free the space of their deleted records, and copies about `maxBytes` at most. `listStreams` returns this
+   * broker's partitions. Returns true if more objects are due. Rejects with a Trouble, or with `signal.reason`.
    */
   async run(listStreams: () => Promise<readonly MergeStream[]>, maxBytes: number, signal: AbortSignal): Promise<boolean> {
     const { metadata, merger, config, clock, logger } = this.#options;
@@ -107,8 +107,11 @@ export class Reclaimer {
   }
 
   /**
-   * Rewrites the checkpoints (saved producer state) that would keep the `chosen` objects, or records that are overdue for removal, in the
-   * bucket. Returns the partitions with the offset from which each must be kept afterwards.
+   * Writes new checkpoints of producer state for the partitions whose old checkpoint would block the freeing of space. That happens in two
+   * ways. A cloned partition may use its source's checkpoint in one of the `chosen` objects. Or deleted batches in an `overdue` object may
+   * be needed to rebuild the producer state after the checkpoint.
+   *
+   * Returns the partitions to rewrite. Each has `keepFrom`, the offset below which its batches can now be dropped.
    */
   async #freeState(
     streams: readonly MergeStream[],
@@ -139,14 +142,16 @@ export class Reclaimer {
       const keepFrom = starts.get(streamKey(each.stream));
       if (keepFrom !== undefined) return [{ ...each, keepFrom }];
       if (!replaying.has(each)) return [each];
-      // The partition needs deleted batches for its producer state, and got no new checkpoint. If it has no checkpoint at all, they are
-      // dropped, which loses only their sequence numbers. Otherwise it is skipped until its next checkpoint.
+      // This partition needs some deleted batches to rebuild its producer state, and no new checkpoint of that state could be written. If
+      // it has no checkpoint at all, the batches are dropped anyway, which loses only their producers' sequence numbers. Otherwise the
+      // partition is not rewritten until its next checkpoint.
       return ranges.getCheckpoint(each.stream) === undefined ? [{ ...each, keepFrom: this.#getLogStart(each.stream) }] : [];
     });
   }
 
   /**
-   * Removes from the metadata the ranges that lie wholly below the offset from which their partition is kept, so that they are not copied.
+   * Removes from the metadata each partition's offset ranges that end at or below its `keepFrom`. They hold only deleted records, so the
+   * rewrite that follows need not copy them.
    */
   async #releaseRanges(streams: readonly MergeStream[]): Promise<void> {
     const { metadata, ranges, ownership } = this.#options;
@@ -165,7 +170,10 @@ export class Reclaimer {
   }
 }
 
-/** Returns the first objects, at least one, until their copies reach `maxBytes`. */
+/**
+ * Returns the first segment objects of the list, until the bytes that their rewrite would write reach `maxBytes`. At least one is returned
+ * if the list is not empty.
+ */
 function takeBytes(objects: readonly SurveyedObject[], maxBytes: number): readonly SurveyedObject[] {
   let bytes = 0;
   return objects.filter(({ copyBytes }) => {

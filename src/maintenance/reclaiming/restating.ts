@@ -1,10 +1,11 @@
 /**
- * Saves the producer state (checkpoint) of idle partitions at the end of their uploaded records. Uploads take checkpoints only together
- * with records. Without this, an idle partition would keep two things for ever: the deleted batches above its last checkpoint, and in a
- * forked topic the object with its source's checkpoint.
+ * Writes a new checkpoint of producer state for idle partitions, at the end of their uploaded records. Normally a checkpoint is written
+ * only together with new records. So an idle partition would keep two things in the bucket for ever. One is the deleted batches above its
+ * last checkpoint, which are needed to rebuild the state. The other, in a cloned topic, is the object with its source's checkpoint.
  *
- * The new checkpoint replaces the old one as a merged copy would, so the metadata log keeps the old end offset. Every release opens a
- * partition by the end offset inside the checkpoint. The partition's next upload takes an ordinary checkpoint.
+ * The metadata log records the new checkpoint as if the old one had only been copied by a merge, so it keeps the old checkpoint's offset.
+ * That is safe, because every release opens a partition by the offset that is stored inside the checkpoint. The partition's next upload
+ * writes an ordinary checkpoint.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
@@ -23,12 +24,16 @@ interface Restated extends RestatedCheckpoint {
   readonly logStartOffset: number;
 }
 
-/** The number of checkpoints per object, chosen so that their index entries fit into it. */
+/**
+ * The most checkpoints of producer state that are written into one segment object. An object's index has a size limit, and needs an entry
+ * for each checkpoint.
+ */
 const CHECKPOINTS_PER_OBJECT = 2_000;
 
 /**
- * Writes new checkpoints for idle partitions. Returns the log start offset of each partition that got one, below which no batch is needed
- * any more. Partitions that are being written to, or cannot be opened, are left out. Rejects with a Trouble, or with `signal.reason`.
+ * Writes new checkpoints of producer state for idle partitions. Returns the log start offset of each partition that got one. No batch below
+ * that offset is needed any more. Partitions that are being written to, or cannot be opened, are left out. Rejects with a Trouble, or with
+ * `signal.reason`.
  */
 export async function restateCheckpoints(
   streams: readonly StreamId[],
@@ -58,7 +63,8 @@ export async function restateCheckpoints(
 }
 
 async function takeState(stream: StreamId, { partitions, ranges }: RestatingOptions): Promise<Restated | undefined> {
-  // Skip a partition that cannot be opened, so that it does not stop the others. Its clients are told the cause.
+  // A partition that cannot be opened is skipped, so that it does not stop the others. The error is not logged here, because the
+  // partition's clients receive it.
   const log = await partitions.open(stream.topicId, stream.partition).catch(ignoreTrouble);
   if (!(log instanceof PartitionLog) || !log.isServing) return undefined;
   log.requireCheckpoint();
