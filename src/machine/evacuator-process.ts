@@ -15,8 +15,8 @@ import { spawnOwnProgram } from "./own-program.ts";
 import { readProcess, tryRaisePriority } from "./process-place.ts";
 
 /**
- * The memory that the child's garbage collector plans with. It is no limit. The child shares the memory of a running broker, and loads the
- * producer state of the failed one. If it planned with all of that memory, its garbage could get it killed in every attempt.
+ * The memory that the child's garbage collector plans with. It is no limit. The child shares the memory of a running broker. If it planned
+ * with all of that memory, its garbage could get it killed in every attempt.
  */
 const HEAP_HINT_BYTES = 256 * 1024 * 1024;
 

@@ -73,6 +73,12 @@ export interface ChildOptions<Stderr> {
   readonly ipc?: (message: never) => void;
 }
 
+/** Adds the child's share of the memory to its environment. If this process was given less, the child gets that value. */
+export function describeHeap(memoryBytes: number, environment: Readonly<Record<string, string | undefined>>) {
+  const ownBytes = Number(environment.BUN_JSC_forceRAMSize) || Number.POSITIVE_INFINITY;
+  return { ...environment, BUN_JSC_forceRAMSize: `${Math.floor(Math.min(memoryBytes, ownBytes))}` };
+}
+
 /** The child writes to the stdout of this process. Throws Trouble "process-not-started". */
 export function spawnOwnProgram<Stderr extends "pipe" | "inherit">(
   args: readonly string[],
@@ -84,7 +90,7 @@ export function spawnOwnProgram<Stderr extends "pipe" | "inherit">(
     return Bun.spawn([...listRunningProgram(), ...args, INHERIT_FLAG], {
       argv0: process.argv0,
       stdio: [stdin, "inherit", stderr],
-      ...(memoryBytes === undefined ? {} : { env: { BUN_JSC_forceRAMSize: `${Math.floor(memoryBytes)}`, ...readProcessEnvironment() } }),
+      ...(memoryBytes === undefined ? {} : { env: describeHeap(memoryBytes, readProcessEnvironment()) }),
       ...(cwd === undefined ? {} : { cwd }),
       ...(ipc === undefined ? {} : { ipc: (message: unknown) => ipc(message as never) }),
     });

@@ -22,15 +22,14 @@ import { Trouble } from "../base/trouble.ts";
 import { CallTimeout } from "../base/waits/call-timeout.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { MoveCause } from "../controller/changes.ts";
-import type { MovableStorage } from "../storage/storage.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { type StatelessTailOptions, tryQueueWithoutState } from "./opening/stateless-tail.ts";
 import type { FrozenPartition, PartitionRegistry } from "./partition-registry.ts";
 
-export interface HandOverOptions {
+export interface HandOverOptions extends StatelessTailOptions {
   readonly partitions: PartitionRegistry;
-  readonly storage: MovableStorage;
-  readonly metadata: Pick<BrokerMetadata, "handOver">;
+  readonly metadata: Pick<BrokerMetadata, "handOver" | "image" | "committedRanges">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -158,7 +157,7 @@ export class HandOver {
 
   /** As `handOver`, of partitions that no client uses. Several calls may run at a time. */
   async handOverIdle(partitions: readonly StreamId[]): Promise<HandOverResult> {
-    await this.#openRecovered(partitions);
+    await this.#openRecovered(partitions, { mayOmitState: true });
     return this.#move(partitions, {}, UPLOAD_LIMIT_MS);
   }
 
@@ -181,20 +180,22 @@ export class HandOver {
   }
 
   /**
-   * Opens the partitions with recovered WAL data, because only an open log uploads it. A partition that cannot be opened stays here, with
-   * its tail.
+   * Opens the partitions with recovered WAL data, because storage uploads that data only after an opening. A partition that cannot be opened stays here, with
+   * its tail. With `mayOmitState`, a partition with a large producer state only has its tail uploaded, and its log stays closed.
    */
-  async #openRecovered(partitions: readonly StreamId[]): Promise<void> {
+  async #openRecovered(partitions: readonly StreamId[], { mayOmitState = false } = {}): Promise<void> {
     const { partitions: registry, storage, logger } = this.#options;
+    const withTails = partitions.filter((id) => storage.isRecovering(id));
     const open = async (id: StreamId): Promise<void> => {
       try {
+        if (mayOmitState && (await tryQueueWithoutState(id, withTails.length, this.#options))) return;
         await registry.open(id.topicId, id.partition);
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
         logger.warn("partition.open-failed", `a partition log could not be opened: ${error.message}`, { ...id, code: error.code });
       }
     };
-    await Promise.all(partitions.filter((id) => storage.isRecovering(id)).map(open));
+    await Promise.all(withTails.map(open));
   }
 
   async #uploadMost(partitions: readonly StreamId[]): Promise<void> {

@@ -478,6 +478,14 @@ export class LocalStorage implements Storage, MovableStorage {
     throw segmentMissing(missingKey ?? "", `the checkpoint of ${streamKey(id)}`);
   }
 
+  async readCheckpointSize(id: StreamId): Promise<number> {
+    const place = this.#ranges.getCheckpoint(id);
+    if (place === undefined) return 0;
+    const storedAs = place.storedAs ?? id;
+    const index = await this.#cache.getIndex(place.objectKey, storedAs);
+    return index?.findStream(storedAs)?.checkpoint?.sizeBytes ?? 0;
+  }
+
   openRanges(id: StreamId): RangeReader {
     return this.#reader.openRanges(id);
   }

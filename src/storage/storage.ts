@@ -14,7 +14,8 @@ export interface OpenStreamOptions {
    * from the WAL. The default is 0.
    */
   readonly compactedEndOffset?: number;
-  readonly checkpointSource: CheckpointSource;
+  /** Supplies the producer state checkpoints for uploads. If it is undefined, uploads have none. */
+  readonly checkpointSource: CheckpointSource | undefined;
 }
 
 export interface StorageState {
@@ -110,7 +111,9 @@ export interface Storage {
 }
 
 /** The storage operations that a broker needs, in addition to `Storage`, to hand over partitions to another leader. */
-export interface MovableStorage extends Pick<Storage, "flushToObjects"> {
+export interface MovableStorage extends Pick<Storage, "flushToObjects" | "openStream" | "closeStream"> {
+  /** Returns the size of the partition's newest producer state checkpoint, from the index of its object. It is 0 if none is found there. */
+  readCheckpointSize(id: StreamId): Promise<number>;
   /**
    * Returns whether WAL recovery has found records of the partition that are not uploaded, or a possible loss of records, and the partition
    * has not been opened since.

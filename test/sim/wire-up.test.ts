@@ -19,6 +19,7 @@ const TUNED = [
   "snapshotEverySlots",
   "garbageGraceMs",
   "checkpointBatches",
+  "loadedStateBytes",
   "rewriteAboveBytes",
   "firstFormat",
   "pageWidth",

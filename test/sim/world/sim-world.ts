@@ -123,6 +123,7 @@ export interface SimWorld extends World {
   readonly snapshotEverySlots: number;
   readonly garbageGraceMs: number;
   readonly checkpointBatches: number;
+  readonly loadedStateBytes: number | undefined;
   readonly rewriteAboveBytes: number | undefined;
   readonly firstFormat: number | undefined;
   /** What of the WAL is neither committed nor free, as the broker's metrics say; undefined before it has opened one. */
@@ -265,6 +266,8 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     snapshotEverySlots: sizes.snapshotEverySlots,
     garbageGraceMs: sizes.garbageGraceMs,
     checkpointBatches: sizes.checkpointBatches,
+    // No run has many producers. In some, evacuations treat every producer state as too large to load.
+    loadedStateBytes: sizes.checkpointBatches <= 20 ? 0 : undefined,
     rewriteAboveBytes: sizes.rewriteAboveBytes,
     firstFormat: sizes.firstFormat,
     pageWidth: sizes.pageWidth,

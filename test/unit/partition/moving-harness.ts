@@ -92,7 +92,7 @@ export class MovingBroker {
     this.partitions = new PartitionRegistry({ ...shared, ranges: metadata.committedRanges, clientState: makeClientState(clock) });
     const background = { ranges: metadata.committedRanges, bandwidth: { wasFull: false }, random: cluster.random, metrics: NO_METRICS };
     this.background = new BackgroundOpening({ ...shared, ...background, partitions: this.partitions });
-    this.handOver = new HandOver({ ...shared, partitions: this.partitions });
+    this.handOver = new HandOver({ ...shared, partitions: this.partitions, loadedStateBytes: cluster.loadedStateBytes });
     this.recovered = new RecoveredOpening({
       open: (topicId, partition) => this.partitions.open(topicId, partition),
       drop: (id) => storage.dropRecovered(id),
@@ -123,6 +123,8 @@ export class MovingCluster {
   maxDelayMs = 0;
   /** Calls to the bucket wait until it is back. */
   isBucketAway = false;
+  /** The producer state that a hand-over of idle partitions may load, in brokers that start later. */
+  loadedStateBytes: number | undefined;
   #outageStep: Promise<void> | undefined;
 
   constructor(seed = 1) {
