@@ -1,4 +1,4 @@
-// Watches: src/partition/producers src/transaction/transactional-ids.ts src/flow/client-state.ts src/flow/state src/server/application-connections.ts src/group/group-memory.ts src/group/group-sizes.ts test/chaos/client-state
+// Watches: src/partition/producers src/partition/opening/stateless-tail.ts src/transaction/transactional-ids.ts src/flow/client-state.ts src/flow/state src/server/application-connections.ts src/group/group-memory.ts src/group/group-sizes.ts test/chaos/client-state
 /** Each kind of client state at ten times its limit, through a kill. `-t NAME` runs one flood. */
 import { expect } from "bun:test";
 import { floodCluster, floodLoneBroker } from "../../chaos/client-state/flooded-cluster.ts";
