@@ -1,4 +1,7 @@
-/** Acquires records of a share-partition for one member, in one synchronous step. Limits apply first, so all that is acquired is sent. */
+/**
+ * Acquires records of a share-partition for one member of a share group, in one synchronous step. The request's limits on records and bytes
+ * are checked before records are acquired, so every acquired record is also sent.
+ */
 import type { Batch, BatchReader } from "./batch-reader.ts";
 import { Delivery } from "./delivery.ts";
 import type { Deliverable, Lock, Window } from "./window.ts";
@@ -31,7 +34,10 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
   let delivery: Delivery | undefined;
   /** The last batch that was added to the delivery. */
   let sent: Batch | undefined;
-  /** Set once records with many failed deliveries are acquired. No other records are added to their delivery. */
+  /**
+   * It is set once this response includes records that have failed many deliveries and may be poison records (`limitSuspects`). From then
+   * on, only `left` more records with the same delivery count are added.
+   */
   let suspects: { left: number; readonly deliveryCount: number } | undefined;
   for (let from = 0; ; ) {
     const next = window.findDeliverable(from, wallMs);

@@ -1,8 +1,9 @@
 /**
- * Reads the batches of a share-partition without waiting: from the WAL's memory buffer, or from what was loaded before. So reading and
- * acquiring are one synchronous step, and a bucket that fails uses up no delivery count.
+ * Reads the batches of a share-partition synchronously: from the WAL's memory buffer, or from batches that were loaded before. So records
+ * are read and acquired in one step. If a read from the bucket fails, nothing has been acquired, and no delivery count has risen.
  *
- * Loaded batches are copied and their slice is released at once, so a full in-flight window holds none of storage's memory.
+ * Loaded batches are copied, and storage's buffer is released at once. So records that wait because the limit of in-flight records is
+ * reached hold none of storage's memory.
  */
 import { assert } from "../base/assert.ts";
 import type { ByteSource } from "../base/byte-source.ts";
@@ -26,7 +27,10 @@ export interface Batch {
 }
 
 interface Run extends LoadedRun {
-  /** The batches cover all offsets of the run without a gap. */
+  /**
+   * The consecutive batches that one read has loaded. They cover all offsets from `baseOffset` to `lastOffset`, with placeholders for
+   * offsets that have no records.
+   */
   readonly batches: readonly Batch[];
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -97,11 +101,13 @@ export class BatchReader {
     const limits = { endOffset: this.endOffset, maxBytes, atLeastOneBatch: true, emptyBatchBytes: BATCH_HEADER_BYTES };
     const slice = await log.read(offset, limits, signal);
     const bytes = await copySlice(slice).finally(() => slice.release());
-    // The batches are discarded if the log may no longer know which of them were aborted. It forgets aborted transactions below its start,
-    // and where log compaction has purged them (case R4). A closed log learns of neither.
+    // The loaded batches are discarded if it may no longer be possible to tell which of them were aborted. The log forgets aborted
+    // transactions below its start offset, and where log compaction has purged them (case R4). Either may have happened during the read. A
+    // closed log is not told of such changes, so its batches are discarded too.
     const isPurged = log.purgedEndOffset !== purgedEndOffset && offset < log.purgedEndOffset;
     if (signal.aborted || !log.isServing || offset < log.logStartOffset || isPurged || isReadCommitted !== this.#isReadCommitted) return 0;
-    // An empty read does not prove that the offsets have no records.
+    // A read that returns nothing is treated as an error. It does not prove that these offsets have no records, so they must not be
+    // skipped.
     if (slice.nextOffset <= offset) throw new Error(`nothing can be read at offset ${offset}, below the end ${limits.endOffset}`);
     const batches: Batch[] = [];
     let next = offset;

@@ -4,11 +4,11 @@
  */
 
 /**
- * The maximum number of deferred records in a share-partition. The stored state has a range between any two of them, so this limit keeps
- * its snapshot near 2 MB.
+ * The most records of a share-partition that may wait for their delayed delivery. The finished offsets between two such records need one
+ * range in the stored state, so this limit keeps a snapshot of that state near 2 MB.
  */
 export const MAX_DEFERRED = 100_000;
-/** The maximum number of deferred records in a broker. They take about 60 MB. */
+/** The most records that may wait for their delayed delivery, over all share-partitions of a broker. Tracking them takes about 60 MB. */
 export const MAX_DEFERRED_OF_BROKER = 1_000_000;
 
 export interface DeferredRecord {
@@ -28,8 +28,8 @@ export class DeferredRecords {
   /** The records that are not due yet, as a binary heap with the earliest due time first. */
   #byTime: Entry[] = [];
   /**
-   * The same records in ascending order of offset, from index `#head` on. Removed records stay in it with `isTaken` set, but the one at
-   * `#head` is never such a record.
+   * The records that are not due yet, in ascending order of offset, from index `#head` on. A record that has become due is only marked with
+   * `isTaken`, and removed later. The record at `#head` is never a marked one.
    */
   #byOffset: Entry[] = [];
   #head = 0;

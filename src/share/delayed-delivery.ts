@@ -1,6 +1,7 @@
 /**
- * Delayed delivery in a share-partition: reads ahead, defers the records that are not due, and makes them available on time. At a limit it
- * stops reading, so records are late and never early.
+ * Delayed delivery in a share-partition. It reads ahead in the log, holds back the records whose delivery time has not come, and makes them
+ * available on time. When the limit of held-back or in-flight records is reached, it stops reading ahead. So records may be delivered late,
+ * but never early.
  */
 import { messageOf } from "../base/trouble.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
@@ -14,8 +15,8 @@ import type { Window } from "./window.ts";
 /** The number of records or bytes after which the read-ahead yields to other requests. */
 const STRETCH = { records: 4_096, bytes: 2 * 1024 * 1024 };
 /**
- * The read-ahead decompresses a batch only if there is room to defer all its remaining records, or at least this many. So a large batch is
- * not decompressed again for just a few records.
+ * Delayed delivery reads the delivery times of a batch only if the limit on held-back records leaves room for all its remaining records, or
+ * for at least this many. Otherwise a large batch would be decompressed again and again, for a few records each time.
  */
 const MIN_ROOM = 1_024;
 /**
@@ -127,7 +128,8 @@ export class DelayedDelivery {
         const batch = batches.tryGet(offset);
         batch?.bytes?.release();
         if (batch !== undefined) continue;
-        // A failed preload is not reported here. The delivery reads the batch again, and reports why that fails.
+        // A failed read ends the preloading, and is not reported here. The batch is read again when it is delivered, and a failure is
+        // reported then.
         const bytes = await batches.load(offset, 0, signal).catch(() => PRELOAD.bytes);
         loadedBytes += bytes;
       }

@@ -13,8 +13,8 @@ const NAME = new TextEncoder().encode(DELIVER_AT_HEADER);
 const ZERO = 0x30;
 
 /**
- * Returns the due times by offset, for the records that have the header. A malformed value gives NaN. `source` must be in memory. Errors of
- * `decompress` are passed on.
+ * Returns the delivery time of each record in a batch that has the header `weir.deliver-at`, by offset. A malformed value gives NaN. The
+ * batch `source` must be in memory. The function throws if `decompress` does.
  */
 export function readDueTimes(source: ByteSource, decompress: Decompress): Map<number, number> {
   const bytes = new Uint8Array(source.sizeBytes);

@@ -1,4 +1,7 @@
-/** One partition's part of a ShareFetch response: the acquired offsets, and every batch that they touch, whole. */
+/**
+ * One partition's part of a ShareFetch response: the ranges of acquired offsets, and the record batches that contain them. Batches are
+ * always sent whole.
+ */
 import type { ByteSource } from "../base/byte-source.ts";
 
 export interface AcquiredRange {
@@ -11,7 +14,10 @@ export class Delivery implements ByteSource {
   readonly acquired: AcquiredRange[] = [];
   sizeBytes = 0;
   readonly #batches: ByteSource[] = [];
-  /** The index of the batch in which the last copy ended. */
+  /**
+   * The index of the batch in which the last call of `tryCopy` ended, so that the next call need not search from the start. `#indexStart`
+   * is that batch's byte position.
+   */
   #index = 0;
   #indexStart = 0;
 

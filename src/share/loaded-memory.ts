@@ -2,7 +2,10 @@
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 
 export const MAX_LOADED_BYTES = 64 * 1024 * 1024;
-/** The overhead that is counted for each run of batches, in addition to its bytes. */
+/**
+ * The bytes of bookkeeping memory that are counted for each set of batches that one read has loaded, in addition to the size of the
+ * batches.
+ */
 const RUN_BYTES = 256;
 const SWEEP_MS = 2_000;
 
@@ -15,7 +18,7 @@ export interface LoadedRun {
 }
 
 export class LoadedMemory {
-  /** The loaded runs, the oldest first. */
+  /** The sets of batches that are in memory, one for each read of a log, oldest first. */
   readonly #runs = new Set<LoadedRun>();
   readonly #sweep: Timer;
   #bytes = 0;
@@ -34,7 +37,9 @@ export class LoadedMemory {
     return this.#bytes;
   }
 
-  /** Adds a run, and evicts older runs above the limit. The new run is always kept. */
+  /**
+   * Registers newly loaded batches, and evicts the oldest ones while the total exceeds MAX_LOADED_BYTES. The new batches are always kept.
+   */
   add(run: LoadedRun): void {
     this.#bytes += run.sizeBytes + RUN_BYTES;
     for (const old of this.#runs) {

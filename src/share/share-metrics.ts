@@ -1,6 +1,9 @@
 /**
- * The share group metrics of a partition leader. The lag is in `state/stored-lag.ts`. A share-partition without members is unloaded, so its
- * oldest offset is remembered until the partition moves or the broker stops. Then `Shares.watch` finds it again.
+ * The share group metrics of a partition leader. The lag metric is in `state/stored-lag.ts`.
+ *
+ * A share-partition without members is unloaded from memory. So that the age of its oldest unfinished record can still be reported, that
+ * record's offset is remembered here. It is forgotten when the partition moves or the broker stops, and `Shares.watch` then looks it up
+ * again.
  */
 import { BoundedMap } from "../base/collections/bounded-map.ts";
 import type { SharePartitionKey } from "../coordinator/share-state-port.ts";
@@ -19,7 +22,7 @@ const MAX_SERIES = 5_000;
 const OUTCOMES: readonly Outcome[] = ["accepted", "released", "rejected", "expired", "abandoned", "gap"];
 const LOSSES: readonly Loss[] = ["delivery_limit", "retention"];
 const MAX_COUNTED = Math.floor(MAX_SERIES / OUTCOMES.length);
-/** The maximum number of concurrent reads for timestamps that are not in memory. */
+/** The most concurrent log reads that fetch the timestamp of a share group's oldest unfinished record for the age metric. */
 const MAX_OPEN_READS = 8;
 
 type Counted = Outcome | Loss | "malformed";
@@ -49,7 +52,10 @@ const nameOf = ({ groupId, topicId, partition }: SharePartitionKey): string => `
 export class ShareMetrics {
   readonly #parts: ShareParts;
   readonly #sources: ShareMetricsSources;
-  /** The counts by topic and group, the least recently opened first. */
+  /**
+   * The counts of delivery outcomes for each topic and share group. If there are too many pairs, the one whose share-partitions were loaded
+   * longest ago is evicted.
+   */
   readonly #counts = new BoundedMap<string, Counts>(MAX_COUNTED);
   readonly #unloaded = new Map<string, Position>();
   /** The time of each partition's oldest record, as last read. */
@@ -115,7 +121,8 @@ export class ShareMetrics {
   }
 
   /**
-   * Returns true if the age of an unloaded share-partition's oldest record is unknown. Returns false if no further age can be remembered.
+   * Returns whether a share-partition should be loaded to find the age of its oldest unfinished record, because that age is not known. It
+   * is false if MAX_SERIES unloaded share-partitions are already tracked, because the result could not be kept.
    */
   lacksAge(key: SharePartitionKey, log: PartitionLog, isDelayed: boolean): boolean {
     const position = this.#unloaded.get(nameOf(key));
@@ -153,8 +160,8 @@ export class ShareMetrics {
   }
 
   /**
-   * Returns the age of the oldest record, by the newest timestamp of its batch. A timestamp that is not in memory is read for the next
-   * scrape, and this scrape uses the last one that was read.
+   * Returns the age in seconds of the share group's oldest unfinished record, going by the highest timestamp in its batch. If that batch is
+   * not in memory, it is read in the background for the next metrics scrape. This scrape then uses the timestamp that was read last.
    */
   #findAgeS({ key, log, oldest }: Position): number | undefined {
     const offset = Math.max(oldest.offset, log.logStartOffset);

@@ -21,8 +21,8 @@ interface Query {
 }
 
 /**
- * The reply is in the order of the request. Each entry is 0 for an unloaded share-partition, or else the high watermark. It is -1 if the
- * broker does not serve the partition.
+ * The request from a share group's coordinator to a partition leader. The reply has one number for each query, in order. It is 0 for a
+ * query that unloads a share-partition, and otherwise the high watermark. It is -1 if the broker does not serve the partition.
  */
 export const SHARE_OWNER = peerCall<readonly Query[], readonly number[]>("share-owner");
 const NOT_SERVED = -1;

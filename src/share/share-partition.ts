@@ -1,7 +1,7 @@
 /**
- * One partition of one share group at its leader: the in-flight records (the window), their locks, and the waiting members. It lives from
- * the first fetch until its log closes, its state is fenced, or nobody uses it and all changes are stored. Its acquisition locks end with
- * it.
+ * One partition of one share group, at the partition's leader: the in-flight records (the window), their acquisition locks, and the members
+ * that wait for records. The object is created by the first fetch. It ends when the log closes, when its stored state is fenced, or when
+ * nobody uses it and all its changes are stored. All acquisition locks are dropped when it ends.
  */
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -31,7 +31,7 @@ export interface WaitingMember {
   readonly isOverdue: boolean;
   readonly memberId: string;
   check(first: SharePartition): void;
-  /** Shortens the fetch's wait, so that it ends at `dueMs` at the latest. */
+  /** Makes the fetch stop waiting for records at the monotonic time `dueMs`, if it would otherwise wait longer. */
   shorten(dueMs: number, nowMs: number): void;
   fail(partition: SharePartition, failure: ShareFailure): void;
 }
@@ -46,16 +46,25 @@ export interface SharePartitionOptions {
   /** Resolves when the previous instance of this share-partition has finished its last writes. */
   readonly after: Promise<void> | undefined;
   getSettings(): ShareSettings;
-  /** Creates the counters. It is called only once the state is loaded, so a group that does not exist has no metrics. */
+  /**
+   * Creates the function that counts delivery outcomes for the metrics. It is called only once the stored state is loaded, so that a fetch
+   * for a group that does not exist creates no metric series.
+   */
   makeCounter(): (what: Outcome | Loss | "malformed", records: number) => void;
-  /** `isUnused` is true if the share-partition ends only because nobody uses it. */
+  /**
+   * Is called when the share-partition is unloaded. `lastWrites` resolves when its last state writes have ended. `isUnused` is true if it
+   * is unloaded only because nobody uses it.
+   */
   onEnded(lastWrites: Promise<void> | undefined, isUnused: boolean): void;
 }
 
 const READ_BYTES = 1024 * 1024;
 /** The maximum number of ranges in flight to the dead-letter topic. Concurrent ranges share one read of their batch and one append. */
 const MAX_OPEN_LETTERS = 1_000;
-/** The polling interval for a frozen log. The log sends no notification when a freeze ends without a move. */
+/**
+ * The interval for polling whether a partition that is frozen for a move to another broker serves again. The log sends no notification if
+ * the move is abandoned.
+ */
 const FROZEN_CHECK_MS = 20;
 
 export class SharePartition implements FetchWaiter {
@@ -136,7 +145,7 @@ export class SharePartition implements FetchWaiter {
     const { clock } = this.#options.parts;
     const { lockMs, deliveryLimit, isDelayed } = this.#settings;
     const lock = { memberId, deadlineMs: clock.monotonicMs() + lockMs, recordCount: 0 };
-    // With delayed delivery only one batch is read, because records that become due together lie far apart.
+    // With delayed delivery, a read loads only one batch, because the next record that becomes due is usually far away in the log.
     const load = (offset: number) => this.#read("deliver", offset, isDelayed ? 0 : READ_BYTES);
     const delivery = acquire({ window, batches: this.batches, deliveryLimit, load }, room, lock, clock.earliestWallMs());
     if (delivery !== undefined) this.#watchLock(lock.deadlineMs);
@@ -144,7 +153,10 @@ export class SharePartition implements FetchWaiter {
     return delivery;
   }
 
-  /** Applies a member's acknowledgements, also while the partition is frozen. Never rejects. */
+  /**
+   * Applies a member's acknowledgements. That works even while the partition is frozen for a move to another broker. The promise never
+   * rejects.
+   */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): AcknowledgeResult | Promise<AcknowledgeResult> {
     this.#update();
     if (this.failure !== undefined) return "ended";
@@ -180,7 +192,7 @@ export class SharePartition implements FetchWaiter {
     writer.flush();
   }
 
-  // --- following the log ---
+  // --- reacting to appends and other changes of the log ---
 
   addBytes(): void {
     if (this.waiting.size > 0) this.wake();
@@ -209,9 +221,9 @@ export class SharePartition implements FetchWaiter {
   }
 
   /**
-   * Shortens the waiting fetches of members that hold acquired records, while the limit of in-flight records is reached. A member that
-   * prefetches cannot acknowledge until its fetch returns, and all other members would wait for that. So its fetch waits only as long as it
-   * has already held its records. That doubles the wait with each fetch.
+   * Ends the waiting fetches of members that hold acquired records early, while the share-partition is at its limit of in-flight records. A
+   * member that prefetches cannot acknowledge until its fetch returns, and until then no member can get more records. So its fetch waits
+   * only for as long as it has already held its records. The wait thus doubles with each fetch.
    */
   shortenWaitsOfHolders(): void {
     const { window, waiting } = this;
@@ -226,7 +238,10 @@ export class SharePartition implements FetchWaiter {
     }
   }
 
-  /** Applies changes of the log and the settings. Returns the window if records may be acquired now. */
+  /**
+   * Brings the share-partition up to date with the log's state and start offset, and with the group's configs. Returns the in-flight
+   * records if members may acquire records now, and otherwise undefined.
+   */
   #update(): Window | undefined {
     const { log } = this;
     if (!log.isServing && !this.#options.parts.partitions.isCurrent(log)) this.end("ended");
@@ -350,7 +365,8 @@ export class SharePartition implements FetchWaiter {
     this.#lockTimer.cancel();
     this.#frozenTimer.cancel();
     this.#loaded?.delays.close();
-    // The writer is closed before the deferred records are dropped below, because its last write must still count them as unfinished.
+    // The state writer is closed before the records that wait for delayed delivery are dropped below. Otherwise its last write would move
+    // the start offset past them, and they would never be delivered.
     const lastWrites = this.#loaded === undefined ? this.#options.after : this.#loaded.writer.close();
     this.#options.onEnded(lastWrites, isUnused);
     this.#deferred.dropBelow(Number.POSITIVE_INFINITY);

@@ -32,9 +32,15 @@ export class ShareSession {
   readonly principal: string;
   /** The share session epoch that the next request must have. */
   epoch = 1;
-  /** A counter that rises with each request and when the session ends. A request with an earlier value acquires no more records. */
+  /**
+   * A counter that rises with each request of the session, and when the session ends. A request notes its value, and acquires no more
+   * records once it has changed, because a newer request has then superseded it.
+   */
   turn = 0;
-  /** The application that has opened the session. */
+  /**
+   * The client application that has opened the session. The session counts against that application's share of the broker's limit on share
+   * sessions.
+   */
   owner = UNKNOWN_OWNER;
   waiting: WaitingFetch | undefined;
   connection: AbortSignal | undefined;
@@ -72,7 +78,10 @@ export class ShareSession {
     return this.#partitions.values();
   }
 
-  /** Returns the partitions. Each call begins one partition later, so that none starves. */
+  /**
+   * Returns the session's partitions in the order in which a fetch should try them. Each call starts one partition later, so that no
+   * partition starves.
+   */
   rotate(): SessionPartition[] {
     const partitions = [...this.#partitions.values()];
     if (partitions.length > 1) {
@@ -90,7 +99,11 @@ export class ShareSessions {
   readonly #hasReserve: boolean;
   readonly #onEnded: (session: ShareSession) => void;
 
-  /** Without a reserve, all applications are rejected at the budget's limit, as in Kafka. */
+  /**
+   * `budget` limits the number of share sessions. If `hasReserve` is true, each client application may still open a few more once that
+   * limit is reached, so that one application cannot lock out the others. Otherwise every new session is rejected at the limit, as in
+   * Kafka.
+   */
   constructor(budget: StateBudget, hasReserve: boolean, onEnded: (session: ShareSession) => void) {
     this.#budget = budget;
     this.#hasReserve = hasReserve;

@@ -13,7 +13,10 @@ export interface ShareSettings extends WindowRules {
 
 const DURATION = /^by_duration:p(?:(\d+)d)?(?:t(?:(\d+)h)?(?:(\d+)m)?(?:([\d.]+)s)?)?$/;
 
-/** `own` has the configs that are set for the group. They were validated when they were set. */
+/**
+ * Reads a share group's settings, with the broker's configs as defaults. `own` has the configs that are set for the group itself. They were
+ * validated when they were set.
+ */
 export function readShareSettings(config: Config, own: ReadonlyMap<string, string>): ShareSettings {
   const get = (name: string): string => getEffectiveGroupSetting(config, own, name).toLowerCase();
   return {

@@ -30,9 +30,15 @@ export class Shares {
   readonly #deferred = { count: 0 };
   /** The share-partitions by group, and then by `streamKey`. */
   readonly #groups = new Map<string, Map<string, SharePartition>>();
-  /** The last writes of share-partitions that have ended. The next instance waits for them before it reads the state. */
+  /**
+   * For each share-partition that was just unloaded, a promise for the end of its last state writes. If it is loaded again, it waits for
+   * that promise before it reads its stored state.
+   */
   readonly #lastWrites = new Map<string, Promise<void>>();
-  /** The share-partitions that `watch` has loaded. Each counts as used until its timer expires. */
+  /**
+   * The share-partitions that `watch` has loaded only to measure the age of their oldest unfinished record. Each stays loaded at most until
+   * its timer expires.
+   */
   readonly #watched = new Map<SharePartition, Timer>();
   readonly #settings = new WeakMap<object, ShareSettings>();
   #isClosed = false;
@@ -62,7 +68,10 @@ export class Shares {
     return this.#groups.get(key.groupId)?.get(streamKey(key));
   }
 
-  /** Returns the share-partition, which the caller must release. Returns undefined if the broker is shutting down. */
+  /**
+   * Returns the group's share-partition for this log, and loads it if necessary. It stays in memory until the caller calls its `release`.
+   * Returns undefined if the broker is shutting down.
+   */
   retain(groupId: string, log: PartitionLog): SharePartition | undefined {
     if (this.#isClosed) return undefined;
     const key = { groupId, topicId: log.topicId, partition: log.partition };
@@ -73,8 +82,9 @@ export class Shares {
   }
 
   /**
-   * Measures the age of the oldest record of a share-partition that no member has fetched since the log was opened. The share-partition
-   * stays loaded until a later call finds the oldest record in it. With delayed delivery, that is when a record is due.
+   * Loads a share-partition that no member has fetched since the log was opened, so that the age of its oldest unfinished record can be
+   * reported. The group coordinator calls this repeatedly. The share-partition is released by the first call that finds that record known.
+   * With delayed delivery, that is once a record is due.
    */
   watch(groupId: string, log: PartitionLog): void {
     const key = { groupId, topicId: log.topicId, partition: log.partition };
@@ -111,8 +121,8 @@ export class Shares {
   }
 
   /**
-   * Ends all share-partitions, which sends waiting members to the next leader. Their records are not released, so a shutdown uses up no
-   * delivery count.
+   * Unloads all share-partitions at shutdown. Waiting fetches get an error, so that their members look for the next leader. Acquired
+   * records are not released, because that would store their raised delivery count.
    */
   close(): void {
     this.#isClosed = true;

@@ -1,6 +1,7 @@
 /**
- * Persists the changes to a share-partition's delivery state. Each write includes every change that is not known to be stored. So the next
- * write replaces a failed one, and a failed write does no harm if it is applied later.
+ * Stores the changes to a share-partition's delivery state with the share coordinator. Each write includes every change that is not yet
+ * known to be stored. So a failed write needs no separate retry, because the next one covers it. It also does no harm if a write that
+ * seemed to fail is applied later.
  */
 import { drawPauseMs } from "../base/backoff.ts";
 import type { ShareStateRefusal, StateChange } from "../coordinator/share-state-port.ts";
@@ -59,7 +60,10 @@ export class StateWriter {
     if (this.#options.window.hasNews && this.#openWrites < MAX_OPEN_WRITES && !this.#retry.isStarted) this.#write();
   }
 
-  /** Waits until the change with this number is stored. Call it in the synchronous step that made the change. */
+  /**
+   * Waits until the state write with this sequence number, or a later one, has succeeded. `number` comes from `Window.acknowledge`, and
+   * this must be called in the same synchronous step.
+   */
   whenStored(number: number): Promise<WriteResult> {
     const { config, clock } = this.#options.parts;
     const timeoutMs = config.getNumber("share.coordinator.write.timeout.ms");
@@ -67,7 +71,7 @@ export class StateWriter {
     return new Promise((resolve) => this.#waiting.push({ number, deadlineMs: clock.monotonicMs() + timeoutMs, resolve }));
   }
 
-  /** Makes at most one more write of the remaining changes. Resolves when no write is in flight. */
+  /** Closes the writer. If changes are not stored yet, it makes one last attempt to write them. Resolves when no write is in flight. */
   close(): Promise<void> {
     this.#closed ??= Promise.withResolvers();
     if (this.#retry.isStarted || this.#options.window.hasNews) this.#write();

@@ -5,7 +5,7 @@ import type { Room } from "./acquisition.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ShareFailure, SharePartition, WaitingMember } from "./share-partition.ts";
 
-/** The extra time that an expired fetch waits for state or records that are being loaded. */
+/** How long a ShareFetch may wait beyond its MaxWaitMs while a share-partition's state or records are still being loaded. */
 const LOAD_GRACE_MS = 1_000;
 
 export interface Demand {

@@ -1,13 +1,14 @@
 /**
- * The delivery state of a share-partition's offsets (its window), as a state machine without IO. It knows nothing of batches. An offset
- * from the start on is
+ * The delivery state of a share-partition's offsets (its window), as a state machine without IO. It knows nothing of record batches. Each
+ * offset from the share-partition's start offset on is in one of four classes:
  *
- * - unread: never delivered, as far as the stored state says
- * - deferred: read, and not due yet
- * - open: available, acquired, on its way to the dead-letter topic, or changed and not yet stored
- * - finished: none of these. That takes no memory.
+ * - unread: never delivered, as far as the stored state says.
+ * - deferred: read from the log, but held back until its delayed delivery is due.
+ * - open: available, acquired, on its way to the dead-letter topic, or changed and not yet stored.
+ * - finished: acknowledged or archived, and stored as such. These offsets take no memory.
  *
- * A change is never rolled back. Until it is stored, its range cannot be acquired, expire or move the start offset.
+ * A change is never rolled back. Until the share coordinator has stored it, its offsets cannot be acquired, their locks cannot expire, and
+ * the start offset does not pass them.
  */
 import { assert } from "../base/assert.ts";
 import { DeliveryState, type StateChange, type StateRange } from "../coordinator/share-state-port.ts";
@@ -49,7 +50,10 @@ interface OpenRange {
   state: DeliveryState;
   deliveryCount: number;
   lock: Lock | undefined;
-  /** The number of the first state write that includes this range's current state, or 0 once that state is stored. */
+  /**
+   * The sequence number of the first write to the share coordinator that includes this range's current state. It is 0 once that state is
+   * stored.
+   */
   change: number;
   /** The wall-clock time before which the range is not delivered. */
   dueMs: number;
@@ -127,30 +131,36 @@ export class Window {
   }
 
   /**
-   * True if fewer records are in flight than `share.partition.max.record.locks`. That is the limit for a group with delayed delivery. Other
-   * groups limit the span of offsets instead, as in Kafka (`spanEnd`).
+   * True if fewer records are in flight than `share.partition.max.record.locks`. Only a group with delayed delivery counts records like
+   * this. Other groups apply that setting to the distance from the start offset, as Kafka does (`spanEnd`).
    */
   get hasRoom(): boolean {
     return this.#openCount < this.#host.rules.maxLocks;
   }
 
-  /** True if the window can be dropped now without losing state. */
+  /**
+   * True if the share-partition can be unloaded now without losing state: all changes are stored, and no record is acquired or being
+   * archived.
+   */
   get isAtRest(): boolean {
     return !this.#hasNews && this.#open.every(isAvailable);
   }
 
-  /** True if the state has changed since the last `takeChange`. */
+  /** True if the delivery state has changes that no write to the share coordinator includes yet. `takeChange` resets it. */
   get hasNews(): boolean {
     return this.#hasNews;
   }
 
-  /** The first offset that is neither finished nor deferred, and when it became due. */
+  /**
+   * The offset of the oldest record that the group still has to process, not counting records whose delayed delivery is not due. `dueMs` is
+   * its delivery time, or 0 if it has none or has not been read yet.
+   */
   get oldest(): { readonly offset: number; readonly dueMs: number } {
     const range = this.#open[0]!;
     return this.hasDue ? { offset: range.firstOffset, dueMs: range.dueMs } : { offset: this.nextUnread, dueMs: 0 };
   }
 
-  /** True if a record that was read is due and not finished. */
+  /** True if the oldest record that the group still has to process has already been read from the log, and so is known to be due. */
   get hasDue(): boolean {
     return this.#open.length > 0 && this.#open[0]!.firstOffset < this.nextUnread;
   }
@@ -189,7 +199,7 @@ export class Window {
     return { firstOffset: unread.firstOffset, lastOffset: unread.lastOffset, deliveryCount: 0, lock: undefined };
   }
 
-  /** The end of the allowed span of offsets. No delivery begins at an unread offset at or above it. */
+  /** The share-partition's start offset plus `share.partition.max.record.locks`. A first delivery cannot begin at or above this offset. */
   get spanEnd(): number {
     return this.startOffset + this.#host.rules.maxLocks;
   }
@@ -218,7 +228,10 @@ export class Window {
     this.#change(this.#open[index]!, ARCHIVED);
   }
 
-  /** Makes the offsets one available range, and returns its index. */
+  /**
+   * Prepares these offsets for a change of state. They must be the next unread offsets, or lie in an available range. They become an
+   * available range of their own in `#open`, whose index is returned.
+   */
   #claim(firstOffset: number, lastOffset: number): number {
     if (firstOffset === this.nextUnread) {
       this.#read(lastOffset);
@@ -239,7 +252,7 @@ export class Window {
 
   // --- delayed delivery ---
 
-  /** The last offset of the next unread range. */
+  /** The last offset of the lowest range of offsets that were never delivered. It is Infinity if no higher offset was ever delivered. */
   get lastUnread(): number {
     return this.#unread.at(-1)!.lastOffset;
   }
@@ -252,7 +265,10 @@ export class Window {
     else this.#admit(offset, dueMs);
   }
 
-  /** Makes deferred records available, the earliest first. Without delayed delivery all of them are due. */
+  /**
+   * Makes held-back records whose delivery time has come available, the earliest first, as far as the limit of in-flight records allows. If
+   * delayed delivery has been switched off, all held-back records count as due.
+   */
   admitDue(wallMs: number): void {
     const { isDelayed } = this.#host.rules;
     while (this.#deferred.size > 0 && this.hasRoom && (!isDelayed || this.#deferred.nextDueMs <= wallMs)) {
@@ -270,11 +286,12 @@ export class Window {
     } else this.#insert(newRange(offset, offset, AVAILABLE, 0, dueMs));
   }
 
-  // --- the ends of deliveries ---
+  // --- acknowledgements, expired locks and dead letters ---
 
   /**
-   * Applies all acknowledgements or none. They must be in ascending order, and those below the start offset have no effect. Returns the
-   * number of the change that must be stored before the member gets its response, or 0.
+   * Applies either all of a member's acknowledgements, or none and returns the reason. They must be in ascending order, and those below the
+   * start offset have no effect. Returns the sequence number of the state write that must succeed before the member gets its response, or 0
+   * if nothing needs to be stored.
    */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], renewedUntilMs: number): number | AcknowledgeRefusal {
     const { startOffset } = this;
@@ -362,7 +379,7 @@ export class Window {
   }
 
   finishDeadLetter({ firstOffset, lastOffset }: Offsets): void {
-    // Retention may have deleted the range, or its beginning.
+    // Retention may meanwhile have deleted the range, or its first offsets. So whatever is left of it is identified by its last offset.
     const range = this.#open[findRangeIndex(this.#open, firstOffset)];
     if (range?.lastOffset === lastOffset) this.#change(range, ARCHIVED);
   }
@@ -387,8 +404,8 @@ export class Window {
   // --- storing ---
 
   /**
-   * Returns the next state write: every change that is not known to be stored, and the resulting start offset. So a later write replaces
-   * all earlier ones.
+   * Returns the content of the next write to the share coordinator, with its sequence number. It has every change that is not known to be
+   * stored, and the resulting start offset. So each write makes all earlier ones unnecessary.
    */
   takeChange(): { readonly number: number; readonly change: StateChange } {
     const ranges: { -readonly [Field in keyof StateRange]: StateRange[Field] }[] = [];

@@ -27,22 +27,25 @@ interface VerifyBody extends VerificationRequest {
   /** The highest coordinator epoch of the producer's markers in these partitions, or -1. It is absent if the sender does not know it. */
   readonly markerEpoch?: number;
   /**
-   * True if the coordinator may delay its reply until the producer's previous transaction has ended. The sender then verifies again if a
-   * marker invalidates its verification guard meanwhile. A broker of release 0.2 does not verify again, and would give the producer the
-   * fatal INVALID_TXN_STATE for its offsets. So it does not set this field.
+   * True if the coordinator may delay its reply until the producer's previous transaction has ended. That transaction's marker then
+   * invalidates the sender's verification guard, so the sender must be able to verify again. Brokers of Weir 0.2 cannot, and would fail the
+   * producer's offset commit with the fatal INVALID_TXN_STATE. They do not set this field.
    */
   readonly mayBeHeld?: boolean;
 }
 
-/** The reply has a Kafka error code for each partition, in the order of the request. */
+/**
+ * The request that asks the transaction coordinator on another broker to verify partitions of a transaction, or to add them to it. The
+ * reply has a Kafka error code for each partition, in the order of the request.
+ */
 export const VERIFY = peerCall<VerifyBody, readonly number[]>("verify");
 
 /** The timeout of a verification at another broker. The producer waits meanwhile. After a timeout its batch is rejected, and it retries. */
 const ANSWER_WITHIN_MS = 5_000;
 const MOVING_CODES: readonly number[] = [ErrorCodes.NOT_COORDINATOR, ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS];
 /**
- * The maximum wait for a coordinator that is moving. With a WAL in a bucket, a hand-over and the load at the next coordinator can take
- * seconds.
+ * The longest time that a verification is retried while the transaction coordinator moves to another broker. If the WAL is in a bucket, the
+ * move and the new coordinator's load can take seconds.
  */
 const MOVE_WITHIN_MS = 3_000;
 const ASK_AGAIN_MS = 20;
@@ -68,8 +71,9 @@ export class ClusterGate implements TransactionGate {
   }
 
   /**
-   * Asks the transaction's coordinator, and retries for a while if the coordinator is moving. A producer that got that error would back
-   * off, and then send each partition separately.
+   * Verifies the partitions with the transaction's coordinator. If the coordinator is moving or loading, it retries here for up to
+   * MOVE_WITHIN_MS instead of returning that error. A producer that got the error would back off, and then resend each partition in a
+   * separate request.
    */
   async verify(request: VerificationRequest): Promise<readonly number[]> {
     const { clock, metadata } = this.options;
@@ -86,7 +90,8 @@ export class ClusterGate implements TransactionGate {
   /** Sends one verification to the transaction's coordinator. Returns undefined if the coordinator cannot be reached. */
   async #ask(request: VerificationRequest): Promise<readonly number[] | undefined> {
     const { local, metadata, peers, nodeId } = this.options;
-    // A verification does not create the topic __transaction_state.
+    // If __transaction_state does not exist, `findCoordinator` would create it. A verification must not do that, so the local coordinator
+    // rejects it instead.
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return local.verify(request);
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
@@ -106,12 +111,14 @@ export class ClusterGate implements TransactionGate {
   }
 
   /**
-   * Returns whether a successful verification may be sent without first confirming that no failover has replaced this broker. Without this
-   * shortcut, a producer that sends one request for each partition would wait for one confirmation after another.
+   * Returns whether a successful verification may be sent to another broker at once. Normally a reply first waits for proof that no
+   * failover has replaced this broker. A producer that sends one request for each partition would then wait for one such proof after
+   * another.
    *
-   * A verification succeeds only because of a durable record, so a successor of this coordinator ends the transaction with a marker in each
-   * verified partition. That marker has a higher coordinator epoch. If no such marker had arrived when the verification was requested, it
-   * comes later. It then invalidates the verification, or ends the batch's transaction.
+   * The reply is safe even from a replaced coordinator, under one condition. A verification succeeds only because of a durable record, so
+   * the new coordinator knows the transaction, and ends it with a marker in each verified partition. That marker has a higher coordinator
+   * epoch than this broker's. The condition is that no such marker had arrived when the verification was requested (`markerEpoch`). The
+   * marker then comes later, and either invalidates the verification guard, or ends the transaction of the appended batch.
    */
   #isSafeIfStale({ transactionalId, markerEpoch }: VerifyBody, codes: readonly number[]): boolean {
     const { metadata, nodeId } = this.options;

@@ -1,8 +1,9 @@
 /**
- * Delays replies to other brokers' transaction requests until this broker has confirmed that no failover has fenced it. A verification by a
- * replaced coordinator could admit a batch that never gets a marker.
+ * Delays replies to other brokers' transaction requests until this broker has confirmed that no failover has fenced it. Otherwise a
+ * coordinator that has been replaced could verify a transaction, and so admit a batch that never gets a commit or abort marker.
  *
- * A local verification needs no confirmation, because the append that follows is released only if the WAL is not sealed.
+ * A verification for a partition on this same broker needs no such check. The batch becomes visible only after its WAL write has succeeded,
+ * which it cannot once a failover has fenced the WAL.
  */
 import type { PeerCall, PeerHandler } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";

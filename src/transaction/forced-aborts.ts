@@ -1,6 +1,6 @@
 /**
- * Remembers the transactions that this coordinator has aborted without a request of their producer. The errors that the producer gets
- * afterwards do not tell the cause.
+ * Remembers the transactions that this coordinator has aborted without a request from their producer, for example after a timeout. That
+ * lets the cause be reported later, because the error codes that the producer then gets do not tell it.
  */
 import { BoundedMap } from "../base/collections/bounded-map.ts";
 

@@ -1,16 +1,18 @@
 /**
- * Holds the requests that find their transactional id busy. Kafka responds with CONCURRENT_TRANSACTIONS at once, and clients then pause for 20 to
- * 100 ms. librdkafka even fails for good if it aborts during that pause.
+ * Delays requests for a transactional id that is busy with a change of state, such as ending its previous transaction. Kafka instead
+ * responds with CONCURRENT_TRANSACTIONS at once, and clients then pause for 20 to 100 ms. librdkafka even fails fatally if it aborts during
+ * that pause.
  *
- * A held request is decided again whenever its id changes, as the client's retry would be. But its client may have given up on it
- * meanwhile. `TransactionShard.end` therefore makes sure that a held EndTxn does not end a later transaction.
+ * A delayed request is processed again whenever the state of its transactional id changes, just as the client's retry would be. But the
+ * client may have given up on the request meanwhile. `TransactionShard.end` therefore makes sure that a delayed EndTxn does not end a later
+ * transaction.
  */
 import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 
 /**
- * The longest time for which a request waits here for its transactional id to become free. It is below the 5 s that a broker waits for
- * another one, and that the documentation recommends as a timeout for clients.
+ * The longest time for which a request waits here while its transactional id is busy with another change. It must be below 5 s. That is the
+ * timeout of a verification request from another broker, and the request timeout that the documentation recommends for clients.
  */
 export const HOLD_MS = 3_000;
 
@@ -37,7 +39,8 @@ export class HeldRequests {
       const leftMs = endMs - this.#clock.monotonicMs();
       if (answer !== "concurrent-transactions" || leftMs <= 0) return answer;
       if (this.#isBusy(transactionalId)) await withDeadline(this.#clock, leftMs, this.#awaitChange(transactionalId));
-      // The change may have ended just after the attempt. If the next attempt fails too, there is nothing to wait for.
+      // The transactional id is no longer busy, so its change may have ended just after the attempt. Try once more. If that fails too,
+      // there is no change to wait for, so the error is returned.
       else if (idleCount++ > 0) return answer;
     }
   }

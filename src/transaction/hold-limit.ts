@@ -1,21 +1,22 @@
 /**
- * Limits how many transaction verifications may wait at a coordinator for a busy transactional id (`held-requests.ts`). The limit applies
- * to each other broker and direction. It is half of the open requests that the connection allows, so the other half stays free for
- * verifications that need not wait. Above the limit, a busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
+ * Limits how many verification requests between two brokers may wait at the transaction coordinator for a busy transactional id
+ * (`held-requests.ts`). Sender and receiver each apply the limit, for each other broker. It is half of the open requests that the
+ * connection allows, so the other half stays free for verifications that need not wait. Above the limit, a busy transactional id gets
+ * CONCURRENT_TRANSACTIONS at once, as in Kafka.
  */
 import { OPEN_TRANSACTION_CALLS_MAX } from "../peer/open-calls.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 
 export const HELD_MAX = OPEN_TRANSACTION_CALLS_MAX / 2;
 /**
- * The most waiting verifications if the other broker runs release 0.3. That release stops reading at 256 open requests of all kinds, and
- * then responds to no ping.
+ * The lower limit on waiting verifications that applies if the other broker runs Weir 0.3. That release stops reading from the connection
+ * at 256 open requests of all kinds, and then does not answer pings either.
  */
 export const HELD_WITH_SHARED_LIMIT_MAX = 128;
 
 export class HoldLimit {
   readonly #peers: Pick<PeerNetwork, "getState">;
-  /** The number of verifications in flight that may be held, by node id. */
+  /** For each other broker's node id, the number of verifications in flight that are allowed to wait for a busy transactional id. */
   readonly #counts = new Map<number, number>();
 
   constructor(peers: Pick<PeerNetwork, "getState">) {

@@ -1,6 +1,7 @@
 /**
- * The transactional ids without a transaction, as records in one buffer with a hash index. An id stays for a week after its last use, and
- * as objects it would take four times the memory. Nothing here is stored.
+ * A compact in-memory table of the transactional ids that have no open transaction. By default an id is kept for a week after its last use,
+ * so there can be many, and as JavaScript objects they would take four times the memory. Each id is a record in one buffer, with a hash
+ * index. The layout below exists only in memory.
  *
  *    at  size  field
  *     0     4  the position of the next record with the same hash bucket, or -1
@@ -52,8 +53,8 @@ export function isIdle({ isPending, fields }: TransactionEntry): boolean {
 }
 
 /**
- * Returns whether the entry can be packed into the buffer of idle ids, which has no room for partitions or a next producer id. State
- * written by another server may list partitions although it is idle.
+ * Returns whether a transactional id can be stored in the compact buffer of idle ids, whose records have no fields for partitions or a next
+ * producer id. Being idle is not enough, because a record that another Kafka implementation wrote may list partitions in an idle state.
  */
 export function fitsRecord(entry: TransactionEntry): boolean {
   return isIdle(entry) && entry.fields.partitions.size === 0 && entry.fields.nextProducerId === NO_PRODUCER_ID;
@@ -64,7 +65,7 @@ export function measureIdleId(transactionalId: string): number {
   return Math.ceil((ID + Buffer.byteLength(transactionalId)) * 1.125) + 4;
 }
 
-/** FNV-1a. */
+/** Computes the 32-bit FNV-1a hash of a transactional id, and mixes its high bits into the low ones that select the hash bucket. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5 | 0;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
@@ -188,7 +189,10 @@ export class IdleIds {
     this.#buckets[bucket] = at;
   }
 
-  /** Copies the records into a buffer with room for `addedBytes` and a quarter more. */
+  /**
+   * Copies the records that are not removed into a new buffer, and rebuilds the hash index. The buffer is 1.25 times as large as those
+   * records plus `addedBytes`.
+   */
   #rebuild(addedBytes: number): void {
     const [former, formerEnd] = [this.#bytes, this.#end];
     this.#bytes = Buffer.alloc(Math.ceil((this.#liveBytes + addedBytes) * 1.25));

@@ -14,7 +14,7 @@ import { MARKER_BATCH_BYTES, type MarkerOutcome, type TransactionMarker } from "
 import type { Storage } from "../storage/storage.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
-/** The group coordinator, for markers in its own topic. */
+/** The part of the group coordinator that writes transaction markers to __consumer_offsets. */
 export interface OffsetMarkers {
   readonly topicName: string;
   /** Writes a marker to a partition of __consumer_offsets. Rejects with a Trouble if the write fails. */
@@ -48,8 +48,8 @@ export class LocalMarkerWriter implements MarkerWriter {
       const topicId = metadata.image.getTopic(topic)?.topicId;
       return topicId === undefined || metadata.image.getPartition(topicId, partition) === undefined ? undefined : topicId;
     };
-    // Before the partition counts as deleted, the newest metadata is read, because another broker may have just created it. Without its
-    // marker, the transaction would stay open there for ever.
+    // If the partition is unknown, read the newest metadata before treating it as deleted. Another broker may have just created it, and
+    // without a marker the transaction would stay open in it for ever.
     if (findTopicId() === undefined && (await metadata.readOn()) === false) return "not-now";
     const topicId = findTopicId();
     if (topicId === undefined) return "gone";

@@ -1,6 +1,7 @@
 /**
- * The transactions that are open in this broker's partitions, with what their coordinators know. A partition knows only the producer id, so
- * all coordinators are asked. A transaction hangs if all of them have answered, and none has it.
+ * Lists the transactions that are open in this broker's partitions, with what their coordinators know of them. A partition knows only the
+ * producer id and not the transactional id, so all coordinators are asked. A transaction is reported as hanging if all coordinators have
+ * answered, and none of them knows it as open in that partition.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -82,7 +83,8 @@ export class OpenTransactions {
     }
     if (found.length === 0) return [];
     const { byProducer, isComplete } = await this.#askCoordinators([...new Set(found.map(({ open }) => open.producerId))]);
-    // A transaction that has ended meanwhile is unknown to its coordinator too, and must not be reported as hanging.
+    // Leave out the transactions that have ended while the coordinators were asked. Their coordinator no longer knows them as open, so they
+    // would wrongly be reported as hanging.
     const stillOpen = found.filter(({ log, open }) => log.isServing && log.getTransactionStartMs(open) !== undefined);
     return stillOpen.map(({ log, topic, open, ageMs }): OpenTransactionFields => {
       const { partition, highWatermark: endOffset } = log;
@@ -157,7 +159,8 @@ export class OpenTransactions {
     }
     const topic = metadata.image.getTopic(TRANSACTIONS_TOPIC);
     if (topic === undefined || isLoading) return { known, searched: [] };
-    // A partition of __transaction_state without any records counts as searched too, because it is never loaded.
+    // Report which partitions of __transaction_state were searched. An empty one that this broker leads counts too. It is never loaded, but
+    // it cannot know any transaction.
     const searched = [...Array(topic.partitionCount).keys()].filter((partition) => {
       const view = metadata.image.getPartition(topic.topicId, partition);
       return view?.ownerNodeId === nodeId && (view.committedEndOffset === 0 || shards.some((shard) => shard.partition === partition));

@@ -1,14 +1,16 @@
 /**
  * Ends the transactions that a lost WAL has left open in partitions of this broker. `weir restore` and `weir wal abandon` cannot do that,
- * because the coordinator's newest records may be in the WAL of a running broker. There are two cases:
+ * because the coordinator's newest records may be in the WAL of a running broker. A log that has lost records with a WAL skips a large
+ * range of offsets, which is called a gap. There are two cases:
  *
- * - The partition has an offset gap after the transaction's first record, so its marker may be lost. The partition accepts nothing from the
- *   producer or its coordinator until the transaction is ended here. Otherwise the marker of a later transaction would decide about it.
- * - The coordinator's log has a gap. The coordinator has forgotten its producers then (`transaction-shard.ts`), and will not end their
+ * - The partition has a gap after the transaction's first record, so the transaction's marker may be lost. The partition accepts nothing
+ *   from the producer or its coordinator until the transaction is ended here. Otherwise the marker of a later transaction would commit or
+ *   abort this one.
+ * - The coordinator's log has a gap. The coordinator has then forgotten its producers (`transaction-shard.ts`), and will not end their
  *   transactions.
  *
- * A partition knows only the producer id, so all coordinators are asked. `transaction-history.ts` has the rules for the verdict. Nothing is
- * stored but the marker: after a restart or a move, the next owner finds the same open transactions.
+ * A partition knows only the producer id, so all coordinators are asked. `transaction-history.ts` decides between commit and abort. Nothing
+ * is stored except the marker. After a restart or a move, the partition's next leader finds the same open transactions and starts over.
  */
 
 import { longestPauseMs } from "../base/backoff.ts";
@@ -56,11 +58,14 @@ interface Doubt {
   failures: number;
 }
 
-/** Asks the coordinators on a broker what they know of a producer. */
+/** The request that asks the transaction coordinator on another broker how a producer's transactions in one partition ended. */
 export const REVIEW = peerCall<ReviewRequest, ReviewAnswer>("review");
 
 const ANSWER_WITHIN_MS = 10_000;
-/** A partition counts as in use for this long after its newest record. The value is the default of `transaction.max.timeout.ms`. */
+/**
+ * When this broker becomes a partition's leader, it checks the partition for transactions that a lost WAL has left open if its newest
+ * record is younger than this. The value is the default of `transaction.max.timeout.ms`.
+ */
 const IN_USE_MS = 900_000;
 const RETRIES = { firstPauseMs: 20, maxPauseMs: 1_000 } as const;
 /** The number of failed attempts to end a transaction before a warning is logged. After a start, coordinators need a moment to load. */
@@ -107,8 +112,8 @@ export class Reconciliation {
   }
 
   /**
-   * Opens the partitions that may have an open transaction from before the offset gap of a lost WAL. They are opened without waiting for a
-   * client, because the coordinator's log loses the transaction's outcome when it is compacted.
+   * Opens the logs of those partitions that may have an open transaction from before a lost WAL, so that it gets ended. This does not wait
+   * until a client uses the partition, because by then compaction may have removed the transaction's outcome from __transaction_state.
    */
   async #openBehindGaps(ids: readonly StreamId[]): Promise<void> {
     const { clock, metadata, partitions, ranges } = this.#options;
@@ -119,11 +124,12 @@ export class Reconciliation {
       if (committedEnd <= SKIPPED_OFFSETS || ranges.getForkedEnd(id) === committedEnd) continue;
       const newest = ranges.findRange(id, committedEnd - 1);
       if (newest === undefined) continue;
-      // A partition is opened if its newest uploaded range is a gap, or if it was written recently. In the second case, an earlier release
-      // may have let a producer add records of its current transaction to one that was open before the gap.
+      // The partition is opened if its newest data in the bucket is the offset gap of a lost WAL, or if it was written recently. The second
+      // case is for older Weir releases. They let a producer write after the gap while its transaction from before the gap was still open,
+      // so the gap need not be the newest data.
       const isInUse = clock.earliestWallMs() - newest.maxTimestampMs < IN_USE_MS;
       if (!isInUse && committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
-      // If this fails, the first client request tries again and reports the cause.
+      // A failure to open the partition is ignored. The first client request tries again and reports the cause.
       await partitions.open(id.topicId, id.partition).catch(ignoreTrouble);
     }
   }
@@ -140,8 +146,9 @@ export class Reconciliation {
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
-      // A topic of a cluster link can have offset gaps from its source, or from a failover. They may be uploaded after the topic has
-      // switched to this cluster, and must not be mistaken for a lost WAL.
+      // A large jump in offsets normally means a lost WAL. A cluster link's mirror topic is skipped, because it can also have such jumps
+      // from its source cluster, or from a failover of the link. Those may be uploaded only after the topic has stopped being a mirror, so
+      // the previous metadata is checked too.
       const entry = LINKED_TOPICS.get(image, topicId) ?? LINKED_TOPICS.get(before, topicId);
       if (entry !== undefined && entry.hasLostWal !== true) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
@@ -208,7 +215,8 @@ export class Reconciliation {
     const step = { log, open, ranges, wasCompacted: this.#image.getPartition(topicId, partition)?.compaction !== undefined };
     let candidates = await findCandidates(review?.endings ?? [], step);
     if (candidates.includes("ongoing")) {
-      // Abort the ongoing transaction, because its producer must not commit the records that remain.
+      // The open transaction may be the one that the coordinator still has as ongoing. Have the coordinator abort that one, because some of
+      // its records may be lost, and its producer must not commit the rest.
       review = await this.#ask({ ...place, isAtGap, abortsOngoing: true });
       candidates = await findCandidates(review?.endings ?? [], step);
     }

@@ -4,7 +4,10 @@
  */
 import type { Clock } from "../base/clock.ts";
 
-/** The backoff that each waiting transaction adds. It allows about 1,000 retries a second. */
+/**
+ * How much each waiting transaction lengthens the pause before a retry. With 1,000 waiting transactions the pause is 1 s, so all together
+ * make about 1,000 retries a second.
+ */
 const PAUSE_PER_WAITER_MS = 1;
 const MAX_PAUSE_MS = 2_000;
 

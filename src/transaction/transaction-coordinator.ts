@@ -1,8 +1,9 @@
 /**
- * The transaction coordinator of this broker, with a shard for each partition of __transaction_state in use. It also aborts transactions
- * that time out, and expires unused transactional ids.
+ * The transaction coordinator of this broker. It has a shard, which is the in-memory state of one partition of __transaction_state, for
+ * each such partition that it leads and that is in use. It also aborts transactions that time out, and expires unused transactional ids.
  *
- * It is also the gate that a partition asks before a transaction's first batch (KIP-890). `cluster-gate.ts` asks the one of another broker.
+ * Before a partition accepts a transaction's first batch, its leader verifies the transaction with this class (KIP-890). `cluster-gate.ts`
+ * does that if the coordinator is on another broker.
  *
  * Neighbours: `transaction-shard.ts` (the transactions), `coordinator/marker-writer.ts`, the api module (Kafka's requests), the group
  * module (offsets in transactions).
@@ -111,7 +112,10 @@ export class TransactionCoordinator implements TransactionGate {
     );
   }
 
-  /** Describes the topic as Kafka creates it. It includes the configs that have no effect in Weir, so that clients see them. */
+  /**
+   * Describes __transaction_state as Kafka creates it. That includes configs that have no effect in Weir, so that DescribeConfigs shows the
+   * usual values.
+   */
   #describeTopic() {
     const { config } = this.#options;
     return {
@@ -166,8 +170,8 @@ export class TransactionCoordinator implements TransactionGate {
   }
 
   /**
-   * Starts the abort of timed-out transactions in every shard. It does not await them, so a slow shard delays neither the others nor the
-   * next check.
+   * Starts to abort the timed-out transactions in all loaded partitions of __transaction_state. It does not await that, so a slow partition
+   * delays neither the others nor the next check.
    */
   #abortTimedOut(): void {
     for (const shard of this.#shards.all()) if (shard.state === "active") shard.abortTimedOut().catch(this.#options.onBug);
@@ -284,8 +288,8 @@ export class TransactionCoordinator implements TransactionGate {
     const includes = makeFilter(filter, this.#options.clock.wallMs());
     if (includes === undefined) return "invalid-pattern";
     const transactions: ListedTransaction[] = [];
-    // The listing yields to the event loop, so a partition may move away meanwhile. Its ids are still listed completely, because a closed
-    // shard keeps them.
+    // The listing yields to the event loop, so a partition of __transaction_state may move away meanwhile. Its transactional ids are still
+    // listed completely, because unloading a partition does not clear them.
     const entries = [...this.#shards.all()].values().flatMap((shard) => [...shard.entries()]);
     const steps = visitInSteps(entries, (entry) => {
       const { producerId, state } = entry.fields;
@@ -295,7 +299,10 @@ export class TransactionCoordinator implements TransactionGate {
     return { unknownStateNames: filter.stateNames.filter((name) => !isState(name)), transactions };
   }
 
-  /** Returns the shards that are serving, and whether the list may be incomplete. */
+  /**
+   * Returns the coordinator's state for each partition of __transaction_state that it serves. `isLoading` is true if some transactional ids
+   * may be missing, because a partition is still loading or the coordinator is closed.
+   */
   listShards(): { readonly shards: readonly TransactionShard[]; readonly isLoading: boolean } {
     const shards = [...this.#shards.all()].filter(({ isServing }) => isServing);
     return { shards, isLoading: this.#shards.isClosed || this.#countLoading() > 0 };

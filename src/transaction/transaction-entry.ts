@@ -65,8 +65,9 @@ export interface TransactionFields {
   /** The transaction's partitions, by `partitionKey`. While markers are being written, only those that still lack one. */
   readonly partitions: ReadonlyMap<string, TopicPartition>;
   /**
-   * The partitions of the previous transaction, set only in the state Ongoing. The record in the log lists them too, so this transaction
-   * can add them without another write (decision 0049). After a load they count as `partitions`, and get a marker that ends nothing.
+   * The partitions of the producer's previous transaction, which this one will probably use too. It is set only in the state Ongoing. The
+   * Ongoing record in __transaction_state lists them in advance, so this transaction can add them without another write (decision 0049). A
+   * load cannot tell them from `partitions`, so they then get a marker too, which is harmless.
    */
   readonly expected?: ReadonlyMap<string, TopicPartition> | undefined;
   /** The wall-clock start of the transaction, or -1 if none has begun since the id was initialised. */
@@ -77,11 +78,15 @@ export interface TransactionFields {
 }
 
 /**
- * How far an update's timestamp may be set ahead of the clock. Each transaction commit of an id gets a later timestamp than the one before,
- * because the timestamp identifies it. Only a clock that was set back by more than this breaks that rule.
+ * A transactional id's timestamps normally never decrease, and each commit gets a later one than the commit before, because the timestamp
+ * identifies it. To ensure that, a timestamp may be set up to this far ahead of the clock. Only a clock that was set back by more breaks
+ * the rule.
  */
 const MAX_AHEAD_MS = 10_000;
-/** The maximum number of partitions that are carried over to the next transaction as `expected`. It bounds memory and record size. */
+/**
+ * A transaction's record lists the previous transaction's partitions in advance, to save writes (`expected`). That is done only if they are
+ * at most this many, which bounds memory and record size.
+ */
 const MAX_EXPECTED = 1_000;
 const NO_PARTITIONS: ReadonlyMap<string, TopicPartition> = new Map();
 
@@ -135,7 +140,7 @@ export interface EndOptions {
 
 export class TransactionEntry {
   readonly transactionalId: string;
-  /** The application that has created the id. */
+  /** The client application that has created the transactional id, and is charged for its memory. */
   readonly owner: StateOwner;
   #fields: TransactionFields;
   /** The prepared changes, the oldest first. The first `#givenCount` of them have been appended to the log. */
@@ -170,9 +175,9 @@ export class TransactionEntry {
   }
 
   /**
-   * True if partitions may be added now. They may if no change is pending, or if all pending changes have been appended to the log and the
-   * last is Ongoing, CompleteCommit or CompleteAbort. The latter two are prepared early, but are appended only when all markers are
-   * durable.
+   * True if partitions may be added to a transaction now. That is so if no change is pending. It is also so if all pending changes have
+   * been appended to the log, and the last of them is Ongoing, CompleteCommit or CompleteAbort. The two Complete states are pending while
+   * the markers are written, but are appended only when all markers are durable.
    */
   get takesAddition(): boolean {
     if (!this.isPending) return true;
@@ -217,8 +222,8 @@ export class TransactionEntry {
     return this.#prepare({
       state: "Ongoing",
       partitions: withPartitions(partitions, added),
-      // The previous transaction's partitions are listed in advance only with transaction version 2. With earlier versions,
-      // `transaction-history.ts` relies on a marker in each partition that a record lists.
+      // The record lists the previous transaction's partitions in advance only with transaction version 2. With earlier versions, recovery
+      // from a lost WAL (`transaction-history.ts`) counts markers, and relies on each listed partition getting one.
       expected: clientVersion === 2 ? this.#lastPartitions : undefined,
       startTimestampMs: state === "Ongoing" ? startTimestampMs : nowMs,
       lastUpdateTimestampMs: nowMs,

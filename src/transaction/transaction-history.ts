@@ -1,10 +1,12 @@
 /**
- * Finds out how a transaction ended whose marker was lost with a WAL. The evidence is the coordinator's log and the partition's log. No clock is used.
+ * Finds out how a transaction ended whose commit or abort marker was lost with a WAL. It uses the coordinator's log and the partition's
+ * log, and no clock.
  *
- * With transaction.version 2 each transaction has an epoch of its own, so one record of the coordinator is proof. Before that version, all transactions of a
- * producer share an epoch. Each of them has left a marker in the partition, so the number of markers says which one is still open there.
+ * With transaction.version 2, each transaction has its own producer epoch, so one record of the coordinator proves its outcome. With
+ * earlier versions, all transactions of a producer share an epoch. Each one that has ended has left a marker in the partition. So if the
+ * partition has three markers of the producer, the open transaction is its fourth.
  *
- * Invariant: the verdict is "commit" only if every transaction that may be the open one was committed.
+ * Invariant: the result is "commit" only if every transaction that may be the open one was committed.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
@@ -33,8 +35,8 @@ export const NOT_COUNTED: EarlierCount = { atLeast: 0, atMost: Number.POSITIVE_I
 
 const READ_BYTES = 4 * 1024 * 1024;
 /**
- * The most bytes of a partition that are read to count a producer's markers. A larger partition is not read, because consumers wait until
- * the open transaction is decided.
+ * To decide a transaction whose marker was lost, the partition may be read from its start to count the producer's earlier markers. That is
+ * done only if it means reading at most this many bytes, because read_committed consumers wait until the transaction is decided.
  */
 const MAX_COUNTED_BYTES = 256 * 1024 * 1024;
 
@@ -121,29 +123,31 @@ export interface JudgeStep {
   readonly log: PartitionLog;
   readonly open: OpenTransaction;
   readonly ranges: CommittedRangesPort;
-  /** Log compaction may have removed markers. */
+  /** True if the partition has been compacted. Its markers cannot be counted then, because compaction may have removed some. */
   readonly wasCompacted: boolean;
 }
 
 /**
- * Returns the possible outcomes of the open transaction. The partition is read, to count the producer's earlier transactions, only if
- * `endings` differ. Rejects with a Trouble if the read fails.
+ * Returns the possible outcomes of a transaction that is open in a partition. `endings` has the outcomes of all the producer's transactions
+ * there, from the coordinator's log. If they are not all the same, the partition is read to find out which of them is the open one. Rejects
+ * with a Trouble if that read fails.
  */
 export async function findCandidates(endings: readonly Ending[], step: JudgeStep): Promise<readonly Ending[]> {
   return listCandidates(endings, new Set(endings).size > 1 ? await countEarlier(step) : NOT_COUNTED);
 }
 
 /**
- * Returns whether the open transaction is proven to be committed. An earlier release let a producer add records of its next transaction to
- * the open one. No single marker is right for both, so only an abort is safe then.
+ * Returns whether the open transaction is proven to be committed. It is not if the producer has written to the partition after the lost
+ * WAL's offset gap, which older Weir releases allowed. Records of two transactions then share one marker, so only an abort is safe.
  */
 export function isProvenCommit(candidates: readonly Ending[], { hasRecordsBehindGap }: OpenTransaction): boolean {
   return !hasRecordsBehindGap && candidates.length > 0 && candidates.every((ending) => ending === "commit");
 }
 
 /**
- * Counts the producer's earlier transactions in the partition. A coordinator may write a marker twice, so the number of markers is the
- * upper limit. The markers that follow records of the producer give the lower limit.
+ * Counts the producer's transactions that ended in the partition before the open one, by their markers. The result is a range, because a
+ * coordinator may write a marker twice. The upper limit counts all markers. The lower limit counts only those that come after new records
+ * of the producer.
  */
 async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Promise<EarlierCount> {
   const { producerId, producerEpoch, firstOffset } = open;
@@ -166,13 +170,15 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
       hasRecords = !isMarker;
     });
   }
-  // The producer's first batches are missing: they were lost in an earlier gap, or went to a deleted topic of the same name.
+  // The count is not reliable if some of the producer's batches are missing. They may have been lost with an earlier WAL, or have gone to a
+  // deleted topic of the same name, in which case the first sequence number here is above 0.
   return hasGap || firstSequence === undefined || firstSequence > 0 ? NOT_COUNTED : count;
 }
 
 /**
- * Returns whether the partition has more than MAX_COUNTED_BYTES between these offsets. A page of old ranges is measured by the ranges that
- * it lists, so that moving ranges into a page does not change the result.
+ * Returns whether the partition has more than MAX_COUNTED_BYTES between these offsets. It adds up the sizes of the stored offset ranges.
+ * Older ranges may be listed in an index object in the bucket (a page). Those are looked up one by one too, so that the result does not
+ * depend on where a range is listed.
  */
 async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {
   let sizeBytes = 0;

@@ -158,7 +158,8 @@ function toFields(value: TransactionLogValue): TransactionFields {
 }
 
 /**
- * Describes a value that no coordinator writes, and from which `TransactionEntry` could not continue. Returns undefined if there is none.
+ * Checks a loaded transaction record for values that no coordinator writes, and that the state machine (`TransactionEntry`) could not
+ * handle. Returns a description of the first such value, or undefined if the record is valid.
  */
 function findContradiction({ state, producerId, nextProducerId, producerEpoch }: TransactionFields): string | undefined {
   if (state === "Dead" || state === "PrepareEpochFence") return `the state ${state} is never stored`;

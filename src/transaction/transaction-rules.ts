@@ -2,12 +2,18 @@
  * Pure functions that decide what a request does to a transactional id, with the same errors as Kafka 4.4's TransactionCoordinator. A
  * decision that needs a new producer id says so, and is made again once the id is allocated.
  *
- *     version 2, end of what is not Ongoing      Abort              Commit
+ * The table shows what an EndTxn of transaction version 2 does if no transaction is ongoing. That depends on the state, and on whether the
+ * request's producer epoch is the current one or one below it. "fenced" is PRODUCER_FENCED, and "invalid" is INVALID_TXN_STATE. "done"
+ * means that the request is a retry, and succeeds without a write. "bump" aborts an empty transaction, which raises the epoch.
+ *
+ *                                                Abort              Commit
  *     epoch of the request is                  one below  same    one below  same
  *       Empty                                   fenced    bump     fenced    invalid
  *       CompleteAbort                           done      bump     invalid   invalid
  *       CompleteCommit                          invalid   bump     done      invalid
- *     Versions 0 and 1 take only the same epoch: CompleteX of the same result is done, all else invalid.
+ *
+ * Transaction versions 0 and 1 accept only the current epoch. A request for the result that the last transaction already has is "done", and
+ * any other is "invalid".
  */
 import type { TransactionVersion } from "./transaction-entry.ts";
 import {
@@ -26,7 +32,10 @@ export interface RuleContext {
   readonly nowMs: number;
   /** A newly allocated producer id, if an earlier decision has asked for one. */
   readonly freshProducerId: number | undefined;
-  /** Returns true for a producer id that must be replaced as if its epochs were exhausted (`metadata/links/early-producer-ids.ts`). */
+  /**
+   * Returns true for a producer id that may also be in use on a cluster link's source cluster (`metadata/links/early-producer-ids.ts`).
+   * Such an id is replaced by a new one, as if its epochs were exhausted.
+   */
   readonly isRetired?: ((producerId: number) => boolean) | undefined;
 }
 
@@ -83,7 +92,10 @@ function needsNewId(entry: TransactionEntry, { isRetired }: RuleContext): boolea
   return entry.isEpochExhausted || isRetired?.(entry.fields.producerId) === true;
 }
 
-/** Returns whether the last change was this producer's own request, and assigned it a new producer id. */
+/**
+ * Returns whether the request is a retry of the one that just gave the transactional id a new producer id. It then still has the previous
+ * producer id and epoch.
+ */
 function wasJustReplaced(fields: TransactionFields, { producerId, producerEpoch }: ProducerIdentity): boolean {
   const isPrevious = producerId !== fields.producerId && producerId === fields.previousProducerId;
   return isPrevious && producerEpoch !== NO_EPOCH && producerEpoch === fields.lastProducerEpoch;
@@ -103,7 +115,10 @@ export function decideFence(entry: TransactionEntry, serverVersion: TransactionV
   return { kind: "abort-first", next };
 }
 
-/** Decides on an operator's abort. Before version 2 a producer keeps its epoch, so only the start time tells its transactions apart. */
+/**
+ * Decides on an operator's request to abort a transaction. The request must name the ongoing transaction by its start time, because before
+ * transaction version 2 all transactions of a producer have the same epoch.
+ */
 export function decideAbort(
   entry: TransactionEntry,
   request: AbortRequest,
@@ -125,7 +140,7 @@ export function decideAdd(entry: TransactionEntry, request: AddPartitionsRequest
   if (state === "PrepareCommit" || state === "PrepareAbort") return refuse("concurrent-transactions");
   if (state !== "Ongoing" || !listsAll(entry.latest, request.partitions))
     return { kind: "append", next: entry.prepareAdd(request.partitions, request.transactionVersion, nowMs) };
-  // The latest record already lists the partitions, but it may not be durable yet.
+  // The latest record already lists the partitions, so no write is needed. But success may be reported only once that record is durable.
   if (entry.isPending) return refuse("concurrent-transactions");
   entry.takeExpected(request.partitions);
   return DONE;

@@ -1,18 +1,24 @@
 /**
- * Coordinates the transactional ids of one partition of __transaction_state. Their state is in memory and is rebuilt from the log. Every
- * change is written to the log before it counts.
+ * Coordinates the transactional ids of one partition of __transaction_state. Their state is in memory and is rebuilt from the log. A change
+ * takes effect only once its record is durable.
  *
- * A transaction ends in four steps. PrepareX becomes durable, which makes the decision final. The client gets its response. The markers
- * become durable in all partitions. CompleteX becomes durable. After a crash in between, the load finds PrepareX and writes the markers
- * again. A duplicate marker in a partition has no effect. The first record of the next transaction shares a write with CompleteX. Decision
- * 0049 says which of these waits safety needs.
+ * A transaction ends in four steps:
+ * 1. The PrepareCommit or PrepareAbort record becomes durable, which makes the decision final.
+ * 2. The client gets its response.
+ * 3. The markers become durable in all partitions.
+ * 4. The CompleteCommit or CompleteAbort record becomes durable. The next transaction's first record can share that write.
+ *
+ * After a crash in between, the load finds the Prepare record and writes the markers again. A duplicate marker in a partition has no
+ * effect. Decision 0049 says which of these waits safety needs.
  *
  * Invariants
  * - The state in memory matches the log. A change is applied when it is durable. Until then, only an addition of partitions may follow it.
  * - A load ends at the log end as it was when it began (case M18).
- * - At a gap in the log (a lost WAL) all ids are forgotten. Their state may be outdated: its markers could end later transactions, and its
- *   epochs could be assigned twice. Each id continues with a new producer id, and `reconciliation.ts` ends the transactions of the old one.
- * - If an append fails or the partition moves away, the shard closes. Waiting requests get "not-coordinator". The next load reads the log.
+ * - At an offset gap in the log, which a lost WAL leaves, all transactional ids are forgotten. Their state may be outdated, so their
+ *   markers could end later transactions, and their epochs could be assigned twice. Each id continues with a new producer id, and
+ *   `reconciliation.ts` ends the transactions of the old one.
+ * - If an append fails or the partition moves away, the partition is unloaded. Waiting requests get "not-coordinator". The next load reads
+ *   the log.
  *
  * Neighbours: `coordinator/shard-log.ts` (the log), `transaction-rules.ts` (the decisions), `coordinator/marker-writer.ts`,
  * `transaction-coordinator.ts`.
@@ -123,8 +129,8 @@ const MARKER_RETRY_MS = 100;
 /** The interval for polling whether a change of a transactional id is durable. */
 const PENDING_RETRY_MS = 2;
 /**
- * The most expired transactional ids whose tombstones are written at a time. Until those are durable, each id is an object, which takes
- * more memory than an idle id.
+ * The most expired transactional ids that are deleted at a time. Until its tombstone is durable, each one is unpacked from the compact
+ * buffer of idle ids into an object, which takes more memory.
  */
 const EXPIRED_AT_ONCE = 2_000;
 
@@ -140,7 +146,7 @@ export class TransactionShard implements LogShard {
   readonly #answers: PendingAnswers;
   readonly #timeouts: TransactionTimeouts;
   readonly #held: HeldRequests;
-  /** Aborts the marker writes in progress when the shard closes. */
+  /** Its signal cancels the marker writes in progress when this partition of __transaction_state is unloaded. */
   readonly #closing = new AbortController();
 
   constructor(options: TransactionShardOptions, log: ShardLog) {
@@ -263,8 +269,8 @@ export class TransactionShard implements LogShard {
       created = this.#entries.use(transactionalId);
       if (created === undefined) {
         if (!budgets.transactional_ids.admit(owner, measureIdleId(transactionalId))) return { kind: "refused", error: "too-many-ids" };
-        // A new transactional id also needs room for producer state. Its markers would add producer entries to partitions, and a marker
-        // cannot be rejected.
+        // A new transactional id is also rejected if the memory budget for producer state is full. Its transaction markers would add
+        // producer entries to partitions, and at that point they could no longer be rejected.
         if (!budgets.producers.admit(owner, PRODUCER_ENTRY_BYTES)) return { kind: "refused", error: "too-many-producers" };
         if (context.freshProducerId === undefined) return { kind: "needs-producer-id" };
         created = new TransactionEntry(transactionalId, newTransactionFields(context.freshProducerId, timeoutMs, context.nowMs), owner);
@@ -328,7 +334,8 @@ export class TransactionShard implements LogShard {
    * version 2.
    */
   end(request: EndRequest): Promise<ProducerAnswer> {
-    // Before version 2 a request does not say which transaction it means. It must not end one that has begun while it was held.
+    // Before transaction version 2, an EndTxn does not say which transaction it means. This request may wait while the transactional id is
+    // busy. If a new transaction begins during that wait, the request fails, so that it does not end the wrong one.
     const countBegun = (): number | undefined => this.get(request.transactionalId)?.beginCount;
     const begunBefore = countBegun();
     return this.#hold(request, async () =>
@@ -350,8 +357,9 @@ export class TransactionShard implements LogShard {
   }
 
   /**
-   * Runs a decision on an existing transactional id, as `#decide` does. Each run looks the entry up again, because the id may have been
-   * moved to the buffer of idle ids meanwhile.
+   * Looks up an existing transactional id, and calls `decide` to work out what a request does to it. `decide` runs again if a producer id
+   * had to be allocated first. The entry is then looked up again, because the id may have been moved to the compact buffer of idle ids
+   * meanwhile.
    */
   async #decideFor(
     { transactionalId }: { readonly transactionalId: string },
@@ -367,7 +375,10 @@ export class TransactionShard implements LogShard {
     return [decided, entry as TransactionEntry] as const;
   }
 
-  /** Runs a decision. If it needs a new producer id, allocates one and runs the decision again. */
+  /**
+   * Calls `decide`, which works out what a request does to a transactional id. If the result is that a new producer id is needed, it
+   * allocates one and calls `decide` again.
+   */
   async #decide(decide: (context: RuleContext) => Decision): Promise<Exclude<Decision, { kind: "needs-producer-id" }> | TransactionError> {
     const { clock, logger } = this.#options;
     let freshProducerId: number | undefined;
@@ -398,7 +409,10 @@ export class TransactionShard implements LogShard {
     forcedAborts.set(transactionalId, { transactionalId, cause, producerEpoch, timeoutMs, atMs: clock.monotonicMs() });
   }
 
-  /** Stores PrepareX, and resolves when it is durable. The writing of the markers has begun by then. */
+  /**
+   * Writes the PrepareCommit or PrepareAbort record `next`, and resolves when it is durable. The markers are then written in the
+   * background.
+   */
   async #end(entry: TransactionEntry, next: TransactionFields): Promise<ProducerAnswer> {
     const { promise, resolve } = this.#answers.create<ProducerAnswer>();
     const failure = this.#append(entry, next, () => {
@@ -410,7 +424,7 @@ export class TransactionShard implements LogShard {
     return promise;
   }
 
-  /** Writes the markers of a decided transaction, however long that takes, and then CompleteX. Never rejects. */
+  /** Writes the markers of a decided transaction, with endless retries, and then its CompleteCommit or CompleteAbort. Never rejects. */
   async #finish(entry: TransactionEntry, complete: TransactionFields): Promise<void> {
     const { markers, markerRetries, metrics } = this.#options;
     const { producerId, producerEpoch, clientVersion, state, lastUpdateTimestampMs } = entry.fields;
@@ -445,7 +459,8 @@ export class TransactionShard implements LogShard {
   }
 
   /**
-   * Logs a rejected marker. As in Kafka, it means that another coordinator or producer now ends this id's transactions. The id stays
+   * Logs that a partition has rejected a transaction marker because of its producer epoch or coordinator epoch. As in Kafka, that means
+   * that a newer producer or coordinator has taken over the transactional id. This coordinator gives up, and leaves the id's state
    * unchanged until the next load.
    */
   #reportRefusal(entry: TransactionEntry, { topic, partition }: TopicPartition, why: string): void {
@@ -478,7 +493,10 @@ export class TransactionShard implements LogShard {
     return { transactionalId, isActive: isActive(), endings: history.endings };
   }
 
-  /** Aborts the ongoing transactions that include one of these partitions, by `partitionKey`. Their records there may be lost. */
+  /**
+   * Aborts the ongoing transactions that include a partition which has lost records with a WAL. `lost` has the `partitionKey` of each such
+   * partition.
+   */
   abortUsing(lost: ReadonlySet<string>): void {
     for (const entry of this.#entries.listInUse()) {
       const { state, startTimestampMs, partitions } = entry.fields;
@@ -529,7 +547,8 @@ export class TransactionShard implements LogShard {
   async abortTimedOut(): Promise<void> {
     const { logger, metrics } = this.#options;
     for (const entry of this.#entries.listInUse()) {
-      // An id without a transaction forgets the partitions of its last one. That saves memory, because it may stay unused for days.
+      // The partitions of an id's last transaction are remembered to speed up its next one. If the id has no transaction now, they are
+      // dropped to save memory, because it may stay unused for days.
       if (!entry.isPending && entry.fields.state !== "Ongoing") entry.expectNothing();
       this.#entries.pack(entry);
       if (!this.#timeouts.isOver(entry)) continue;
@@ -584,7 +603,7 @@ export class TransactionShard implements LogShard {
     }
   }
 
-  /** Closes the shard. After that, every request gets "not-coordinator". */
+  /** Unloads this partition of __transaction_state. Waiting and later requests get the error "not-coordinator". */
   close(): void {
     if (this.#state === "closed") return;
     this.#state = "closed";

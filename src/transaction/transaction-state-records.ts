@@ -1,10 +1,11 @@
 /**
- * Turns the transactional ids of a __transaction_state partition back into records, to compact its log.
+ * Turns the transactional ids of a __transaction_state partition back into records, to compact its log by appending the whole state again.
  *
- * A change is applied in memory only when it is durable, so the log may be ahead of memory. An id with a write in flight is skipped,
- * because its state in memory is older than that write. This loses nothing, because a write that is not durable when a slice is built lies
- * above the future log start offset. An id whose markers are being written is pending too, but its last record may lie far below, so it is
- * rewritten. An id that was never stored is skipped, because its first InitProducerId is still in progress.
+ * - An id with a write in flight is skipped. A change is applied in memory only when it is durable, so its state in memory is older than
+ *   that write. Skipping it loses nothing, because that write is too recent for compaction to delete it.
+ * - An id whose markers are being written also has a pending change. But its last record may be old enough to be deleted, so it is written
+ *   again.
+ * - An id that was never stored is skipped, because its first InitProducerId is still in progress.
  */
 
 import type { Clock } from "../base/clock.ts";

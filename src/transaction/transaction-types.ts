@@ -25,7 +25,10 @@ export type TransactionError =
   | "two-phase-commit-refused"
   /** KIP-939: Kafka 4.4 does not keep prepared transactions either. */
   | "keep-prepared-unsupported"
-  /** The transactional id is new, and its application has used up its memory for ids, or for producer entries. */
+  /**
+   * The transactional id is new, and the client application has used up its memory budget for transactional ids. "too-many-producers" is
+   * the same for the budget for producer state.
+   */
   | "too-many-ids"
   | "too-many-producers"
   /** No producer id can be allocated now. */
@@ -46,7 +49,7 @@ export interface ProducerIdentity {
 
 export interface InitRequest {
   readonly transactionalId: string;
-  /** The application that is charged if the id is new. */
+  /** The client application whose memory budget is charged if the transactional id is new. */
   readonly owner?: StateOwner;
   /** The transaction timeout as the client sent it, which can be any int32. */
   readonly timeoutMs: number;
@@ -98,8 +101,8 @@ export interface ProducerReview {
   /** True if the producer's current transaction includes the partition, so that the coordinator will send a marker there. */
   readonly isActive: boolean;
   /**
-   * The outcomes of the transactions that the producer epoch had in the partition, in order. The list is empty if `isActive` is true and
-   * the partition has no offset gap after the transaction's start.
+   * The outcomes of the transactions with this producer id and epoch that included the partition, oldest first. The list is not computed,
+   * and is empty, if `isActive` is true and the partition has lost no records since the transaction began.
    */
   readonly endings: readonly Ending[];
 }

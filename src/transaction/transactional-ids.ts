@@ -1,15 +1,20 @@
 /**
- * The transactional ids of one shard, and their share of the broker's memory. An id that is in use is a `TransactionEntry`. An idle one is
- * packed (`idle-ids.ts`), and becomes a new entry when it is used again.
+ * The transactional ids of one partition of __transaction_state, which it also charges to the broker's memory budget. An id that is in use
+ * is a `TransactionEntry` object. An idle one is stored in a compact buffer (`idle-ids.ts`), and becomes a new object when it is used
+ * again.
  *
- * So an entry may be changed only in the synchronous section that got it from `use`, or while a change of it is pending.
+ * So a reference to an entry can become stale. An entry may be changed only synchronously after `use` has returned it, or while a change of
+ * it is pending.
  */
 
 import type { StateBudget } from "../flow/state/state-budget.ts";
 import { fitsRecord, type IdleIdFilter, IdleIds, isIdle, measureIdleId } from "./idle-ids.ts";
 import type { TransactionEntry, TransactionState } from "./transaction-entry.ts";
 
-/** The bytes that a transactional id in use, with a few partitions, takes in addition to those of an idle one. */
+/**
+ * The additional bytes of memory that a transactional id takes while it is in use, compared with an idle one. The estimate assumes a
+ * transaction with a few partitions.
+ */
 const IN_USE_BYTES = 640;
 
 export class TransactionalIds {
@@ -17,8 +22,8 @@ export class TransactionalIds {
   #idle = new IdleIds();
   #budget: Pick<StateBudget, "add"> | undefined;
   /**
-   * The memory that each application is charged for this shard's ids. With these totals, a closing shard can release the charges without
-   * reading its ids.
+   * For each client application, the memory that it is charged for the transactional ids here. With these totals, the charges can be
+   * released on unloading without going through all ids.
    */
   readonly #charges = new Map<number, { items: number; bytes: number }>();
 
@@ -52,7 +57,10 @@ export class TransactionalIds {
     return entry;
   }
 
-  /** Lists the entries that are not packed. They include all with a transaction or a pending change. */
+  /**
+   * Lists the transactional ids that are held as objects, and not in the compact buffer of idle ids. They include all that have a
+   * transaction or a pending change.
+   */
   listInUse(): TransactionEntry[] {
     return [...this.#inUse.values()];
   }

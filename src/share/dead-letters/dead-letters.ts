@@ -1,11 +1,12 @@
 /**
- * Writes the records that a share group gives up (letters) to its dead-letter topic. Each share-partition has a queue, with one bundle in
- * flight. Letters that arrive meanwhile share the next bundle. The limit on in-flight records bounds the queue.
+ * Writes dead letters, the records that a share group has given up on, to its dead-letter topic. Each share-partition has a queue with one
+ * write in flight. Dead letters that arrive meanwhile share the next write. The share-partition's limit on in-flight records bounds the
+ * queue.
  *
  * Invariants
- * - "sent" is returned only when every letter of the range is durable. A bundle whose outcome is unknown is sent again, so letters can
- *   repeat.
- * - A letter is dropped only for a wrong setting. Each one is counted, and the cause is logged.
+ * - "sent" is returned only when every record of the range is durable in the dead-letter topic. A write whose outcome is unknown is
+ *   repeated, so that topic can have duplicates.
+ * - A dead letter is dropped only because of a wrong setting. Each dropped one is counted, and the cause is logged.
  *
  * Neighbours: `letter-targets.ts` (the target partition), `source-copies.ts` (keys and values), `letter-appender.ts` (the append).
  */
@@ -52,8 +53,8 @@ type Bundle = readonly (readonly [Job, Letter])[];
 
 const RETRIES = { firstPauseMs: 50, maxPauseMs: 5_000, shares: [0.5, 1] } as const;
 /**
- * The number of consecutive failed writes to the dead-letter topic before a warning is logged. A move of its partition costs a few
- * attempts.
+ * A warning is logged only after more than this many consecutive failed writes to the dead-letter topic. A few failures are normal while
+ * its partition moves to another broker.
  */
 const QUIET_FAILURES = 4;
 const MAX_BUNDLE_LETTERS = 1_000;
@@ -92,7 +93,10 @@ export class DeadLetters implements DeadLetterPort {
     );
   }
 
-  /** Sets the function that forwards letters over a cluster link. Links are constructed after this object. */
+  /**
+   * Sets the function that writes dead letters to a topic that a cluster link mirrors, by forwarding them over the link. It is set
+   * afterwards, because cluster links are constructed after this object.
+   */
   forwardWith(forward: ForwardLetters): void {
     this.#appender.forward = forward;
   }
@@ -133,7 +137,10 @@ export class DeadLetters implements DeadLetterPort {
     return { key, source: { groupId, topic, partition }, jobs: new Set() };
   }
 
-  /** Derives the cause from the delivery count, as Kafka does after it has loaded the state. */
+  /**
+   * Guesses why a record goes to the dead-letter topic, when its state was loaded from the share coordinator, which stores no cause. As in
+   * Kafka, the cause is the delivery limit if the record has reached it, and otherwise a rejection.
+   */
   #guessCause(groupId: string, deliveryCount: number): Letter["cause"] {
     return deliveryCount >= Number(this.#targets.getSetting(groupId, "share.delivery.count.limit")) ? "delivery-limit" : "rejected";
   }

@@ -1,6 +1,6 @@
 /**
- * Appends a share group's dead letters to their partition, on any broker. Its leader builds the batches, because the defaults of topic
- * configs can differ between brokers.
+ * Appends a share group's dead letters to a partition of its dead-letter topic, on whichever broker leads it. That leader builds the record
+ * batches, because the defaults of topic configs can differ between brokers.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -19,8 +19,8 @@ import { type Letter, type LetterSource, toLetterRecord } from "./letter-records
 import { type LetterTarget, notNow, takesLetters } from "./letter-targets.ts";
 
 /**
- * Forwards dead letters for a topic that a cluster link copies. Resolves with undefined when the batch is durable in the copy, and
- * otherwise with the reason for the failure.
+ * Writes a batch of dead letters to a dead-letter topic that is a cluster link's mirror topic, by forwarding it over the link. Resolves
+ * with undefined when the batch is durable in the mirror topic, and otherwise with the reason for the failure.
  */
 export type ForwardLetters = (topicName: string, log: PartitionLog, batch: CheckedBatch) => Promise<string | undefined>;
 
@@ -50,12 +50,16 @@ export interface LetterBundle {
  */
 export type LetterFate = "whole" | "headers" | "no-key" | "too-large";
 
-/** The reply is in the order of the letters, and is sent when they are durable. */
+/**
+ * The request that asks another broker to append dead letters to a partition that it leads. The reply says what happened to each record, in
+ * the order of the request. It is sent when the records are durable.
+ */
 export const DEAD_LETTERS = peerCall<LetterBundle, readonly LetterFate[]>("dead-letters");
 
 const ANSWER_WITHIN_MS = 30_000;
 /**
- * The longest wait for space in the WAL. It is below `ANSWER_WITHIN_MS`, so a waiting write fails before the broker that sent it retries.
+ * The longest time that a write of dead letters waits for space in the WAL. It is below `ANSWER_WITHIN_MS`, so the write fails before the
+ * broker that requested it times out and retries.
  */
 const ROOM_WITHIN_MS = 10_000;
 
@@ -93,7 +97,8 @@ export class LetterAppender {
       const nowMs = clock.latestWallMs();
       const { bytes } = buildPlainBatch(together, nowMs, crc32c);
       const context = { ...this.#options, nowMs, topicName: topic.name, partition, isZstdAllowed: true };
-      // Records that do not compress can outgrow the limit in the topic's codec. They stay uncompressed then.
+      // The batch is compressed with the topic's codec. Incompressible records can grow beyond `max.message.bytes` by that, and are then
+      // written uncompressed.
       let batch = validateFramedBatch(bytes, rules, context);
       if (batch.kind === "refused") batch = validateFramedBatch(bytes, rules, { ...context, compress: undefined });
       if (batch.kind === "refused") throw notNow(batch.message);

@@ -1,4 +1,7 @@
-/** Counts dead letters by share group and topic. Clients choose these labels, so the least recently used pairs are evicted. */
+/**
+ * Counts dead letters by share group and topic, for a metric. Clients choose these names, so only the most recently used MAX_COUNTED_PAIRS
+ * pairs are kept.
+ */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { LetterSource } from "./letter-records.ts";

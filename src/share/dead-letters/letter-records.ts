@@ -1,4 +1,7 @@
-/** A dead letter as a record, with the headers and words of Kafka 4.4 (KIP-1191). A copy has the source's key and value, and none of its headers. */
+/**
+ * Builds and reads the records of a dead-letter topic, with the same headers and messages as Kafka 4.4 (KIP-1191). If the group is
+ * configured to copy records, a dead letter also has the key and value of the failed record, but never its headers.
+ */
 
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
@@ -38,7 +41,8 @@ export function countCopyBytes(copy: RecordCopy | undefined): number {
 const HEADER_PREFIX = "__dlq.errors.";
 
 /**
- * Builds the record of a dead letter. For a tenant's group the names lack the tenant's prefix, because the tenant's applications read them.
+ * Builds the record of a dead letter. If the group belongs to a tenant, the topic and group names in the headers are written without the
+ * tenant's prefix, because that is how the tenant's applications know them.
  */
 export function toLetterRecord(
   { groupId, topic, partition }: LetterSource,

@@ -1,6 +1,8 @@
 /**
- * Finds and checks the dead-letter topic of a share-partition. No principal writes to it, so ACLs do not apply. Instead the name's prefix
- * and the topic's opt-in are checked before every write. A tenant's group omits the tenant's prefix, and stays inside its tenant.
+ * Finds and checks the dead-letter topic of a share-partition. The broker writes to that topic without a client principal, so ACLs do not
+ * apply. Instead, two things are checked before every write: the topic's name must have the configured prefix, and the topic must have
+ * `errors.deadletterqueue.group.enable`. A tenant's group names its topic without the tenant's prefix, and can only use a topic of that
+ * tenant.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
@@ -19,7 +21,10 @@ import { isSharedForReading } from "../../security/tenants/shared-topics.ts";
 export interface LetterTargetsOptions {
   readonly config: Config;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn" | "createTopics">;
-  /** Applies the checks of CreateTopics, with the default numbers of partitions and replicas. A string result says what is wrong. */
+  /**
+   * Validates a dead-letter topic that is to be created automatically, as CreateTopics would, with the default numbers of partitions and
+   * replicas. Returns the topic to create, or a string that says what is wrong.
+   */
   planTopic(name: string, configs: Readonly<Record<string, string>>): NewTopic | string;
 }
 
@@ -40,8 +45,8 @@ export function takesLetters(topic: TopicView): boolean {
 }
 
 /**
- * Returns the full name of a group's dead-letter topic. That is the value of `errors.deadletterqueue.topic.name`, after the prefix of the
- * group's tenant.
+ * Returns the full name of a group's dead-letter topic. That is `setting`, the value of `errors.deadletterqueue.topic.name`, with the name
+ * prefix of the group's tenant put in front if it has a tenant.
  */
 export function toLetterTopic(image: ImageView, groupId: string, setting: string): string {
   return addPrefix(findNamePrefix(image, groupId), setting);
@@ -89,7 +94,10 @@ export class LetterTargets {
     return created;
   }
 
-  /** Returns undefined if the topic name is allowed but the topic does not exist. */
+  /**
+   * Checks the group's dead-letter settings against the current metadata. Returns the target partition, or a string that says which setting
+   * is wrong. Returns undefined if the topic name is allowed but the topic does not exist.
+   */
   #check({ groupId, topicId, partition }: SharePartitionKey): LetterTarget | string | undefined {
     const { config, metadata } = this.#options;
     const name = this.getTopicName(groupId);

@@ -1,6 +1,6 @@
 /**
- * Reads the keys and values of failed records, to copy them to a dead-letter topic. It keeps the last batch, because neighbours often fail
- * together.
+ * Reads the keys and values of failed records, to copy them to a dead-letter topic. It caches the last batch that it has read, because
+ * adjacent records often fail together.
  */
 import { Trouble } from "../../base/trouble.ts";
 import type { Decompress } from "../../partition/batch/batch-validation.ts";

@@ -35,8 +35,8 @@ import { nameState } from "./stored-state.ts";
 export interface ClusterShareStateOptions {
   readonly local: ShareStateCoordinator;
   /**
-   * The connections to other brokers. Each reply must first confirm that no failover has replaced this broker, because it comes from state
-   * that this broker owns.
+   * The connections to other brokers. Before this broker replies to a request on them, it must confirm that no failover has replaced it.
+   * Otherwise it could answer from share state that another broker now owns.
    */
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn">;
@@ -48,8 +48,8 @@ export interface ClusterShareStateOptions {
 /** The timeout of a request to another broker. Callers retry a call that got no response. */
 const ANSWER_WITHIN_MS = 10_000;
 /**
- * The estimated size, in offset ranges of about 12 bytes, at which a request to another broker takes no more calls. It keeps the request
- * far below the largest frame.
+ * Reads and writes of share state for the same broker are batched into one request, up to this estimated size. The unit is one range of
+ * offsets, which takes about 12 bytes. So a request stays far below the size limit for messages between brokers.
  */
 const MAX_REQUEST_RANGES = 100_000;
 
@@ -151,7 +151,10 @@ export class ClusterShareState implements ShareStatePort {
   }
 }
 
-/** Estimates the size of a call in ranges of about 12 bytes. The size of a read's reply is not known, and can be several megabytes. */
+/**
+ * Estimates how much a call adds to a request or its reply, in units of one offset range (about 12 bytes). A read counts as a third of a
+ * full request, because its reply can be several megabytes.
+ */
 function weigh(call: StateCall): number {
   if (call.kind === "read") return MAX_REQUEST_RANGES / 3;
   return 20 + (call.key.groupId.length >> 1) + (call.kind === "write" ? call.ranges.length : 0);

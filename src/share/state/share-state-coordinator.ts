@@ -1,6 +1,7 @@
 /**
- * The share coordinator of this broker: a shard for each partition of __share_group_state that it owns and that is in use. It answers only
- * for those. `cluster-share-state.ts` finds the broker of a key.
+ * The share coordinator of this broker. It has a shard, which is the in-memory state of one partition of __share_group_state, for each such
+ * partition that it leads and that is in use. It serves only the share-partitions that are stored there. `cluster-share-state.ts` routes
+ * each call to the right broker.
  */
 import type { Config } from "../../config/config.ts";
 import { SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
@@ -77,8 +78,9 @@ export class ShareStateCoordinator {
   }
 
   /**
-   * Returns the node id of the broker that stores `group:topicId:partition`. Creates the topic if it is missing and the cluster format
-   * allows it.
+   * Returns the node id of the share coordinator for a share-partition, whose `name` is `group:topicId:partition`. It creates
+   * __share_group_state if that is missing. The result is "not-available" if the cluster's metadata format does not support share groups
+   * yet.
    */
   async findCoordinator(name: string): Promise<number | "not-available"> {
     return allows(this.#options.metadata.image, "queues") ? this.#shards.findOwner(name) : "not-available";
@@ -126,7 +128,10 @@ export class ShareStateCoordinator {
   }
 }
 
-/** Describes the topic as Kafka creates it. Updates are deltas, so neither log compaction nor retention may remove one. */
+/**
+ * Describes __share_group_state as Kafka creates it. Its update records hold only changes, so neither log compaction nor retention may
+ * remove one.
+ */
 function describeTopic(config: Config): NewTopic {
   return {
     name: SHARE_STATE_TOPIC,

@@ -36,10 +36,12 @@ type Reply<Ranges, Summary> =
 export type StateCall = Call<readonly StateRange[]>;
 export type StateReply = Reply<readonly StateRange[], ShareSummary>;
 export type PackedCall = Call<readonly number[]>;
-/** On the wire, the leader epoch is called `term`. */
+/** A reply of the share coordinator, as it is sent between brokers. The field `leaderEpoch` of a summary is sent under the name `term`. */
 export type PackedReply = Reply<readonly number[], Omit<ShareSummary, "leaderEpoch"> & { readonly term: number }>;
 
-/** The reply is in the order of the request. */
+/**
+ * The request that carries reads and writes of share-partition state to another broker. The reply has one entry for each call, in order.
+ */
 export const SHARE_STATE = peerCall<readonly PackedCall[], readonly PackedReply[]>("share-state");
 
 function packRanges(ranges: readonly StateRange[]): number[] {
@@ -62,7 +64,10 @@ function unpackRanges(numbers: readonly number[]): StateRange[] {
   return ranges;
 }
 
-/** Packs only the declared fields, because a caller often passes a whole state as the version. */
+/**
+ * Converts a call to the form that is sent to another broker. It copies the fields one by one, because callers may pass larger objects. For
+ * example, they often pass a whole state with all its ranges as `version`.
+ */
 export function packCall(call: StateCall): PackedCall {
   const key = { groupId: call.key.groupId, topicId: call.key.topicId, partition: call.key.partition };
   if (call.kind !== "read" && call.kind !== "write") return { ...call, key };

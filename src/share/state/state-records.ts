@@ -28,7 +28,10 @@ const BROKER_EPOCH_TAG = 10_000;
 const MAX_INT32 = 0x7fff_ffff;
 const MAX_INT16 = 0x7fff;
 
-/** Caps the number of finished offsets at what Kafka's int32 field can hold. The offset gap after a lost WAL has more offsets than that. */
+/**
+ * Caps the number of acknowledged or archived offsets at what Kafka's int32 field can hold. It can be exceeded after a lost WAL, because
+ * the partition then skips a larger range of offsets.
+ */
 export function clampFinishedCount(count: number): number {
   return Math.min(count, MAX_INT32);
 }

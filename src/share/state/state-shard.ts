@@ -57,8 +57,8 @@ export class StateShard implements LogShard {
   readonly #rewrite: LogRewrite<StateRecord>;
   #state: ShardState = "loading";
   /**
-   * The creation time of the newest state. The next state gets a later one, so that a state that is deleted and created again within a
-   * millisecond has another version.
+   * The creation time of the newest share-partition state here. The next state gets a later time, even within the same millisecond. So a
+   * state that is deleted and created again always has another version, of which the creation time is a part.
    */
   #lastCreatedMs = 0;
 
@@ -82,7 +82,10 @@ export class StateShard implements LogShard {
     return this.#states.size;
   }
 
-  /** Returns no states while the shard is loading. */
+  /**
+   * Returns the states of all share-partitions in this partition of __share_group_state. The result is empty until that partition is
+   * loaded.
+   */
   listStates(): StoredState[] {
     return this.state === "active" ? [...this.#states.values()] : [];
   }
@@ -137,8 +140,8 @@ export class StateShard implements LogShard {
       state.holder = old.holder;
       state.snapshotEpoch = (old.snapshotEpoch + 1) | 0;
     }
-    // Encoding throws if the group id was not valid UTF-8 and has grown too long by decoding. It comes first, so that such a state is not
-    // kept in memory.
+    // The snapshot record is encoded before the state is added to the map, so that nothing is kept if encoding throws. It throws if the
+    // group id was invalid UTF-8, and decoding it has made it too long for the record's key.
     this.#writer.addSnapshot(state);
     this.#states.set(name, state);
     return this.#writer.commit();

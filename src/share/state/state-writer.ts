@@ -1,9 +1,9 @@
 /**
- * Appends changes to one partition of __share_group_state. Every acknowledgement passes here, so changes are batched. Those of one
- * share-partition share one record.
+ * Appends changes to one partition of __share_group_state. Every acknowledgement of a share consumer causes such a change, so changes are
+ * batched. The changes of one share-partition are merged into one record.
  *
- * An idle shard appends when the present request has been handled, and so joins the WAL commit of this event-loop iteration. While a batch
- * is in flight, the next one is appended at the end of the iteration.
+ * If no batch is in flight, the changes are appended right after the current request has been handled. They then share the WAL write of
+ * this event-loop iteration. While a batch is in flight, the next one is appended at the end of the iteration.
  *
  * Invariant: initialisations, updates and removals are appended in the order in which they were applied in memory.
  */
@@ -38,8 +38,8 @@ const MAX_RECORD_RANGES = 2_000;
 /** The size of a snapshot without its ranges and its group's name. */
 const SNAPSHOT_BYTES = 110;
 /**
- * The number of pending batches from which writes are rejected. Partition leaders retry a write that has timed out. While the WAL is full,
- * those writes must not pile up in memory.
+ * Writes of share state are rejected while this many batches are not durable yet. Partition leaders retry a write that has timed out, and
+ * those retries must not pile up in memory while the WAL is full.
  */
 const MAX_PENDING_BATCHES = 4_096;
 
@@ -133,7 +133,7 @@ export class StateWriter implements StateRecords<StateRecord> {
     this.#answers.close();
   }
 
-  // --- rewrites ---
+  // --- compaction, which appends the whole state again (`coordinator/log-rewrite.ts`) ---
 
   estimateBytes(): number {
     let bytes = 0;
@@ -149,14 +149,15 @@ export class StateWriter implements StateRecords<StateRecord> {
       const ranges = state.ranges.list();
       state.snapshotEpoch = (state.snapshotEpoch + 1) | 0;
       yield encodeSnapshot(state, ranges.slice(0, most), this.#options.clock.latestWallMs());
-      // The copied ranges may be outdated by now. That is harmless, because a replay merges ranges, and newer states win.
+      // Ranges that do not fit into the snapshot follow as update records. They come from the copy above, which may be outdated by the time
+      // they are written. That is harmless, because a load merges all records, and an offset's newer state wins in any order.
       for (let at = most; at < ranges.length && isCurrent(); at += most) yield encodeUpdate(state, ranges.slice(at, at + most), false);
     }
   }
 
   /**
-   * Builds batches that the log rewrite appends in the same synchronous step. Pending changes are flushed first, because they may belong to
-   * a version that these records replace.
+   * Builds the batches that compaction appends in the same synchronous step. Changes that are not appended yet are flushed first. They may
+   * belong to an older version of a state than these records, and must not come after them in the log.
    */
   build(records: readonly StateRecord[]): readonly CheckedBatch[] {
     this.#flush();

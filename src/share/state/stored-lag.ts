@@ -1,6 +1,6 @@
 /**
- * The lag of share groups, from the stored state. So it is also known for a queue that no member fetches. As for consumer groups, a
- * partition whose log is not open here is measured to its committed end.
+ * Exposes the lag of share groups as a metric. It is computed from the stored state, so it is known even if no member fetches. If a
+ * partition's log is not open on this broker, its lag is measured to the end of its records in the bucket, as for consumer groups.
  */
 import { subtractGaps } from "../../base/collections/offset-gaps.ts";
 import { NO_START } from "../../coordinator/share-state-port.ts";
@@ -11,7 +11,7 @@ import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import type { StoredState } from "./stored-state.ts";
 
 const MAX_SERIES = 5_000;
-/** A scrape measures at most this many states, because it does not yield to the event loop. */
+/** A metrics scrape computes the lag of at most this many share-partitions, because it does not yield to the event loop. */
 const MAX_MEASURED = 50_000;
 const HOUR_MS = 3_600_000;
 

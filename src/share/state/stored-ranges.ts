@@ -1,6 +1,7 @@
 /**
- * The stored ranges of one share-partition. Changes are merged so that their order and their repetition do not matter: at each offset the
- * higher delivery count wins, then the higher state. The start offset only rises.
+ * The stored delivery state of one share-partition, as ranges of offsets. Merging changes gives the same result in any order, and even if
+ * some are repeated. At each offset the higher delivery count wins, and with equal counts the higher `DeliveryState`. The start offset only
+ * rises.
  *
  * Invariant: the ranges are disjoint, in rising order, and none begins below the start offset.
  */
@@ -8,8 +9,9 @@ import { DeliveryState, NO_START, type StateRange } from "../../coordinator/shar
 import { findRangeIndex } from "../sorted-ranges.ts";
 
 /**
- * The number of ranges from which adjacent finished ranges are merged into one, with the higher delivery count and state. Only delayed
- * delivery can have more ranges, because a deferred record holds back the start offset while any number of others finish.
+ * Once a share-partition has this many stored ranges, adjacent acknowledged or archived ranges are joined even if their state or delivery
+ * count differs. The joined range gets the higher values. Only delayed delivery can cause so many ranges. There, a record that is not due
+ * holds back the start offset while any number of later records finish.
  */
 export const EXACT_RANGES = 10_000;
 

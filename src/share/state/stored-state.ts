@@ -2,16 +2,22 @@
 import type { SharePartitionKey, StateVersion, WindowHolder } from "../../coordinator/share-state-port.ts";
 import { StoredRanges } from "./stored-ranges.ts";
 
-/** The broker epoch of a writer that is known only by its leader epoch, as in Kafka's requests. */
+/**
+ * The placeholder for the broker epoch of a partition leader that has sent only its leader epoch, as it does in Kafka's share state
+ * requests.
+ */
 export const NO_BROKER_EPOCH = -1;
 export const FIRST_HOLDER: WindowHolder = { leaderEpoch: 0, brokerEpoch: NO_BROKER_EPOCH };
 
-/** Kafka's name of a share-partition. Its hash picks the shard. */
+/** Returns Kafka's coordinator key for a share-partition. Its hash decides which partition of __share_group_state stores the state. */
 export function nameState({ groupId, topicId, partition }: SharePartitionKey): string {
   return `${groupId}:${topicId}:${partition}`;
 }
 
-/** One version of a share-partition's state. Each new version is a new object. */
+/**
+ * The stored state of a share-partition, for one state epoch and creation time. When the group's offsets are reset, a new object replaces
+ * this one.
+ */
 export class StoredState implements StateVersion {
   readonly key: SharePartitionKey;
   readonly stateEpoch: number;
@@ -21,7 +27,7 @@ export class StoredState implements StateVersion {
   /** The wall-clock time at which a partition leader last wrote this state at this coordinator, or 0. */
   writtenMs = 0;
   holder = FIRST_HOLDER;
-  /** The encoded key of its updates, made on first use. */
+  /** The encoded key of this state's ShareUpdate records. It is computed on first use, and then cached. */
   updateKey: Uint8Array | undefined;
 
   constructor({ groupId, topicId, partition }: SharePartitionKey, { stateEpoch, createdMs }: StateVersion) {
