@@ -25,10 +25,13 @@ export interface AuditWorld {
 
 export interface AuditedCluster {
   readonly clusterId: string;
-  /** The store, scoped to the cluster's folder. */
+  /** The object store, with keys relative to this cluster's folder in the bucket. */
   readonly store: ObjectStore;
   readonly log: MetadataLog;
-  /** Reads a page, an object that lists old segment objects. It works like `PageReader.read`, but without a cache. */
+  /**
+   * Reads a metadata page, which is an object in the bucket that lists old segment objects. It works like `PageReader.read`, but without a
+   * cache.
+   */
   readPage(page: SegmentObject): Promise<readonly PageMember[] | undefined>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Compares the segment objects of a bucket with the metadata, also while brokers write. The metadata log is read, the objects are listed,
- * and the log is read again. Objects come and go in between, so only what is wrong by both reads is reported:
+ * Compares the segment objects in a bucket with the cluster's metadata. It works while brokers write. The metadata log is read, the bucket
+ * is listed, and the metadata log is read again. Objects are created and deleted in between, so a problem is reported only if both reads
+ * confirm it:
  *
  * - missing: Both reads refer to the object, and it is not in the bucket.
  * - orphaned: Neither read knows the object. Its writer had stopped before both reads, or does not add it to the metadata within

@@ -12,11 +12,11 @@ import type { AuditedCluster } from "./audited-cluster.ts";
 
 export interface LiveBytes {
   /**
-   * The bytes of the records from the log start on, the newest checkpoints, and their index entries. What a topic shares with its forks
-   * counts once.
+   * The bytes that are still in use: the records from each partition's log start offset on, its newest checkpoint of producer state, and
+   * their index entries. Data that a topic shares with topics that were forked from it counts once.
    */
   readonly liveBytes: number;
-  /** The remaining bytes of the objects that hold live bytes. */
+  /** The bytes that are no longer in use, but are still stored because their objects also hold data that is in use. */
   readonly deadBytes: number;
 }
 
@@ -47,7 +47,8 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
       total.liveBytes += sizeBytes + page.storedBytes;
       return;
     }
-    // An object without a readable index counts as fully used. The audit's listing and its checksum verification report it.
+    // An object whose index cannot be read counts as fully used here. It is not reported here, because the audit's check for missing
+    // objects or its checksum verification does that.
     const index = await readIndexIfWhole(store, crc32c, key, sizeBytes);
     const liveBytes = index === undefined ? sizeBytes : measureObject(index, parts).liveBytes;
     total.liveBytes += liveBytes;

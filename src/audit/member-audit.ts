@@ -19,7 +19,10 @@ export interface MemberAuditOptions {
 export interface MemberVerdict {
   /** The objects that seemed to be orphans but were found in pages, by key, with what each is used for. */
   readonly uses: ReadonlyMap<string, WalkedUse>;
-  /** Whether a page is lost. An unreferenced object may then be one of its members. */
+  /**
+   * True if a metadata page (an object that lists old segment objects) cannot be read. An object that seems to be an orphan may then be one
+   * that this page lists.
+   */
   readonly hasLostPages: boolean;
 }
 
@@ -44,14 +47,17 @@ export class MemberAudit {
   }
 
   /**
-   * Records that the bucket's listing has this object, and returns what it is used for. Returns undefined if the walk over the pages has
-   * not found it.
+   * Records that the bucket's listing has this object. Returns what the object is used for according to the metadata and its pages (index
+   * objects), or undefined if `begin` has not found it there.
    */
   markListed(object: ObjectInfo): WalkedUse | undefined {
     return this.#hasWalked ? this.#walked.markListed(object) : undefined;
   }
 
-  /** Reports lost pages, and members that are missing or have another size. `reported` has the keys that have a finding already. */
+  /**
+   * Reports the pages (index objects) that cannot be read, and the objects that pages list but that are missing or have another size. It
+   * also looks for `orphans` in the pages. Objects whose keys are in `reported` are not reported again.
+   */
   async finish(orphans: readonly ObjectInfo[], reported: ReadonlySet<string>): Promise<MemberVerdict> {
     const { cluster, onProgress } = this.#options;
     const hasDoubts = orphans.length > 0 || this.#walked.hasUnlisted || this.#hasLostPages;

@@ -23,7 +23,7 @@ export interface ObjectPart {
   readonly part: "block" | "checkpoint";
   /** The block's first offset. It is null for a checkpoint. */
   readonly baseOffset: number | null;
-  /** The offset after the last one. */
+  /** The offset after the block's last record. For a checkpoint of producer state, it is the offset up to which that state goes. */
   readonly endOffset: number;
   readonly leaderEpoch: number | null;
   readonly batches: number | null;
@@ -71,7 +71,7 @@ export interface ObjectReport {
   readonly walId: string | undefined;
   readonly brokerEpoch: number | undefined;
   readonly use: ObjectUse;
-  /** The key of the page that lists it. */
+  /** The key of the metadata page (an index object in the bucket) that lists this object, if there is one. */
   readonly page?: string;
   readonly parts: readonly ObjectPart[];
   /** The objects that this object lists, if it is a page (an index object). */
@@ -85,7 +85,8 @@ export interface ObjectReport {
 }
 
 /**
- * Turns a URL or a path that a user has copied into a key in the cluster's folder. Prefix and cluster id are optional. Throws a Trouble.
+ * Converts a URL or path of a segment object, as a user has pasted it, to its key in the cluster's folder. The bucket's prefix and the
+ * cluster id may be left out. Throws a Trouble if the text names no segment object of this cluster.
  */
 export function parseObjectKey(text: string, clusterId: string): string {
   const match = /^(?:(?:.*\/)?([^/]+)\/)?data\/([^/]+)$/.exec(text.trim()) ?? /^()(\d+-[^/]+)$/.exec(text.trim());

@@ -22,11 +22,17 @@ export interface WalkedLog {
 }
 
 export interface PlacedRange {
-  /** The offset range as its partition uses it. A forked topic may use only its first part. */
+  /**
+   * A run of consecutive offsets of one partition, with the object that stores it. If the partition belongs to a forked topic that shares
+   * only the first part of the run, the range is cut to that part.
+   */
   readonly range: PageMember;
   /** The partition that uses the range, or undefined if none does. */
   readonly log: WalkedLog | undefined;
-  /** The pages that lead to the range, beginning with the one in the image. This is empty if the range is in the image itself. */
+  /**
+   * The chain of pages (index objects) through which the range is reached, beginning with the one that the cluster metadata refers to. It
+   * is empty if the metadata lists the range directly.
+   */
   readonly pages: readonly SegmentObject[];
 }
 
@@ -59,7 +65,10 @@ export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promis
   return new PageWalk(cluster, options).run();
 }
 
-/** Finds where these objects are, in the image or in pages. Objects of the image without references are left out. */
+/**
+ * Finds the offset ranges that lie in the objects for which `isSought` is true, in the cluster metadata and in its pages (index objects).
+ * The result is by object key. An object that the metadata lists but that no partition refers to is left out.
+ */
 export async function findPlaces(
   cluster: AuditedCluster,
   isSought: (object: SegmentObject) => boolean,
@@ -73,8 +82,8 @@ export async function findPlaces(
 }
 
 /**
- * Returns those of `places` that their partitions still use, according to the newest cluster metadata. A range behind an unreadable page
- * counts as used.
+ * Returns those offset ranges of `places` that their partitions still use, according to the newest cluster metadata. A range counts as used
+ * if that cannot be checked because the page (index object) that lists it is unreadable.
  */
 export async function selectInUse(cluster: AuditedCluster, places: readonly PlacedRange[]): Promise<readonly PlacedRange[]> {
   await cluster.log.readToEnd();
@@ -159,7 +168,10 @@ class PageWalk {
     throw tooBusy();
   }
 
-  /** Returns the unreadable pages that the newest image still leads to. */
+  /**
+   * Filters the pages that could not be read, by reading the newest cluster metadata. Returns those that it still refers to, directly or
+   * through other pages. The others were deleted by a broker meanwhile, and are not lost.
+   */
   async #confirm(unread: readonly LostPage[]): Promise<readonly LostPage[]> {
     const { log } = this.#cluster;
     if (unread.length > 0) await log.readToEnd();

@@ -26,11 +26,17 @@ export interface ParcelReport {
   /** This is null if the object's writer no longer runs. */
   readonly nodeId: number | null;
   readonly use: "temporary" | "orphaned";
-  /** This is always empty. The checksums of a parcel travel between the brokers, and are not stored. */
+  /**
+   * The damage that was found, which is always none. The checksums of a relay object (parcel) are only sent between the brokers and not
+   * stored, so it cannot be verified.
+   */
   readonly damage: readonly string[];
 }
 
-/** The counts cover only the temporary objects. */
+/**
+ * The number and size of the relay objects (parcels) that belong to running brokers. Orphaned ones are reported separately, and are not
+ * counted.
+ */
 export interface ParcelSummary extends ObjectCount {
   /** The error message for each zone bucket that could not be listed. */
   readonly unlisted: string[];
@@ -38,7 +44,10 @@ export interface ParcelSummary extends ObjectCount {
 
 type OpenSideStore = WalAuditOptions["openSideStore"];
 
-/** Returns undefined if there is nothing to report. Rejects with a Trouble of the cluster's bucket. */
+/**
+ * Reports the orphaned relay objects (parcels), and counts those of running brokers. Returns undefined if there are none of the latter, and
+ * all buckets could be listed. Rejects with a Trouble if the cluster's own bucket cannot be read.
+ */
 export async function auditParcels(
   cluster: AuditedCluster,
   report: ReportFinding,
@@ -91,8 +100,8 @@ function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, i
 }
 
 /**
- * Turns a URL or a path into a key in the cluster's folder. Returns undefined if it names no parcel. Throws a Trouble for a parcel of
- * another cluster.
+ * Converts a URL or path of a relay object (parcel) to its key in the cluster's folder. Returns undefined if the text names no such object.
+ * Throws a Trouble if the object belongs to another cluster.
  */
 export function tryParseParcelPath(text: string, clusterId: string): string | undefined {
   const [, folder = "", key] = /^(?:(?:.*\/)?([^/]+)\/)?(parcels\/\d+\/\d+)$/.exec(text.trim()) ?? [];

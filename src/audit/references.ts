@@ -21,14 +21,14 @@ export interface Reference {
    * are records as they were before log compaction, which only a restore reads.
    */
   readonly what: "records" | "uncleaned-records" | "producer-state";
-  /** The first offset of the records. A producer state has all records up to `endOffset`. */
+  /** The first offset of the records. It is 0 for producer state, which reflects all records up to `endOffset`. */
   readonly baseOffset: number;
   readonly endOffset: number;
 }
 
 /**
- * Finds the references to all objects of `keys`, with one pass over the ranges of the image. Records below the log start offset are left
- * out.
+ * Finds out which partitions and offsets are stored in each object of `keys`, with one pass over the cluster metadata. Records below the
+ * log start offset are left out.
  */
 export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
   const found = new Map<string, Reference[]>();
@@ -53,7 +53,10 @@ export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): 
   return found;
 }
 
-/** Returns the references of ranges that a walk over the pages has found. */
+/**
+ * Converts offset ranges that `walkPages` has found to the topic, partition and offsets that a report shows. Ranges that no partition uses,
+ * or that lie below the log start offset, are left out.
+ */
 export function toReferences(places: readonly PlacedRange[]): readonly Reference[] {
   return places.flatMap(({ log, range }) => (log && toReference(log, range, "records")) ?? []);
 }

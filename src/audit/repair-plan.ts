@@ -81,8 +81,9 @@ export async function planRepairs(
 }
 
 /**
- * Removes from `unnamed` the ranges that the lost page must have listed, and returns them. `unnamed` has the ranges of unreferenced
- * objects, in offset order.
+ * Picks the offset ranges that a lost page (index object) must have listed, because they are of its partition and lie within its offsets.
+ * The candidates, `unnamed`, are the ranges of the objects that nothing refers to, in offset order. The picked ones are removed from that
+ * set and returned.
  */
 function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): readonly UnnamedRange[] {
   const { topic, partition } = log!;
@@ -111,8 +112,9 @@ function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): numbe
 }
 
 /**
- * Turns the found ranges into the entries of the rebuilt page. Each range begins where the one before it ends, as it does after log
- * compaction. An entry that is itself a page keeps its own offsets.
+ * Turns the offset ranges that were found in the bucket into the entries of the rebuilt page (index object). Each entry is extended down to
+ * where the previous one ends, so that the entries have no holes, as after log compaction. An entry that is itself a page keeps its own
+ * offsets.
  */
 function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], numbers: FreeNumbers): readonly PageMember[] {
   return found.map(({ storedAs, object, ...range }, at) => {
@@ -125,15 +127,16 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
     }
     const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
     const { nodeId, walId } = users[0]!.range.object;
-    // Retention ages records without a timestamp from their upload time, which is lost with the page. So use the page's newest
-    // timestamp.
+    // For records without a timestamp, retention uses their upload time, which was lost with the page. The newest timestamp of the whole
+    // page is used in its place.
     const maxTimestampMs = range.maxTimestampMs < 0 ? users[0]!.range.maxTimestampMs : range.maxTimestampMs;
     return { ...range, baseOffset, maxTimestampMs, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
   });
 }
 
 /**
- * Finds the offsets that no object covers. In a compacted log, these include what log compaction has removed from the beginning of a range.
+ * Returns the offsets of a lost page (index object) that none of the found objects holds, to report them as lost. In a compacted topic,
+ * they include offsets that log compaction had removed from the beginning of an object's range.
  */
 function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Reference[] {
   const { baseOffset, endOffset } = user.range;
@@ -145,8 +148,8 @@ function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Ref
 }
 
 /**
- * Tracks the object numbers below a limit that no object has. They are free for rebuilt pages, because the metadata log never assigns them
- * again.
+ * Hands out object numbers for the entries of rebuilt pages. The metadata log gives each object a rising number, and never reuses one. So
+ * any number below `limit`, its next number, that no known object has is safe to use.
  */
 class FreeNumbers {
   readonly #limit: number;

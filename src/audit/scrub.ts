@@ -1,7 +1,7 @@
 /**
- * Reads every referenced segment object and verifies its checksums, in the order of the keys and at a limited rate. Large buckets take
- * days, so the position is saved continually, and the next run continues there. Objects that are created before that position are left to
- * the next round.
+ * Reads every referenced segment object and verifies its checksums, in the order of the keys and at a limited rate. A pass over a large
+ * bucket takes days, so its position is saved continually, and the next run continues there. A new object whose key sorts before that
+ * position is verified only in the next pass.
  *
  * The objects that are listed only in pages (index objects) are found by reading all pages once at the beginning. The audit, which runs
  * first, has verified the pages themselves.
@@ -21,7 +21,10 @@ import { WalkedObjects } from "./walked-objects.ts";
 export interface ScrubState {
   /** The last key that was verified, or undefined before the first one. */
   readonly after: string | undefined;
-  /** The damaged objects that this round has found. They are verified again when it continues, so that its end reports them too. */
+  /**
+   * The keys of the damaged objects that this pass over the bucket has found so far. When an interrupted pass continues, they are verified
+   * again, so that its final report includes them.
+   */
   readonly damagedKeys: readonly string[];
   readonly verified: Readonly<ObjectCount>;
 }
@@ -30,12 +33,12 @@ export interface ScrubOptions {
   readonly cluster: AuditedCluster;
   readonly world: AuditWorld;
   readonly bytesPerSecond: number;
-  /** The state of the run that is continued. */
+  /** The saved position of an interrupted pass over the bucket, or undefined to start from the beginning. */
   readonly state: ScrubState | undefined;
-  /** Saves the state, which is undefined when the round is complete. */
+  /** Saves the position of the pass over the bucket. It is called with undefined when the pass is complete. */
   readonly save: (state: ScrubState | undefined) => void;
   readonly report: ReportFinding;
-  /** The keys that were already reported. */
+  /** The keys of the objects that the audit has already reported as missing or corrupt. They are skipped. */
   readonly known: ReadonlySet<string>;
   readonly onProgress?: (verified: Readonly<ObjectCount>) => void;
 }
@@ -51,8 +54,8 @@ interface Suspect {
 }
 
 /**
- * Verifies the checksums of all referenced objects. Returns the totals of the whole round, including earlier runs. Rejects with a Trouble
- * of the object store, and the saved position is then kept.
+ * Verifies the checksums of all referenced objects. Returns the totals of the whole pass over the bucket, including the earlier runs that
+ * it continues. Rejects with a Trouble if the object store fails, and the saved position is then kept.
  */
 export async function scrubBucket(options: ScrubOptions): Promise<Readonly<ObjectCount>> {
   const { cluster, world, bytesPerSecond, state, save, known, onProgress } = options;
@@ -106,7 +109,7 @@ async function verifyObject(
   key: string,
   { cluster: { store }, world }: ScrubOptions,
 ): Promise<{ readonly sizeBytes: number; readonly suspect?: Suspect }> {
-  // The object is read twice, because the damage may have happened in transit.
+  // An object that seems missing or damaged is read a second time, because the damage may have happened in transit.
   for (let reads = 1; ; reads++) {
     const bytes = await store.get(key);
     const sizeBytes = bytes?.length ?? 0;

@@ -28,9 +28,9 @@ export interface UnnamedRange extends RangeEntry {
 export interface UnnamedSearch {
   readonly cluster: AuditedCluster;
   readonly crc32c: Crc32c;
-  /** The objects that the image and all readable pages refer to. */
+  /** The objects that the cluster metadata and all its readable pages (index objects) refer to. */
   readonly named: WalkedObjects;
-  /** This is called for the members of unreferenced pages. */
+  /** Is called for each entry of a page (index object) that nothing refers to, and that a lost page may therefore have listed. */
   readonly onMember: (member: PageMember) => void;
   readonly onProgress: (text: string) => void;
 }
@@ -39,8 +39,9 @@ const PARALLEL_REQUESTS = 32;
 const UNKNOWN = { number: 0, nodeId: 0, walId: "" };
 
 /**
- * Returns the offset ranges of the objects that nothing refers to, in offset order. A lost page may have listed other pages. Those are
- * returned, and the objects that they list are not. Rejects with a Trouble of the object store.
+ * Returns the offset ranges of the objects that nothing refers to, in offset order. Such an object can itself be a page (index object),
+ * because a lost page may have listed other pages. That page is then returned, and the objects that it lists are not. Rejects with a
+ * Trouble if the object store fails.
  */
 export async function findUnnamedRanges(search: UnnamedSearch): Promise<readonly UnnamedRange[]> {
   const listed = new WalkedObjects();

@@ -27,7 +27,10 @@ export interface WalSummary {
   /** The objects that brokers will delete: those of retired WALs, and of replicas that a WAL no longer uses. */
   readonly awaitingSweep: ObjectCount;
   fences: number;
-  /** The files below `rescued/`. This is absent if there are none. */
+  /**
+   * The number and size of the objects below `rescued/`. They hold records that a failover missed, and that were found later in another WAL
+   * replica. The field is absent if there are none.
+   */
   rescued?: ObjectCount;
   /** The error message for each other bucket that could not be listed. */
   readonly unlisted: string[];
@@ -42,7 +45,10 @@ export interface WalAuditOptions {
 
 export type WalObjectUse = "in use" | "awaiting the sweep" | "fence" | "orphaned";
 
-/** Returns undefined if the cluster has no trace of a WAL replica in a bucket. Rejects with a Trouble of the cluster's bucket. */
+/**
+ * Reports missing and orphaned WAL objects, and returns the totals of the others. Returns undefined if there is nothing to count, as in a
+ * cluster that never stored a WAL replica in a bucket. Rejects with a Trouble if the cluster's own bucket cannot be read.
+ */
 export async function auditWals(options: WalAuditOptions): Promise<WalSummary | undefined> {
   const { cluster, openSideStore } = options;
   const summary: WalSummary = { inUse: { objects: 0, bytes: 0 }, awaitingSweep: { objects: 0, bytes: 0 }, fences: 0, unlisted: [] };
@@ -100,8 +106,9 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
 }
 
 /**
- * Returns the keys of the WAL replica headers that must exist in the bucket `place`. A header is durable before the metadata log records
- * its WAL as opened, or lists a later replica.
+ * Returns the keys of the WAL replica headers that must exist in the bucket `place`. Those are the headers of the replicas in use whose WAL
+ * has been opened. A broker writes a replica's header before the metadata log records the WAL as opened, or as using that replica, so a
+ * missing one is really lost.
  */
 function listHeaderKeys(image: ClusterImage, place: string): Set<string> {
   const needed = [...image.remoteWals()].filter((remoteWal) => isInUse(remoteWal) && image.getWal(remoteWal.walId)?.walEpoch !== 0);

@@ -60,7 +60,8 @@ function checkCommits(object: Uint8Array, lsn: number, crc32c: Crc32c): Pick<Wal
   let [endLsn, batches] = [lsn, 0];
   for (const { at, usedBytes } of commits) {
     const header = decodeCommitHeader(object.subarray(at))!;
-    // A damaged length must not decide how much is allocated.
+    // The lengths in the commit's header are checked before the buffer below is allocated, because a damaged header could ask for a huge
+    // one.
     if (header.lsn + header.blockCount > head.endLsn || usedBytes > writtenBytesOf(header)) break;
     const padded = new Uint8Array(writtenBytesOf(header));
     padded.set(object.subarray(at, at + usedBytes));

@@ -7,8 +7,8 @@ import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { PlacedRange } from "./page-walk.ts";
 
 /**
- * What an object is used for. A table entry stores the index into this list plus 1. If an object has several uses, the earliest in the list
- * wins. That happens when forked topics share a page, and some use only part of it.
+ * What an object can be used for. A table entry stores the index into this list plus 1. An object can be found with several uses, because
+ * forked topics may share a page (index object) and use only part of what it lists. The use that comes first in this list then wins.
  */
 const USES = ["referenced", "keptAfterMerge", "garbage"] as const;
 export type WalkedUse = (typeof USES)[number];
@@ -28,7 +28,7 @@ export function useOf({ range, log }: PlacedRange): WalkedUse {
 
 export class WalkedObjects {
   readonly #chunks = new Map<string, Int32Array>();
-  /** The number of referenced objects that the listing has not shown yet. */
+  /** The number of objects that partitions use, but that the listing of the bucket has not returned yet. */
   #unlistedCount = 0;
 
   get hasUnlisted(): boolean {
@@ -61,7 +61,7 @@ export class WalkedObjects {
     return this.getUse(object);
   }
 
-  /** Whether the object was referenced, and the listing lacks it or has another size. */
+  /** Returns whether a partition uses the object, but the listing of the bucket has not returned it with the expected size. */
   isUnlisted(object: SizedKey): boolean {
     return (this.#get(object) & ~HASH_MASK) === 1;
   }

@@ -22,16 +22,22 @@ import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
 /**
- * With `authorizer.log.only`, each distinct denial is logged once. This is the maximum number of them, because clients choose the resource
- * names. Further ones are only counted.
+ * With `authorizer.log.only`, each distinct denial is logged once, and remembered for that purpose. At most this many are remembered,
+ * because clients choose the resource names. Further denials are only counted in the metric.
  */
 const MAX_LOGGED = 10_000;
-/** A resource name that nobody uses. As in Kafka, a principal that may use it may use some resource of the type. */
+/**
+ * A placeholder resource name, for the question of whether a principal may use any resource of a type. As in Kafka, that is first checked
+ * with this name. It matches wildcard ACLs, super users and the default for resources without ACLs.
+ */
 const ANY_NAME = "hardcode";
 /** The maximum number of the user's groups that the log line of a denied request names. */
 const MAX_LOGGED_GROUPS = 20;
 
-/** Those groups of an authenticated user that ACLs name, and whether any of its groups is in `super.users`. */
+/**
+ * The user groups (`Group:` principals) of an authenticated user that matter for authorization: those that some ACL names. `hasSuperUser`
+ * says whether any of its groups is in `super.users`.
+ */
 interface NamedGroups {
   readonly groups: readonly string[];
   /** Sessions of one user share their cached decisions only if this key is the same. */
@@ -57,8 +63,8 @@ export class AclAuthorizer implements Authorizer {
   readonly #index = new AclIndex();
   readonly #verdicts = new VerdictCache();
   /**
-   * Caches the relevant groups of each authenticated session. The key is `Who.groups`, which is the same array for all requests of a
-   * session.
+   * Caches, for each authenticated session, which of its user groups (`Group:` principals) matter for authorization. The key is
+   * `Who.groups`, which is the same array for all requests of a session.
    */
   #namedGroups = new WeakMap<readonly string[], NamedGroups>();
   readonly #follow = ACLS.derive((image) => {
@@ -113,8 +119,8 @@ export class AclAuthorizer implements Authorizer {
   }
 
   /**
-   * Returns whether another tenant has shared this topic with the user. Any matching DENY overrides the share, even an operator's for
-   * `User:*` or on a wider pattern.
+   * Returns whether the user may do the operation on a topic that another tenant has shared with it. A matching DENY ACL overrides the
+   * share. That includes a DENY that a cluster operator has made for `User:*`, or on a wider resource pattern.
    */
   #isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     if (!this.#boundary.isShared(who, operation, type, name)) return false;
@@ -126,20 +132,21 @@ export class AclAuthorizer implements Authorizer {
     const index = this.#current();
     const named = this.#findNamedGroups(who);
     if (superUsers.has(who.principal) || named?.hasSuperUser === true) return true;
-    // Few clusters have ACLs for certain hosts. Without any, all connections of a user share its verdicts.
+    // The host is part of the cache key only if some ACL is for specific hosts, which is rare. Otherwise all connections of a user share
+    // their cached decisions.
     const host = index.hasHosts ? who.host : "";
     const asker = { principal: who.principal, host: named === undefined ? host : host + named.key };
     const known = this.#verdicts.get(asker, operation, type, name);
     if (known !== undefined) return known;
     const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
-    // Quiet checks are not cached, because a listing makes one for every name and would evict the decisions of producers and consumers.
-    // Users with groups are the exception.
+    // A check that only filters a listing (`isQuiet`) is not cached. A listing makes one for every resource name, and would evict the
+    // decisions for producers and consumers. For a user with `Group:` principals it is cached nevertheless.
     if (!isQuiet || named !== undefined) this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;
   }
 
-  /** Returns `who` with only the groups that can affect a decision. */
+  /** Returns a copy of `who` that has only those user groups (`Group:` principals) that can affect a decision. */
   #toCounted(who: Who): Who {
     return who.groups === undefined ? who : { principal: who.principal, host: who.host, groups: this.#findNamedGroups(who)?.groups };
   }

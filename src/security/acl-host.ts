@@ -15,7 +15,10 @@ export function parseAclHost(host: string): AclHost {
   return bytes === undefined ? "none" : { bytes, prefixBits: 8 * bytes.length };
 }
 
-/** Why a new ACL with this host is refused, in Kafka's words. Kafka accepts any text without a slash. */
+/**
+ * Returns Kafka's error message if a new ACL may not have this host, or else undefined. As in Kafka, any non-empty text without a slash is
+ * accepted, and a text with a slash must be valid CIDR notation.
+ */
 export function findAclHostError(host: string): string | undefined {
   if (host === "") return "Host pattern cannot be null or empty";
   const network = host.includes("/") ? parseNetwork(host) : undefined;

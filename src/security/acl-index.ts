@@ -72,14 +72,20 @@ export class AclIndex {
   /** The number of ACLs for each `Group:` principal. */
   readonly #groupCounts = new Map<string, number>();
   #hostCount = 0;
-  /** The change token of the ACLs that were indexed last. */
+  /**
+   * An object that identifies the version of the ACLs that was indexed last. Comparing it with the current one tells which resources have
+   * changed.
+   */
   #token: object = {};
 
   constructor(acls: Iterable<Acl> = []) {
     for (const acl of acls) this.#add(acl);
   }
 
-  /** ACLs that apply to no client, because their host is neither an address nor a network. Each stays the same object while it is stored. */
+  /**
+   * The ACLs that apply to no client, because their host is neither an IP address nor a network. An ACL is represented by the same object
+   * for as long as it exists, so a caller can remember which ones it has reported.
+   */
   get hostless(): ReadonlySet<Acl> {
     return this.#hostless;
   }
@@ -149,7 +155,10 @@ export class AclIndex {
     return acl;
   }
 
-  /** `acl` must be a result of `#add`. A pattern without ACLs must be removed, so that the default applies to it again. */
+  /**
+   * Removes an ACL from the index. `acl` must be an object that `#add` has returned. A resource pattern that has no ACL left is removed
+   * too, so that the default for resources without ACLs applies to it again.
+   */
   #remove(acl: IndexedAcl): void {
     const { resourceType, resourceName, principal } = acl;
     const index = this.#byType.get(resourceType);
@@ -264,7 +273,9 @@ function judgeList(acls: Iterable<IndexedAcl> | undefined, who: Asker, operation
   return verdict;
 }
 
-/** Combines the verdicts of two parts of the ACLs that apply to a resource. */
+/**
+ * Combines the verdicts of two sets of ACLs that apply to the same resource. A denial wins over an allowance, and both win over no match.
+ */
 function join(left: PatternVerdict, right: PatternVerdict): PatternVerdict {
   if (left === "denied" || right === "denied") return "denied";
   if (left === "allowed" || right === "allowed") return "allowed";

@@ -54,7 +54,10 @@ export function matchesAcl(filter: AclFilter, acl: Acl): boolean {
   );
 }
 
-/** MATCH finds the patterns that apply to the resource of that name. */
+/**
+ * Returns whether an ACL's resource pattern matches the filter. A filter of type MATCH finds all patterns that apply to the resource with
+ * the filter's name: the literal one, the wildcard, and matching prefixes.
+ */
 function matchesPattern({ patternType, resourceName: name }: AclFilter, acl: Acl): boolean {
   if (patternType !== PatternType.ANY && patternType !== PatternType.MATCH && patternType !== acl.patternType) return false;
   if (name === null) return true;

@@ -23,7 +23,10 @@ export const Operation = {
 } as const;
 export type Operation = (typeof Operation)[keyof typeof Operation];
 
-/** ResourceType of ACLs, as on the wire. Not that of settings (`protocol/config-resource.ts`). */
+/**
+ * Kafka's ResourceType for ACLs, with the numbers of the wire protocol. Configs have another ResourceType with other numbers
+ * (`protocol/config-resource.ts`).
+ */
 export const AclResource = { ANY: 1, TOPIC: 2, GROUP: 3, CLUSTER: 4, TRANSACTIONAL_ID: 5, DELEGATION_TOKEN: 6, USER: 7 } as const;
 export type AclResource = (typeof AclResource)[keyof typeof AclResource];
 
@@ -36,11 +39,11 @@ export function nameOf(table: Readonly<Record<string, number>>, value: number): 
 export const CLUSTER_NAME = "kafka-cluster";
 
 export interface User {
-  /** "User:alice"; "User:ANONYMOUS" without a login. */
+  /** The principal, such as "User:alice". It is "User:ANONYMOUS" if the client has not authenticated. */
   readonly principal: string;
   /**
-   * The tenant that the principal's name points to, precomputed by `resolveUser` for connections. It may be absent elsewhere, so read it
-   * only with `getTenantName`.
+   * The tenant that the principal's name implies, such as `shop` for `User:shop.alice`. `resolveUser` computes it in advance for
+   * connections. Other objects may lack it, so read it only with `getTenantName`.
    */
   readonly tenantName?: string;
 }
@@ -90,7 +93,7 @@ export interface Authorizer {
    * for the log, such as "Fetch".
    */
   isAllowed(who: Who, operation: Operation, type: AclResource, name: string, isQuiet?: boolean, request?: string): boolean;
-  /** Whether `who` may do it on at least one resource of the type that there is or could be. */
+  /** Returns whether `who` may do the operation on at least one resource of the type. That resource need not exist. */
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource, isQuiet?: boolean): boolean;
   /**
    * Returns what the ACLs alone say about the operation, ignoring super users and the default for resources without ACLs. It logs nothing.
@@ -98,11 +101,11 @@ export interface Authorizer {
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
   /**
-   * Returns the tenant that the user belongs to, even a closed one. A tenant's user has no permission on the cluster resource. Outside its
-   * tenant it can only read shared topics.
+   * Returns the tenant that the user belongs to, even if that tenant has been closed. A tenant's user has no permission on the cluster
+   * resource. Outside its tenant, it can only read topics that another tenant has shared.
    */
   findTenant(who: User): Tenant | undefined;
-  /** The tenants in which `who` may do everything, and manages users and ACLs. */
+  /** Returns the tenants of which `who` is an administrator. In those it may do everything, including managing users and ACLs. */
   listAdministered(who: Who): readonly Tenant[];
 }
 
@@ -121,7 +124,10 @@ export function isMember(authorizer: Pick<Authorizer, "findTenant">, who: User):
   return authorizer.findTenant(who) !== undefined;
 }
 
-/** Whether `who` is a member, and the topic is not of its tenant. It may read such a topic if it is shared, but not fork it or use its table. */
+/**
+ * Returns whether `who` belongs to a tenant and the topic is not in that tenant. The user may read such a topic if it is shared, but may
+ * not fork it or use its table.
+ */
 export function isOutsideTenant(authorizer: Authorizer, who: Who, topic: string): boolean {
   const tenant = authorizer.findTenant(who);
   return tenant !== undefined && tenant.name !== tryReadTenantName(topic);

@@ -1,10 +1,16 @@
-/** When a chain of certificates is valid, and when it must be renewed. The broker, the doctor and the checklist share this rule. */
+/**
+ * Computes when a certificate chain is valid, and when it is due for renewal. The broker and the commands that check its configuration all
+ * use this rule.
+ */
 import { X509Certificate } from "node:crypto";
 
 /** A certificate is due for renewal at most this number of days before it expires. */
 export const RENEWAL_DAYS = 14;
 const DAY_MS = 86_400_000;
-/** The remaining share of its lifetime at which a certificate is due. Tools that renew certificates usually do so when a third is left. */
+/**
+ * A certificate is due for renewal when this share of its lifetime is left, but no earlier than RENEWAL_DAYS before it expires. Tools that
+ * renew certificates usually do so when a third is left, so they come first.
+ */
 const RENEWAL_SHARE = 1 / 4;
 
 /** The validity dates of a certificate chain, as wall times. */

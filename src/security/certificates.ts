@@ -24,7 +24,7 @@ interface Identity {
 interface KeyPair {
   readonly key: KeyObject;
   readonly own: X509Certificate;
-  /** The certificates that are sent after the key's own. */
+  /** The certificates of the issuing authorities, which are sent in the TLS handshake after the key's own certificate. */
   readonly issuers: readonly X509Certificate[];
 }
 
@@ -37,7 +37,8 @@ export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync, no
   const identity = loadIdentity(config, readFile, nowMs);
   const ca = loadTrusted(config, readFile);
   if (clientAuth !== "none" && ca === undefined) {
-    // Kafka would trust every public certificate authority then, and so let in whoever has a certificate of any.
+    // Client authentication without a trust store is rejected. Kafka would trust every public certificate authority in that case, and so
+    // admit anyone who has a certificate from one of them.
     throw badCertificate(
       `ssl.client.auth=${clientAuth} needs to know who may sign the certificates of clients`,
       "set ssl.truststore.location to a file with the certificates of these authorities",
@@ -52,7 +53,10 @@ export function loadIdentity({ keystore }: Pick<TlsConfig, "keystore">, readFile
   return { cert: joinCertificates([own, ...issuers]), key: key.export({ type: "pkcs8", format: "pem" }) as string };
 }
 
-/** The trust anchors. Each certificate is one, whether it is a root or not. Returns undefined if no trust store is set. */
+/**
+ * Returns the certificates of the trust store as PEM text, or undefined if no trust store is set. Each of them is a trust anchor, even if
+ * it is not a root certificate.
+ */
 export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readFile: ReadFile = readFileSync): string | undefined {
   const { location, certificates, names = {} } = truststore;
   const password = truststore.password || undefined;
@@ -66,7 +70,8 @@ export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readF
     return texts.join("\n");
   }
   const { keys, trusted } = openStore(content, password, "ssl.truststore.password");
-  // Of a private key's chain only the key's own certificate is trusted, and not the authorities that signed it.
+  // A trust store may also hold private keys with their chains. Only such a key's own certificate is trusted, and not the authorities that
+  // signed it.
   const anchors = [...trusted, ...keys.flatMap((entry) => entry.certificates.slice(0, 1))];
   if (anchors.length === 0) throw badCertificate(`${content.name} holds no certificate`, "add the authority with keytool -importcert");
   return joinCertificates(parseCertificates(anchors, content.name));

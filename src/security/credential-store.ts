@@ -119,8 +119,9 @@ export class CredentialStore {
   }
 
   /**
-   * Stores a credential of the password that the user's password-file had when it was last read. Returns "conflict" if a concurrent change
-   * came first. Rejects with a Trouble.
+   * Stores a SCRAM credential for the password that a user's `--add-scram` password-file had when it was last read. It serves only to
+   * detect changes of that file, and nobody can log in with it. Returns "conflict" if a concurrent change came first. Rejects with a
+   * Trouble.
    */
   async setOfFile({ user, mechanism, credential }: CredentialChange, deadlineMs: number): Promise<"done" | "conflict"> {
     const change = FILE_CREDENTIALS.change(this.#metadata.image, NOBODY, [[[user, mechanism], credential]]);
@@ -133,7 +134,10 @@ export class CredentialStore {
     return this.#ownDecoyKey;
   }
 
-  /** Returns the iteration count that most users have, by mechanism. */
+  /**
+   * Returns, for each SCRAM mechanism, the iteration count that most users have. The fake credentials for unknown users have that count
+   * too, so that they look real.
+   */
   #countIterations(): ReadonlyMap<string, number> {
     const usual = new Map<string, number>();
     for (const mechanism of SCRAM_MECHANISMS) {
@@ -153,7 +157,7 @@ function formatCredential({ iterations, salt, storedKey, serverKey }: ScramCrede
   return [iterations, ...[salt, storedKey, serverKey].map((bytes) => Buffer.from(bytes).toString("base64"))].join(",");
 }
 
-/** Returns undefined if a later release has written another format. */
+/** Parses a stored SCRAM credential. Returns undefined if the text has another format, which a newer release may have written. */
 function parseCredential(text: string): ScramCredential | undefined {
   const [iterations, salt, storedKey, serverKey, rest] = text.split(",");
   if (!/^\d{1,9}$/.test(iterations ?? "") || !salt || !storedKey || !serverKey || rest !== undefined) return undefined;

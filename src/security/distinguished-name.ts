@@ -1,6 +1,7 @@
 /**
- * The subject of a certificate as Java's `X500Principal.getName()` writes it: RFC 2253, the last part first. Kafka's ACLs and mapping rules are written for exactly this text,
- * so Java's own habits are kept: "=" and "#" are escaped everywhere, and an attribute that RFC 2253 does not name is written as OID and hexadecimal DER.
+ * Formats a certificate's subject as Java's `X500Principal.getName()` does, in the form of RFC 2253 with the last part first. Existing
+ * Kafka ACLs and mapping rules are written for exactly that text, so Java's peculiarities are kept. "=" and "#" are escaped everywhere. An
+ * attribute that RFC 2253 has no keyword for is written as its OID and its DER in hexadecimal.
  */
 import { assert } from "../base/assert.ts";
 
@@ -16,24 +17,30 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
   ["0.9.2342.19200300.100.1.25", "DC"],
 ]);
 
-/** Tags of strings that Java writes as text. It reads all of them as UTF-8, those of other encodings too. */
+/**
+ * The DER tags of the string types that Java prints as text. Java decodes all of them as UTF-8, even those that have another encoding, so
+ * this code does too.
+ */
 const STRING_TAGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e]);
 
 const EXPLICIT_VERSION = 0xa0;
 
-/** DER: one value with its tag, all of its bytes, and its content alone. */
+/** One DER-encoded value. `encoded` has all its bytes, including the tag and the length. `content` has only the bytes after those. */
 interface DerValue {
   readonly tag: number;
   readonly encoded: Uint8Array;
   readonly content: Uint8Array;
 }
 
-/** `certificate`: DER that the runtime has parsed and verified before. */
+/**
+ * Returns the subject of a DER-encoded certificate. The TLS library must already have parsed and verified it, because malformed DER fails
+ * an assertion.
+ */
 export function distinguishedName(certificate: Uint8Array): string {
   const [outer] = readValues(certificate);
   const [signed] = readValues(outer?.content);
   const fields = readValues(signed?.content);
-  // version (optional), serial number, signature algorithm, issuer, validity, subject
+  // The certificate's fields are, in order: version (optional), serial number, signature algorithm, issuer, validity and subject.
   const subject = fields[fields[0]?.tag === EXPLICIT_VERSION ? 5 : 4];
   return readValues(subject?.content).reverse().map(formatPart).join(",");
 }

@@ -1,7 +1,7 @@
 /**
- * Creates the first SCRAM users of a cluster, from `weir start --add-scram 'SCRAM-SHA-512=[name=alice,password-file=/path]'`. Also Kafka's
- * form, with a salted password instead of the file. A user that exists is not changed here, so that the same command line can start a broker
- * for years. `password-files.ts` changes it on request.
+ * Creates the first SCRAM users of a cluster, from `weir start --add-scram 'SCRAM-SHA-512=[name=alice,password-file=/path]'`. Kafka's form,
+ * with a salted password instead of the file, is accepted too. A user that already exists is not changed here, so the same command line can
+ * be used for every start. With `scram.password.files.follow`, `password-files.ts` applies changes of the file.
  */
 import { readFileSync } from "node:fs";
 import { assert } from "../base/assert.ts";
@@ -102,7 +102,10 @@ function readOptions(text: string): ReadonlyMap<string, string> {
   return options;
 }
 
-/** The path is not shown unless the file exists, because people write the password itself there. */
+/**
+ * Reads a user's password from its password-file. An error message shows the path only if the file exists, because people sometimes give
+ * the password itself instead of a path.
+ */
 export function readPassword(file: string, user: string): string {
   let password: string;
   try {
@@ -119,10 +122,10 @@ function refuse(reason: string, remedy: string): Trouble {
   return mistake("usage", `invalid --add-scram: ${reason}`, remedy);
 }
 
-/** Rejects with a Trouble when the cluster's metadata cannot be changed. */
+/** Creates those users of `--add-scram` that do not exist yet. Rejects with a Trouble if the cluster's metadata cannot be changed. */
 export async function createMissingUsers(firstUsers: readonly FirstUser[], { credentials, logger, deadlineMs }: UserParts): Promise<void> {
   for (const [user, ofUser] of Map.groupBy(firstUsers, ({ user }) => user)) {
-    // "conflict": another broker has created the user just now.
+    // If `change` returns "conflict", another broker has just created the user, so it counts as existing.
     const isNew = !credentials.has(user) && (await credentials.change(user, ofUser, deadlineMs)) === "done";
     const message = isNew
       ? "the SCRAM user of --add-scram was created"

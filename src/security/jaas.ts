@@ -12,8 +12,8 @@ export function parseJaas(text: string): JaasEntry | undefined {
 }
 
 /**
- * Loads the certificate authorities that may sign an issuer's certificate, from `ssl.truststore.*` of an OAUTHBEARER entry. Returns
- * undefined if the public ones apply. Throws Trouble "tls-bad-certificate".
+ * Loads the certificate authorities that may sign the TLS certificate of an OAuth identity provider, from the `ssl.truststore.*` options of
+ * an OAUTHBEARER JAAS entry. Returns undefined if none are set, so that the public authorities apply. Throws Trouble "tls-bad-certificate".
  */
 export function loadTrustedOf(options: JaasEntry["options"] | undefined, readFile?: ReadFile): string | undefined {
   const find = (name: string): string | undefined => options?.get(`ssl.truststore.${name}`);

@@ -1,27 +1,34 @@
 /**
- * `sasl.kerberos.principal.to.local.rules`: the name of a user from a Kerberos principal, as Kafka's KerberosShortNamer makes it. The first rule that applies counts.
+ * Implements `sasl.kerberos.principal.to.local.rules`, which derives a user name from a Kerberos principal, as Kafka's KerberosShortNamer
+ * does. The first rule that applies is used.
  *
  * | Rule | Applies to | Gives |
  * | --- | --- | --- |
  * | `DEFAULT` | principals of the default realm | the first component |
  * | `RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L` | principals of N components, if MATCH matches all of the filled FORMAT | that text, with TO for FROM |
  *
- * In FORMAT, `$0` is the realm, and `$1` and `$2` are the components. All that follows it is optional. As in Kafka, every comma ends a
- * rule, and a wrong `$` in FORMAT or TO rejects only the authentications that reach it. Patterns have RE2's syntax
- * (`base/linear-pattern.ts`), because other realms choose their principals.
+ * In FORMAT, `$0` is the realm, and `$1` and `$2` are the components. The parts of a rule after `[N:FORMAT]` are optional. As in Kafka,
+ * every comma ends a rule, and a wrong `$` in FORMAT or TO fails only the authentications that reach that rule. Patterns have RE2's syntax
+ * (`base/linear-pattern.ts`) and match in linear time, because other realms choose the names of their principals.
  */
 import { compilePattern, type LinearPattern } from "../base/linear-pattern.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
 
 export interface NameRefusal {
-  /** For the log. It does not repeat the principal. */
+  /** Why the Kerberos principal has no user name, for the log. The text does not include the principal. */
   readonly reason: string;
 }
 
-/** `principal`: such as `alice@EXAMPLE.COM` or `app/host@EXAMPLE.COM`. */
+/**
+ * Maps a Kerberos principal, such as `alice@EXAMPLE.COM` or `app/host@EXAMPLE.COM`, to a user name. It returns a refusal if no rule gives a
+ * valid name.
+ */
 export type KerberosNames = (principal: string) => string | NameRefusal;
 
-/** `parts` holds the realm, then the components. A rule returns undefined if it does not apply. */
+/**
+ * One rule that maps a Kerberos principal to a user name. `parts` has the principal's realm, followed by its components. The rule returns
+ * undefined if it does not apply.
+ */
 type Rule = (parts: readonly string[]) => string | NameRefusal | undefined;
 
 const SETTING = "sasl.kerberos.principal.to.local.rules";
@@ -29,7 +36,10 @@ const RULE = /^RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g
 const PRINCIPAL = /^([^/@]*)(?:\/([^/@]*))?@([^/@]*)$/;
 const MAX_COMPONENTS = 2 ** 31 - 1;
 
-/** `rules`: the text of the setting. `defaultRealm`: that of krb5.conf, or "" without one. Throws Trouble "config-bad-value". */
+/**
+ * Parses `rules`, the value of `sasl.kerberos.principal.to.local.rules`. `defaultRealm` is the default realm of krb5.conf, or "" if there
+ * is none. Throws Trouble "config-bad-value".
+ */
 export function parseKerberosRules(rules: string, defaultRealm: string): KerberosNames {
   const texts = rules.trim() === "" ? [] : rules.split(",").map((text) => text.trim());
   const parsed = texts.map((text) => parseRule(text, defaultRealm));
@@ -75,7 +85,8 @@ function tryFill(format: string, parts: readonly string[]): string | undefined {
 function compileRulePattern(pattern: string, rule: string): LinearPattern {
   const compiled = compilePattern(pattern);
   if (compiled.kind === "invalid-pattern") throw badRule(rule, `its pattern is wrong in RE2's syntax: ${compiled.reason}`);
-  // RE2 accepts these constructs too, but with another meaning than Java. A user would get another name than in Kafka.
+  // Nested character classes and `&&` inside a class are rejected. RE2 accepts them, but with another meaning than Java does, so a
+  // principal would map to another user than in Kafka.
   const unescaped = pattern.replace(/\\Q.*?(?:\\E|$)|\\./g, "x");
   if (/\[\^?\]?[^\]]*(?:\[|&&)/.test(unescaped)) throw badRule(rule, "write its character class without && and without a class inside it");
   return compiled;

@@ -8,7 +8,7 @@ import type { RateMeter } from "../base/rates/rate-meter.ts";
 export interface MutationQuota {
   /** Counts the partitions of one topic. Returns false if the client is above its quota, and then nothing may be done for this topic. */
   tryCount(partitions: number): boolean;
-  /** Returns the throttle time for the response, in ms. The client's connection is paused from now on. */
+  /** Returns the throttle time for the response, in ms. It also stops reading from the client's connection for that time. */
   throttle(): number;
 }
 
@@ -17,7 +17,7 @@ export const NO_MUTATION_QUOTA: MutationQuota = { tryCount: () => true, throttle
 export interface MutationQuotaOptions {
   readonly clock: Clock;
   readonly meter: RateMeter;
-  /** Partitions a second, on average over `windowS`. */
+  /** The allowed number of created or deleted partitions a second, averaged over `windowS` seconds. */
   readonly rate: number;
   readonly windowS: number;
   readonly isStrict: boolean;
@@ -35,7 +35,8 @@ export function meterMutations({ clock, meter, rate, windowS, isStrict, throttle
         return false;
       }
       meter.count(nowMs, partitions);
-      // As in Kafka, a strict quota throttles a client only if something was rejected.
+      // A quota that is not strict rejects nothing, and throttles the client that has exceeded it. As in Kafka, a strict quota throttles a
+      // client only if it has rejected something.
       if (!isStrict && room < partitions) isAbove = true;
       return true;
     },

@@ -14,8 +14,8 @@ export const READ_EVERY_MS = 10_000;
 export class PasswordFiles {
   readonly #parts: UserParts;
   /**
-   * The password that this broker last read from each user's file and applied. It is not applied again, because brokers get a changed
-   * Kubernetes Secret at different times, and must not undo each other's change.
+   * The password that this broker last read from each user's file and stored in the cluster. While the file has that password, it is not
+   * stored again. Brokers see a changed Kubernetes Secret at different times, and one with the old file must not undo another's change.
    */
   readonly #applied = new Map<FirstUser, string>();
   readonly #failing = new Set<FirstUser>();
@@ -24,7 +24,10 @@ export class PasswordFiles {
     this.#parts = parts;
   }
 
-  /** A change that fails is logged once, and the next call tries it again. */
+  /**
+   * Reads each user's password-file, and changes the user's password if the file has changed. A failure is logged only once, and the next
+   * call tries again.
+   */
   async follow(users: readonly FirstUser[]): Promise<void> {
     for (const first of users) {
       if (first.file === undefined) continue;
@@ -40,7 +43,10 @@ export class PasswordFiles {
     }
   }
 
-  /** Returns false if another broker has written at the same time. */
+  /**
+   * Makes `password`, which was read from the user's file, the user's password if it differs from what the file had before. Returns false
+   * if another broker has changed the credentials at the same time.
+   */
   async #apply(first: FirstUser, password: string): Promise<boolean> {
     const { credentials, logger, deadlineMs } = this.#parts;
     const { user, mechanism } = first;
@@ -48,7 +54,8 @@ export class PasswordFiles {
     const seen = credentials.findOfFile(user, mechanism);
     const isChanged = seen !== undefined && !(await isPasswordOf(mechanism, password, seen));
     if (isChanged) {
-      // The former password must not stay valid with the other mechanism.
+      // The password is changed for every SCRAM mechanism that the user has, so that the old password does not stay valid with
+      // SCRAM-SHA-256 or SCRAM-SHA-512.
       const mechanisms = SCRAM_MECHANISMS.filter((each) => each === mechanism || credentials.find(user, each) !== undefined);
       if ((await credentials.change(user, await Promise.all(mechanisms.map(make)), deadlineMs)) !== "done") return false;
       logger.info("user.password-changed", "the SCRAM user has the new password of its password-file", { user });

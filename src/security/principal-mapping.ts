@@ -1,7 +1,8 @@
 /**
- * `ssl.principal.mapping.rules`: the name of a client from the subject of its certificate, as Kafka's SslPrincipalMapper makes it. Rules, separated by commas, are
- * `RULE:PATTERN/REPLACEMENT/` with `L` or `U` behind it for lower or upper case, and `DEFAULT` for the subject itself. The first whose pattern matches all of the
- * subject counts. Patterns have RE2's syntax (`base/linear-pattern.ts`): clients choose the text.
+ * Implements `ssl.principal.mapping.rules`, which derives a client's user name from the subject of its certificate, as Kafka's
+ * SslPrincipalMapper does. The rules are separated by commas. `DEFAULT` gives the subject itself. `RULE:PATTERN/REPLACEMENT/` may be
+ * followed by `L` or `U` for lower or upper case. The first rule whose pattern matches the whole subject applies. Patterns have RE2's
+ * syntax (`base/linear-pattern.ts`) and match in linear time, because clients choose the subject.
  */
 import { compilePattern } from "../base/linear-pattern.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
@@ -12,12 +13,12 @@ export type PrincipalMapping = (subject: string) => string | undefined;
 const RULE = /(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?).*?|(.*?)/.source;
 const RULES = new RegExp(`\\s*(${RULE})\\s*(,\\s*|$)`, "g");
 
-/** Throws Trouble "config-bad-value". */
+/** Parses the value of `ssl.principal.mapping.rules`. Throws Trouble "config-bad-value" if a rule is malformed. */
 export function parsePrincipalRules(text: string): PrincipalMapping {
   const rules = [...text.trim().matchAll(RULES)].flatMap(([, whole = "", byDefault, pattern, replacement = "", letterCase]) => {
     if (byDefault !== undefined) return [(subject: string): string | undefined => subject];
     if (whole === "") return [];
-    // No text may follow the rule.
+    // The regular expression also matches a rule with trailing text. Rebuilding the rule from its parts and comparing it rejects that.
     if (whole === `RULE:${pattern}/${replacement}/${letterCase}`) return [makeRule(pattern ?? "", replacement, letterCase ?? "", whole)];
     throw badRule(whole, "each rule is DEFAULT or RULE:PATTERN/REPLACEMENT/, perhaps with L or U behind it");
   });

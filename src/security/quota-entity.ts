@@ -1,6 +1,7 @@
 /**
- * Whom a client quota is for, and how quotas are stored: `config` records of type CLIENT_QUOTA. The resource's name is the entity as JSON with sorted keys, such as
- * {"client-id":"a","user":null}; null is the default for all. Its settings are the quotas, by Kafka's names.
+ * The entity to which a client quota applies, and how quotas are stored in the metadata log. They are `config` records of type
+ * CLIENT_QUOTA. The resource name is the entity as JSON with sorted keys, such as {"client-id":"a","user":null}, where null means the
+ * default entity. Each quota is one setting of that resource, under Kafka's name for it.
  */
 
 import { type MapSource, MetadataMap, NUMBER } from "../metadata/maps/metadata-map.ts";

@@ -60,7 +60,8 @@ export class QuotaLimits {
       const connections = values.get(QuotaKey.CONNECTION_CREATION_RATE);
       if (address !== undefined && connections !== undefined) {
         const key = address === null ? null : (canonicalAddressOrLocalhost(address) ?? address);
-        // One address can have a quota under each of its spellings. The lowest counts, on every broker.
+        // An IP address can be written in several ways, and a quota may be stored for each spelling. The lowest one applies, so that all
+        // brokers choose the same.
         this.#connections.set(key, Math.min(connections, this.#connections.get(key) ?? connections));
       }
       for (const [limits, key] of ofClients) {

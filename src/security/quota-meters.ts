@@ -2,8 +2,8 @@
 import { RateMeter } from "../base/rates/rate-meter.ts";
 
 /**
- * The number of meters at which unused ones are first removed, and again whenever the number has doubled. Clients choose their ids, so the
- * number would otherwise grow without limit.
+ * Idle rate meters are removed when there are this many meters, and after that whenever their number has doubled. Each client id can have
+ * its own meter and clients choose their ids, so the number would otherwise grow without limit.
  */
 const MIN_SWEEP = 1_000;
 

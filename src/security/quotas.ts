@@ -30,7 +30,10 @@ export interface QuotaClient {
     pauseReading(delayMs: number): void;
     readonly activity?: { noteThrottled(throttleMs: number, throttling: Throttling): void } | undefined;
   };
-  /** Set if a zone proxy has forwarded the request. That broker has already counted it against the quotas. */
+  /**
+   * It is set if a broker in the client's availability zone has forwarded the request to this one. That broker has already counted it
+   * against the quotas.
+   */
   readonly relayed?: unknown;
 }
 
@@ -49,7 +52,10 @@ export interface QuotasOptions {
   readonly metadata: { readonly image: MapSource };
 }
 
-/** A fetch may return up to `maxBytes`, or nothing for `throttleMs`. */
+/**
+ * What the client's quota allows a Fetch to return: up to `maxBytes`. If the client is above its quota, `maxBytes` is 0, and `throttleMs`
+ * is its throttle time.
+ */
 export interface FetchRoom {
   readonly maxBytes: number;
   readonly throttleMs: number;
@@ -78,7 +84,8 @@ export class Quotas {
     this.tenants = new TenantQuotas(options);
     this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#windowS = Math.max(1, config.getNumber("quota.window.num") - 1) * this.#sampleS;
-    // As in Kafka, the burst of the controller mutation quota covers all windows. The other quotas leave out the current one.
+    // As in Kafka, the burst that the controller mutation quota allows is its rate times all its windows. For the other quotas, computed
+    // above, it is one window less.
     this.#mutationWindowS = config.getNumber("controller.quota.window.num") * config.getNumber("controller.quota.window.size.seconds");
     this.#throttled = mapKinds((kind) => new ThrottleMetrics(metrics, kind));
   }
@@ -98,7 +105,7 @@ export class Quotas {
     return Math.max(ownMs, this.#countForTenant("fetch", client, bytes));
   }
 
-  /** Whether requests must be timed. */
+  /** True if any client or tenant has a quota on request time. Only then must the time of each request be measured. */
   get limitsRequestTime(): boolean {
     return this.tenants.limitsRequestTime || !this.#refresh().requestTime.isEmpty;
   }
@@ -183,8 +190,9 @@ export class Quotas {
     if (use === undefined || client.relayed !== undefined) return 0;
     const { limiter, counts } = use;
     counts[quota].amount += amount;
-    // Produce bytes are not counted here, because the rate limiter counted them at admission. Request time is capped, so that one slow
-    // request, or a pause of the broker during it, blocks a tenant for at most one quota window.
+    // Count the usage in the tenant's rate limiter. Produced bytes are left out, because the limiter counted them when it admitted the
+    // request. Request time is capped. So one slow request, or a pause of the broker's process during it, blocks the tenant for at most one
+    // quota window.
     if (quota === "fetch") limiter.count(quota, amount);
     else if (quota === "request") limiter.count(quota, Math.min(amount, (limiter.getRate(quota) ?? 0) * this.#sampleS));
     const throttleMs = Math.min(limiter.getThrottleMs(quota), MAX_THROTTLE_MS);

@@ -18,8 +18,8 @@ interface Role {
   /** Operations by type of resource. */
   readonly permissions: ReadonlyMap<number, readonly Operation[]>;
   /**
-   * The resource types that must be named when the role is granted, if necessary with "*", so that nobody gets all such resources by
-   * accident.
+   * The resource types for which an operator must name resources when granting the role. "*" is allowed, but must be given explicitly, so
+   * that nobody gets access to all of them by accident.
    */
   readonly needs: readonly number[];
 }
@@ -77,8 +77,9 @@ export type RoleName = keyof typeof ROLES;
 export const ROLE_NAMES = Object.keys(ROLES) as readonly RoleName[];
 
 /**
- * Returns the ACLs of a role. An empty `scope` means the whole cluster. Otherwise the ACLs cover only the resources in it, and not the
- * cluster resource. With `tenant`, the principal is inside that tenant, so "all" means all of the tenant's resources.
+ * Returns the ACLs that grant a role to a principal. `scope` has the resource patterns that the role is limited to, and gives no permission
+ * on the cluster resource. An empty `scope` means all resources. With `tenant`, the principal belongs to that tenant, and "all" means all
+ * of the tenant's resources.
  */
 export function expandRole(role: RoleName, principal: string, scope: readonly AclPattern[], tenant?: string): readonly Acl[] {
   const acls = expandScope(role, principal, scope);
@@ -87,15 +88,18 @@ export function expandRole(role: RoleName, principal: string, scope: readonly Ac
 }
 
 /**
- * Returns the ACL that lets a producer register the schemas of Protobuf imports. A producer has it once, however many topics it has. The
- * producer role is recognized without it too.
+ * Returns the ACL that lets a producer register the schemas of imported Protobuf files in the schema registry. A producer gets one such
+ * ACL, however many topics it may write to. A user who lacks it is still shown as having the producer role.
  */
 function makeImportsAcl(principal: string): Acl {
   return { ...IMPORTS_PATTERN, principal, host: WILDCARD, operation: WRITE, permission: Permission.ALLOW };
 }
 
 const IMPORTS_PATTERN: AclPattern = { resourceType: TOPIC, patternType: PatternType.LITERAL, resourceName: PROTO_IMPORTS };
-/** Returns whether this is the pattern for Protobuf imports, either the cluster's or a tenant's. */
+/**
+ * Returns whether this is the pseudo topic `subject:*.proto`, with or without a tenant's prefix. WRITE on it allows registering the schemas
+ * of imported Protobuf files.
+ */
 const isImportsPattern = (pattern: AclPattern): boolean =>
   [IMPORTS_PATTERN, narrowToTenant(IMPORTS_PATTERN, tryReadTenantName(pattern.resourceName) ?? "")]
     .map(keyOfPattern)
@@ -122,12 +126,17 @@ function expandScope(role: RoleName, principal: string, scope: readonly AclPatte
   );
 }
 
-/** A type of resource that the role needs and `scope` does not name. */
+/**
+ * Returns a resource type that must be named when the role is granted, but that `scope` does not name. Returns undefined if there is none.
+ */
 export function findMissingType(role: RoleName, scope: readonly AclPattern[]): number | undefined {
   return ROLES[role].needs.find((needed) => scope.every(({ resourceType }) => resourceType !== needed));
 }
 
-/** A type of resource that `scope` names and the role cannot be limited to. */
+/**
+ * Returns a resource type that `scope` names but that the role cannot be limited to, such as a group for the producer role. Returns
+ * undefined if there is none.
+ */
 export function findForeignType(role: RoleName, scope: readonly AclPattern[]): number | undefined {
   const { permissions }: Role = ROLES[role];
   return scope.find(({ resourceType }) => role === "admin" || !permissions.has(resourceType))?.resourceType;

@@ -5,7 +5,10 @@
 import { createHash, createHmac, pbkdf2, timingSafeEqual } from "node:crypto";
 import type { Random } from "../base/random.ts";
 
-/** `type` is the number in Kafka's requests. */
+/**
+ * The hash function of each SCRAM mechanism, and its output size. `type` is the mechanism's number in AlterUserScramCredentials and
+ * DescribeUserScramCredentials.
+ */
 const DIGESTS = {
   "SCRAM-SHA-256": { type: 1, digest: "sha256", bytes: 32 },
   "SCRAM-SHA-512": { type: 2, digest: "sha512", bytes: 64 },

@@ -49,7 +49,7 @@ export class TokenExpiry {
       Infinity,
     );
     if (firstMs === Infinity) return;
-    // A token is good until the end of its last millisecond.
+    // The timer is set for 1 ms after the first expiry time, because a token is still valid during that last millisecond.
     this.#next = clock.schedule(firstMs + 1 - nowMs, () => this.tokensChanged());
   }
 
@@ -60,13 +60,14 @@ export class TokenExpiry {
 
   async #removeExpired(): Promise<void> {
     const { tokens, clock, logger, deadlineMs } = this.#options;
-    // A token is removed only when it has certainly expired. Within the clock's uncertainty it is rejected here, but other brokers may
-    // have a better clock.
+    // A token is removed only if it has expired even by the earliest time that this broker's clock may really mean. While the clock is
+    // uncertain, this broker already rejects the token, but brokers with a better clock may rightly still accept it.
     const nowMs = clock.earliestWallMs();
     const expired = [...tokens.list()].filter(([, token]) => token.expiresMs < nowMs).map(([tokenId]) => tokenId);
     if (expired.length === 0) return;
     try {
-      // "conflict": another broker has removed them, or a renewal came at the last moment. The next check looks again.
+      // The result "conflict" is ignored. It means that another broker has removed the tokens, or that one was renewed at the last moment.
+      // The next periodic check handles what is left.
       if ((await tokens.change(expired, undefined, deadlineMs)) === "done") {
         logger.info("token.expired", "expired delegation tokens were removed", { count: expired.length });
       }

@@ -1,8 +1,8 @@
 /**
- * Delegation tokens (KIP-48), as the metadata log keeps them.
+ * Stores delegation tokens (KIP-48) in the metadata log.
  *
- * A token authenticates with the HMAC of its id. Each broker computes it from `delegation.token.secret.key`, and it is never stored: who
- * can read the bucket cannot authenticate.
+ * A client authenticates with the token's id and the HMAC of that id. Each broker computes the HMAC from `delegation.token.secret.key`, and
+ * it is never stored. So read access to the bucket is not enough to authenticate.
  */
 import { createHmac } from "node:crypto";
 import type { Clock } from "../base/clock.ts";
@@ -17,21 +17,21 @@ const MARK_ITERATIONS = 100_000;
 /** Principals are written as "User:alice", times are those of the wall clock. */
 export interface DelegationToken {
   readonly owner: string;
-  /** Who has asked for it. */
+  /** The principal that has requested the token. It can differ from the owner. */
   readonly requester: string;
   readonly renewers: readonly string[];
   readonly issuedMs: number;
   readonly expiresMs: number;
-  /** It cannot be renewed beyond this time. */
+  /** The token's maximum lifetime, as the wall-clock time beyond which it cannot be renewed. */
   readonly maxMs: number;
   /**
-   * Set if the user who requested the delegation token had groups. The token gets none of their permissions. The DENY of every group
-   * applies to it, so that it cannot be used to escape one.
+   * It is set if the user who requested the delegation token was in user groups (`Group:` principals). The token gets none of those groups'
+   * permissions. The DENY ACLs of all groups apply to it, so that the user cannot escape a DENY by switching to a token.
    */
   readonly hasUnknownGroups?: true;
 }
 
-/** By token id. */
+/** The delegation tokens in the cluster metadata, by token id. */
 export const TOKENS = new MetadataMap<string, DelegationToken>({
   type: OwnResourceType.DELEGATION_TOKEN,
   resource: String,

@@ -3,7 +3,10 @@ import type { AclResource, Operation, Who } from "./authorizer.ts";
 
 /** The number of decisions at which the cache is cleared, because clients choose the resource names. */
 const MAX_VERDICTS = 10_000;
-/** An upper bound of the number of ACL operations. */
+/**
+ * A number above every ACL operation code. The cache combines a resource type and an operation into one array index, `type * OPERATIONS +
+ * operation`.
+ */
 const OPERATIONS = 32;
 
 /** The decisions by resource name, for each resource type and operation. */

@@ -551,7 +551,10 @@ export const EVENTS = {
 /** The event names that code may log. The former names of renamed events are excluded, because the logger adds those lines itself. */
 export type EventName = Exclude<keyof typeof EVENTS, OlderEventName>;
 
-/** The events about denied operations and administrative changes. `audit.log` takes them out of the ordinary log. */
+/**
+ * The log events about denied operations and administrative changes. If the setting `audit.log` names a file, they are written there
+ * instead of to the ordinary log.
+ */
 export const AUDIT_EVENTS: ReadonlySet<string> = new Set<EventName>([
   "acl.refused",
   "acl.would-refuse",

@@ -1,7 +1,7 @@
 /**
- * Rate limits of log lines. Lines above the limit are only counted. Most events share one limit. Those listed here happen as often as
- * clients like, so they are counted by subject: the client, topic or group that a line is about. A line without subject, or of an event
- * that is not listed, is counted by its message.
+ * The rate limits of log lines. Lines above the limit are not written, but only counted. Most events have the same default limit, which
+ * applies to each distinct message. The events that are listed here can be triggered by clients at will. Their limit applies to each
+ * subject, which is the client, topic or group that a line is about. A line that has no subject is counted by its message.
  */
 import { hostOf } from "../base/ip-address.ts";
 import type { EventName } from "./events.ts";
@@ -12,17 +12,23 @@ export interface LogRateLimit {
   readonly lines: number;
   readonly windowMs: number;
   readonly isBySubject: boolean;
-  /** The most subjects or messages of one event that are counted separately in one window. All further ones share one count. */
+  /**
+   * The most distinct subjects (such as clients or topics) or messages of one log event that each get their own limit in one window. All
+   * further ones share a single limit.
+   */
   readonly maxKinds: number;
 }
 
 const HOUR_MS = 3_600_000;
 const USUAL: LogRateLimit = { lines: 5, windowMs: 10_000, isBySubject: false, maxKinds: 1_000 };
-/** The limit for events that keep recurring. A failed request is retried, and a busy topic loses old records in each pass of retention. */
+/**
+ * The log rate limit for events that keep recurring with the same content. For example, a client retries a failed request, and retention
+ * deletes old records of a busy topic at every check.
+ */
 const ONCE_AN_HOUR: LogRateLimit = { lines: 1, windowMs: HOUR_MS, isBySubject: true, maxKinds: 100 };
 /**
- * The limit for failures of a partition. It counts more subjects separately, because operators need the name of each partition, and clients
- * cannot invent partitions.
+ * The log rate limit for failures of a partition: one line an hour for each of up to 1,000 partitions. That is more subjects than for other
+ * events, because operators need the name of each partition, and clients cannot invent partitions to flood the log.
  */
 const EACH_PARTITION: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
 /** The limit for events where each line has new information, but a client can cause them at will. */
@@ -91,8 +97,8 @@ const CLIENTS_CHANGES: readonly EventName[] = [
 ];
 
 /**
- * The limit for ACL denials. It counts many subjects separately, because an audit needs each principal. One line an hour is enough for
- * each, because a denied client keeps retrying.
+ * The log rate limit for ACL denials. Up to 1,000 combinations of principal and resource are logged separately, because an audit needs each
+ * principal. One line an hour is enough for each, because a denied client keeps repeating the same request.
  */
 const REFUSED: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
 /** The limit for administrative actions, each of which should be logged. It only guards against a runaway program. */

@@ -23,7 +23,7 @@ export interface LoggerOptions {
   readonly write: (line: string, level: LogLevel) => void;
   /** Writes one line of an event in `AUDIT_EVENTS`. If it is absent, those lines go to `write` too. */
   readonly writeAudit?: ((line: string, level: LogLevel) => void) | undefined;
-  /** Gets the parts of each line that is written, except those of the audit log. */
+  /** Is called with the parts of each line that is written, except for audit events. */
   readonly onLine?: (time: string, level: LogLevel, event: string, message: string, fields: LogFields) => void;
 }
 
@@ -36,13 +36,18 @@ interface Repetition {
   readonly subject: LogFields;
 }
 
-/** The key under which lines are counted together, once an event has reached the rate limit's `maxKinds` of subjects or messages. */
+/**
+ * The key under which all further lines of a log event share one rate limit, once the event has `maxKinds` distinct subjects or messages in
+ * the window.
+ */
 const OTHERS = "";
 
 export class StructuredLogger implements Logger {
   readonly #options: LoggerOptions;
   #leastSevere: number;
-  /** The repetitions by event, and then by what the lines have in common. */
+  /**
+   * The counts of written and suppressed lines in the current rate limit windows, by event name and then by the lines' subject or message.
+   */
   readonly #repetitions = new Map<string, Map<string, Repetition>>();
 
   constructor(options: LoggerOptions) {

@@ -19,22 +19,25 @@ const SAMPLE_MS = 5;
 const BUCKETS_SECONDS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5];
 const DEBUG_FROM_MS = 5;
 /**
- * A pause that has used at least this much CPU time is logged at the level info. A pause that uses no CPU is caused by the machine, and
- * only its length matters.
+ * A pause of the event loop is logged at the level info if the loop's thread has used at least this much CPU time in it. A pause with less
+ * CPU time is short, or was caused by the machine and not by the broker's work. It is recorded in the histogram, and logged only at the
+ * level debug.
  */
 const LOGGED_FROM_MS = 100;
 
 export class LoopPauses {
   readonly #options: LoopPausesOptions;
   readonly #pauses: Histogram;
-  /** When the timer is due, or undefined if no timer runs. */
+  /** The monotonic time at which the sampling timer is due, or undefined if it does not run. How late it fires is the measured pause. */
   #dueMs: number | undefined;
   #cpuMs = 0;
-  /** Whether `noteWork` was called since the timer was set. */
+  /**
+   * True if the event loop has begun new work since the sampling timer was set. If not, the broker is idle, and the timer is not set again.
+   */
   #isBusy = false;
   #work = "";
   #workSinceMs = 0;
-  /** The longest piece of work since the timer was set. */
+  /** The name of the piece of work that has run longest since the sampling timer was set. A logged pause is attributed to it. */
   #longestWork = "";
   #longestMs = 0;
 

@@ -36,7 +36,7 @@ export function declareProcessMetrics(
 
 function readOpenDescriptors(): number {
   try {
-    // The listing itself holds one descriptor for the folder, which is not counted.
+    // One is subtracted, because reading the folder takes a file descriptor of its own.
     return readdirSync("/proc/self/fd").length - 1;
   } catch {
     return Number.NaN;

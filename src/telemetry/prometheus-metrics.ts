@@ -24,7 +24,7 @@ const library: Pick<typeof client, "Counter" | "Gauge" | "Registry"> = {
 type Labels = Readonly<Record<string, string>>;
 type Family = client.Counter | client.Gauge | HistogramFamily | (() => ObservedFamily);
 
-/** One metric, as the library formats it. */
+/** One metric with all its samples, in the form that prom-client takes to render it as text. */
 interface Samples {
   readonly name: string;
   readonly help: string;
@@ -38,12 +38,15 @@ type Registry = client.Registry & { getMetricsAsString(metric: { get(): Samples 
 const SAMPLES_AT_ONCE = 64;
 
 /**
- * The empty `sharedLabels` of each sample. For a sample without that field, prom-client adds an entry to a WeakMap, which slows the garbage
- * collector.
+ * An empty object that is set as `sharedLabels` on every sample. For a sample without that field, prom-client adds an entry to a WeakMap,
+ * which slows the garbage collector.
  */
 const NO_LABELS: Labels = {};
 
-/** The maximum number of series of one metric. Labels come from fixed sets, so more would be a bug. */
+/**
+ * The most series of a metric that is declared with fixed label values. Those values come from small fixed sets, so exceeding this number
+ * is a bug, and fails an assertion.
+ */
 const SERIES_MAX = 2000;
 
 /**
@@ -97,7 +100,8 @@ export class PrometheusMetrics implements Metrics {
     }
     for (const read of this.#familyReaders) {
       for (const family of [...(await read(slices))]) {
-        // Clients may have chosen these names, so they must not replace an existing metric.
+        // Clients choose the names of the metrics that they push (KIP-714). Such a metric is skipped if its name is already taken, so that
+        // it cannot replace one of the broker's.
         if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, slices), slices));
       }
     }
@@ -110,7 +114,8 @@ export class PrometheusMetrics implements Metrics {
       const lines = await this.#registry.getMetricsAsString({
         get: () => ({ ...samples, values: samples.values.slice(at, at + SAMPLES_AT_ONCE) }),
       });
-      // The first two lines are the metric's help and type.
+      // A metric is formatted in chunks of samples, and prom-client begins each chunk with the HELP and TYPE lines. Those two lines are
+      // kept only for the first chunk.
       text += at === 0 ? lines : lines.slice(lines.indexOf("\n", lines.indexOf("\n") + 1));
       if (slices?.isOver === true) await slices.next();
     }
@@ -179,7 +184,10 @@ export class PrometheusMetrics implements Metrics {
   }
 }
 
-/** If series have the same labels, a gauge takes the last value and a counter their sum. */
+/**
+ * Collects the series of a metric that is read at scrape time. If several series have the same labels, a gauge takes the last value, and a
+ * counter their sum.
+ */
 async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, slices: TimeSlices | undefined): Promise<Samples> {
   const values = new Map<string, Series & { readonly sharedLabels: Labels }>();
   let at = 0;

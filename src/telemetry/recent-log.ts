@@ -1,7 +1,7 @@
 /**
- * Keeps the latest lines of the log in memory, for `weir cluster report`. That file leaves the cluster, so a line keeps only what is known
- * to be harmless: its event, its numbers, and the fields that are names or codes. Its message is dropped, because it can quote a record or
- * another server's response.
+ * Keeps the latest log lines in memory, for the diagnostic file that `weir cluster report` writes. That file is sent outside the cluster,
+ * so a line keeps only what is known not to be sensitive: its event name, its numbers, and the fields that are names or codes. Its message
+ * is dropped, because it can quote a record or another server's response.
  */
 import { findFailureSigns } from "../base/text/failure-signs.ts";
 import type { LogFields } from "./telemetry.ts";
@@ -19,14 +19,15 @@ const NAME_FIELDS: ReadonlySet<string> = new Set(
   walId zone`.split(/\s+/),
 );
 /**
- * The log fields that usually hold a code. Some events put a sentence there instead. So a value is kept only if it is one lower-case word,
- * such as `no-receiver`, or the name of a Kafka error.
+ * The log fields that usually hold a code, and so may go into a diagnostic report. Some events put a sentence there instead, which could be
+ * sensitive. So a value is kept only if it is one lower-case word, such as `no-receiver`, or the name of a Kafka error.
  */
 const CODE_FIELDS: ReadonlySet<string> = new Set("by cause code event fault kind mark operation outcome reason rule state work".split(" "));
 const CODE = /^[a-z]{1,20}(?:[.-][a-z]{1,20}){0,5}$/;
 const KAFKA_ERROR = /^[A-Z]{2,20}(?:_[A-Z]{2,20}){1,7}$/;
 /**
- * Matches a list of setting names. The log field `key` is kept only if it matches, because in other events it holds an object store key.
+ * Matches a list of setting names. The log field `key` goes into a diagnostic report only if it matches, because in other events that field
+ * holds the key of an object in the bucket.
  */
 const SETTING_NAMES = /^(?:[a-z]{1,20}(?:\.[a-z]{1,20}){1,7}(?:, |$)){1,10}$/;
 const FRAME = /^ {4}at (?:async |new )?[\w$#.<> ]{0,100}\(?[\w$./:@-]{1,200}:\d+:\d+\)?$/gm;

@@ -1,13 +1,13 @@
 /** The interface of a SASL mechanism at the server. One exchange serves one authentication. */
 
-/** For the log, beside the reason of a failure. */
+/** Advice for the operator, which is logged together with the reason for a failed authentication. */
 export interface LoginAdvice {
   readonly remedy: string;
   /** The error text of a library, such as Kerberos. */
   readonly detail?: string;
 }
 
-/** The failures of a login that have a remedy of their own. */
+/** The causes of a failed authentication for which a specific remedy can be shown to the operator. */
 export type LoginFault =
   | "wrong-password"
   | "unknown-user"
@@ -27,19 +27,23 @@ export const WRONG_PASSWORD: LoginRefusal = { reason: "wrong password", fault: "
 export const UNKNOWN_USER: LoginRefusal = { reason: "unknown user", fault: "unknown-user" };
 
 /**
- * The final server message of a mechanism that has none. After SaslHandshake v0 nothing is sent for it, whereas an ordinary empty message
- * is sent as a length of 0. It is recognized by identity.
+ * The value that stands for the server's final message in a SASL mechanism that has none. After SaslHandshake v0 nothing at all is sent for
+ * it, whereas an ordinary empty message is sent as a length of 0. So callers must compare with this very object, and not test for an empty
+ * array.
  */
 export const NO_MESSAGE = new Uint8Array(0);
 
 export type SaslStep =
   | { readonly kind: "continue"; readonly message: Uint8Array }
-  /** The login has failed, and the client must answer once more before it ends. */
+  /**
+   * The authentication has failed, but the mechanism requires one more round trip. The server sends `message`, and the client's next
+   * message ends the exchange, as in OAUTHBEARER.
+   */
   | { readonly kind: "refused"; readonly message: Uint8Array; readonly reason: string; readonly user?: string | undefined }
   | {
       readonly kind: "done";
       readonly message: Uint8Array;
-      /** "User:alice" */
+      /** The authenticated principal, such as "User:alice". */
       readonly principal: string;
       /** The user's groups from its OAuth token, as principals such as "Group:kafka-admins". */
       readonly groups?: readonly string[] | undefined;
@@ -52,10 +56,13 @@ export type SaslStep =
     }
   | (LoginRefusal & {
       readonly kind: "failed";
-      /** The user for the log. It is set only if the user exists, because people type passwords where names belong. */
+      /**
+       * The user name to log. It is set only if that user exists, because an unknown name may be a password that was typed into the wrong
+       * field.
+       */
       readonly user?: string;
       readonly advice?: LoginAdvice;
-      /** What the client receives, in Kafka's words. */
+      /** The error message that the client receives. It has the same wording as Kafka's. */
       readonly answer: string;
       readonly message?: Uint8Array;
     });

@@ -25,11 +25,11 @@ const MAX_DETAIL_LENGTH = 300;
 /** The start of the anonymous principal (RFC 8062). Anybody can get such a ticket where the KDC allows it. */
 const ANONYMOUS = "WELLKNOWN/ANONYMOUS@";
 
-/** What the logins of a listener have in common. */
+/** The Kerberos key and name rules that all GSSAPI authentications on one listener share. */
 export interface KerberosService {
   readonly gssapi: Pick<Gssapi, "accept">;
   readonly key: ServiceKey;
-  /** The realm that the rule DEFAULT accepts. */
+  /** The default Kerberos realm. The name rule DEFAULT accepts only principals of this realm. */
   readonly realm: string;
   readonly toName: KerberosNames;
 }
@@ -136,7 +136,8 @@ export class GssapiExchange implements SaslExchange {
     const principal = this.#principal;
     const refuse = (reason: string, remedy: string): SaslStep => ({ ...fail({ reason, remedy }), user: shorten(principal) });
     if (choice[0] !== NO_SECURITY_LAYER) return refuse("the client requests a SASL security layer", "use SASL_SSL for encryption");
-    // A backslash marks a / or an @ inside a component, which the rules would take for a separator.
+    // Anonymous principals are rejected, and so are those with a backslash. A backslash escapes a / or an @ inside a component, which the
+    // name rules would mistake for a separator.
     if (!principal.includes("@") || principal.includes("\\") || principal.startsWith(ANONYMOUS)) {
       return refuse("the principal is anonymous, or has characters that a name cannot have", "use another principal");
     }

@@ -10,7 +10,7 @@ export interface KerberosCause {
   readonly remedy: string;
 }
 
-/** The first row that matches counts. */
+/** A table that maps the Kerberos library's error texts to a reason and a remedy. The first row whose pattern matches applies. */
 type Causes = readonly (readonly [pattern: RegExp, reason: string, remedy: string])[];
 
 export const NO_KEY_VERSION = "the keytab lacks the key version of the ticket";
@@ -106,7 +106,10 @@ export function explainRefusal({ code, message, remedy }: Trouble): KerberosCaus
   );
 }
 
-/** Explains the failure of a client's own attempt. */
+/**
+ * Explains why this process has failed to authenticate with Kerberos as a client. `source` says whether it used a keytab or the ticket
+ * cache.
+ */
 export function explainClientFailure({ message }: Trouble, source: "keytab" | "cache"): KerberosCause {
   const known = find(OF_CLIENT, message);
   if (known !== undefined) return known;

@@ -1,4 +1,7 @@
-/** The mechanisms of SASL that Weir serves, over the users of the cluster and the tokens of issuers. */
+/**
+ * Creates the SASL mechanisms that the broker offers. They authenticate the cluster's own users, delegation tokens, Kerberos tickets and
+ * OAuth tokens.
+ */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Gssapi } from "../../base/gssapi.ts";
@@ -24,7 +27,7 @@ export interface MechanismWorld {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly askWeb: AskWeb;
-  /** This signal stops the periodic loading of signing keys. */
+  /** This signal stops the periodic reloading of the OAuth issuers' signing keys (JWKS). */
   readonly closed: AbortSignal;
   readonly onBug: (error: unknown) => void;
 }
@@ -99,7 +102,9 @@ function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<s
   return checkers;
 }
 
-/** `user_NAME="PASSWORD"` of Kafka's PlainLoginModule. */
+/**
+ * Returns the passwords by user name that a JAAS entry for Kafka's PlainLoginModule lists, as options of the form `user_NAME="PASSWORD"`.
+ */
 export function readListedUsers(jaas: string): ReadonlyMap<string, string> {
   const entry = parseJaas(jaas);
   const options = entry?.loginModule === "PlainLoginModule" ? [...entry.options] : [];

@@ -14,7 +14,7 @@ import type { TokenChecker } from "./token-checker.ts";
 const CLIENT_FIRST = /^[ny],(?:a=([^,]*))?,\x01((?:[A-Za-z]+=[^\x01]*\x01)*)\x01$/;
 const BEARER = /^bearer +([\w.~+/=-]+)$/i;
 
-/** Returns the tenant members that an OAuth client's service account maps to. */
+/** Returns the user name that an OAuth client gets in each tenant to which an operator has assigned it, such as `shop.billing`. */
 export type ListMembers = (clientId: string) => readonly string[];
 
 export class OAuthExchange implements SaslExchange {
@@ -47,7 +47,8 @@ export class OAuthExchange implements SaslExchange {
     const listMembers = (): readonly string[] => (serviceAccount === undefined ? [] : this.#listMembers(serviceAccount));
     const [member, other] = listMembers();
     if (other !== undefined) return fail("the token's client is assigned to several tenants; an operator can remove it from one");
-    // Only the issuer can revoke a token, and it does not notify the broker. So only a change of the client's tenant ends the session.
+    // The broker cannot tell whether the issuer has revoked a token, so that does not end the session. The session becomes invalid only if
+    // the OAuth client is assigned to another tenant, or is no longer assigned to its tenant.
     const isValid = (): boolean => listMembers()[0] === member;
     return { kind: "done", message: new Uint8Array(0), principal: `User:${member ?? user}`, groups, expiresAtMs, isValid };
   }

@@ -1,6 +1,7 @@
 /**
- * Hashes passwords for PLAIN on the runtime's threads, few at a time: these threads also serve files. Each connection has at most one
- * authentication in progress, so that the number of connections bounds the queue.
+ * Hashes the passwords of SASL PLAIN on the runtime's thread pool. At most AT_ONCE hashes run at a time, because the same threads also do
+ * file IO. The others wait in a queue. Each connection has at most one authentication in progress, so the number of connections bounds that
+ * queue.
  */
 import { type ScramMechanism, saltPassword } from "../scram.ts";
 
@@ -16,7 +17,7 @@ export class PasswordHasher {
     try {
       return await saltPassword(mechanism, password, salt, iterations);
     } finally {
-      // The slot goes to the next caller in the queue.
+      // If a caller is waiting, it takes this one's place among the running hashes, so their count stays the same.
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
       else next();

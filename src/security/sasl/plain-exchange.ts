@@ -1,6 +1,7 @@
 /**
- * PLAIN (RFC 4616): name and password in one message, against the same users as SCRAM, and against those that Kafka's `plain.sasl.jaas.config` of the listener
- * lists. The latter cannot be deleted while the broker runs.
+ * Implements SASL PLAIN (RFC 4616), in which the client sends its name and password in one message. They are checked against the cluster's
+ * SCRAM users, and against the users that the listener's `plain.sasl.jaas.config` lists, as in Kafka. The users of that setting cannot be
+ * deleted while the broker runs.
  */
 
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";
@@ -10,13 +11,16 @@ import type { SaslExchange, SaslStep } from "./exchange.ts";
 import { UNKNOWN_USER, WRONG_PASSWORD } from "./exchange.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 
-/** The mechanism whose password is hashed for an unknown user, so that the check takes as long as for a real one. */
+/**
+ * The SCRAM mechanism with which the password of an unknown user is hashed. That makes the check take as long as for a real user, so its
+ * duration does not reveal which users exist.
+ */
 const USUAL: ScramMechanism = "SCRAM-SHA-512";
 
 export interface PlainOptions {
   readonly store: CredentialStore;
   readonly hasher: PasswordHasher;
-  /** From the listener's JAAS line: password by name. */
+  /** The passwords by user name that the listener's `plain.sasl.jaas.config` lists. */
   readonly listed: ReadonlyMap<string, string>;
 }
 

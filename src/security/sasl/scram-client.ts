@@ -9,7 +9,7 @@ const HEADER = "n,,";
 export interface ScramIdentity {
   readonly user: string;
   readonly password: string;
-  /** The name is the id of a delegation token, and the password its HMAC in base64. */
+  /** True if the client authenticates with a delegation token. `user` is then the token's id, and `password` is its HMAC in base64. */
   readonly isToken?: boolean;
 }
 
@@ -31,7 +31,10 @@ export class ScramClient {
     return Buffer.from(HEADER + this.#bare);
   }
 
-  /** Rejects with Trouble "sasl-authentication-failed". `noncePrefix`: for tests of servers. */
+  /**
+   * Computes SCRAM's client-final message from the server's challenge. Rejects with Trouble "sasl-authentication-failed" if the challenge
+   * is invalid. Tests use `noncePrefix` to imitate clients that put extra text before the nonce.
+   */
   async answer(challenge: Uint8Array, noncePrefix = ""): Promise<Uint8Array> {
     const text = Buffer.from(challenge).toString();
     const match = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=(\d{1,9})(?:,.*)?$/.exec(text);
@@ -48,7 +51,10 @@ export class ScramClient {
     return Buffer.from(`${withoutProof},p=${Buffer.from(proof).toString("base64")}`);
   }
 
-  /** Throws the same Trouble as `answer` unless the server proves that it knows the password too. */
+  /**
+   * Verifies SCRAM's server-final message, by which the server proves that it knows the user's credential. Throws Trouble
+   * "sasl-authentication-failed" if the proof is wrong.
+   */
   verify(end: Uint8Array): void {
     const signature = /^v=([A-Za-z0-9+/=]+)/.exec(Buffer.from(end).toString())?.[1];
     const isKnown = this.#expected !== undefined && isSameSecret(Buffer.from(signature ?? "", "base64"), this.#expected);

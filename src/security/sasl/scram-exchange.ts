@@ -39,7 +39,7 @@ interface Account {
    */
   readonly credential: ScramCredential | ((challenge: Challenge) => Promise<ScramCredential>);
   readonly isValid: () => boolean;
-  /** These two fields are set only for a delegation token. */
+  /** The expiry time of a delegation token. This field and `groups` are set only if the client authenticates with such a token. */
   readonly expiresAtMs?: number;
   readonly groups?: readonly string[] | undefined;
 }
@@ -124,7 +124,8 @@ export class ScramExchange implements SaslExchange {
     const match = CLIENT_FINAL.exec(text);
     if (match === null) return this.#fail("the last SCRAM message is malformed");
     const [, withoutProof = "", binding = "", sentNonce = "", proof = ""] = match;
-    // Older releases of librdkafka (seen with 2.0.2) put the client's nonce before the whole one.
+    // Only the end of the nonce is compared, because older releases of librdkafka (seen with 2.0.2) send their own nonce once more before
+    // the combined one.
     if (!sentNonce.endsWith(nonce)) return this.#fail("the nonce belongs to another authentication");
     if (Buffer.from(binding, "base64").toString() !== header) return this.#fail("the last SCRAM message is malformed");
     const signed = `${firstMessages},${withoutProof}`;
@@ -153,7 +154,10 @@ export class ScramExchange implements SaslExchange {
   }
 }
 
-/** "=2C" is a comma, "=3D" an equals sign; undefined when "=" stands for anything else. */
+/**
+ * Decodes a user name in a SASL message, in which "=2C" stands for a comma and "=3D" for an equals sign. Returns undefined if the name has
+ * any other "=".
+ */
 export function decodeName(saslName: string): string | undefined {
   if (/=(?!2C|3D)/.test(saslName)) return undefined;
   return saslName.replaceAll("=2C", ",").replaceAll("=3D", "=");

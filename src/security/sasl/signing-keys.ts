@@ -1,8 +1,11 @@
 /**
- * The public keys of an issuer of tokens (JWKS, RFC 7517), read from its address when the broker starts and again from time to time.
+ * Keeps the public keys with which an OAuth issuer signs its tokens (JWKS, RFC 7517). They are read from
+ * `sasl.oauthbearer.jwks.endpoint.url` when the broker starts, and then periodically.
  *
- * Invariants: keys that cannot be read stay as they were. At most one request is in flight. A token can cause a request only every
- * `ASKED_FOR_MS`.
+ * Invariants
+ * - If a reload fails, the previous keys stay in use.
+ * - At most one request to the issuer is in flight.
+ * - Tokens with an unknown key cause at most one reload every `ASKED_FOR_MS`.
  */
 
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey, type LocalJWKSet } from "jose";
@@ -16,11 +19,14 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { loadTrustedOf, parseJaas } from "../jaas.ts";
 
 /**
- * The minimum interval between reloads that tokens cause. A token with an unknown key triggers a reload, but unauthenticated clients choose
- * the tokens.
+ * A token that is signed with an unknown key makes the broker reload the issuer's keys. This is the minimum interval between such reloads,
+ * because any unauthenticated client can send such tokens.
  */
 const ASKED_FOR_MS = 30_000;
-/** The minimum pause between reloads, because settings of 0 would reload without a pause. */
+/**
+ * The minimum pause between two loads of the issuer's keys. Without it, a configured refresh or retry interval of 0 would cause a busy
+ * loop.
+ */
 const LEAST_PAUSE_MS = 100;
 const MAX_DOUBLINGS = 30;
 
@@ -62,7 +68,7 @@ export class SigningKeys {
     return this.#failures > 0;
   }
 
-  /** Reads the keys, now and from time to time. Resolves after the first attempt, also when it has failed. */
+  /** Reads the issuer's signing keys now, and schedules the next reload. Resolves when this attempt has ended, even if it has failed. */
   load(): Promise<void> {
     this.#loading ??= this.#load().finally(() => {
       this.#loading = undefined;
@@ -74,7 +80,10 @@ export class SigningKeys {
     this.#tasks.close();
   }
 
-  /** The key that has signed a token. Rejects with Trouble "oauth-keys-unavailable", or with an error of jose when there is no such key. */
+  /**
+   * Returns the issuer's key for verifying a token, and reloads the keys if none matches. Rejects with Trouble "oauth-keys-unavailable" if
+   * no keys could be read yet, or with an error of the library jose if there is no such key.
+   */
   readonly find: JWTVerifyGetKey = async (header, token) => {
     if (this.#keys === undefined) await this.#loading;
     try {
@@ -133,7 +142,10 @@ function keepVerifying(set: JSONWebKeySet): JSONWebKeySet {
   return set;
 }
 
-/** The trust store for the JWKS URL is read each time, so that a renewed file takes effect. Rejects with a Trouble or an Error. */
+/**
+ * Fetches an OAuth issuer's signing keys from its JWKS URL. The trust store for that HTTPS request is read each time, so that a renewed
+ * file takes effect. Rejects with a Trouble or an Error.
+ */
 export async function readKeySet({ keysUrl, jaas }: Pick<OAuthConfig, "keysUrl" | "jaas">, askWeb: AskWeb): Promise<LocalJWKSet> {
   const ca = loadTrustedOf(parseJaas(jaas)?.options);
   try {

@@ -20,7 +20,7 @@ export type TokenVerdict =
       readonly user: string;
       readonly groups?: readonly string[] | undefined;
       readonly expiresAtMs: number;
-      /** The id of the OAuth client, if the token is its own. */
+      /** The OAuth client id, if the token belongs to that client's service account and not to a person. */
       readonly serviceAccount?: string | undefined;
     }
   | {
@@ -29,7 +29,10 @@ export type TokenVerdict =
       readonly reason: string;
       /** The user is set only if the token's signature is valid. */
       readonly user?: string | undefined;
-      /** Whether the failure is on the broker's side, so that another token would not help either. */
+      /**
+       * True if the failure is the broker's and not the client's, for example because the issuer's keys are unavailable. Another token
+       * would not help then.
+       */
       readonly isOurFault?: boolean;
     };
 
@@ -76,7 +79,8 @@ export class TokenChecker {
       };
     } catch (error) {
       if (error instanceof Trouble) return { kind: "refused", reason: error.message, isOurFault: true };
-      // A key that the runtime cannot use, such as a short one.
+      // An error that does not come from the JWT library means that the runtime cannot use the issuer's key, for example because it is too
+      // short.
       if (!(error instanceof errors.JOSEError)) {
         return { kind: "refused", reason: `the token's key cannot be used: ${messageOf(error)}`, isOurFault: true };
       }
@@ -112,7 +116,8 @@ export class TokenChecker {
         try {
           return (await jwtVerify(token, key, options)).payload;
         } catch (failure) {
-          // A TypeError is a key that cannot be used, such as a short one. It must not hide the keys after it.
+          // After a wrong signature the next key is tried. The same applies to a TypeError, which means that this key is unusable, for
+          // example because it is too short.
           if (!(failure instanceof errors.JWSSignatureVerificationFailed || failure instanceof TypeError)) throw failure;
         }
       }

@@ -1,8 +1,9 @@
 /**
- * Reads the groups of an OAuth token, as the principals `Group:NAME`. A name is taken as the issuer has written it.
+ * Reads a user's groups from the claims of its OAuth token, as principals of the form `Group:NAME`. Names are used exactly as the issuer
+ * has written them.
  *
- * If some groups cannot be read, the authentication still succeeds, and its list ends with `UNKNOWN_GROUPS`. The DENY of every group then
- * applies to it, because it might be in that group.
+ * If some groups cannot be read, the authentication still succeeds, and the user's list of groups ends with `UNKNOWN_GROUPS`. The DENY ACLs
+ * of every group then apply to the user, because it might be in any of them.
  */
 import { GROUP_CLAIMS } from "../../config/security/authorizer-settings.ts";
 import { describeFormatNeed } from "../../metadata/cluster-format.ts";
@@ -40,7 +41,7 @@ export type GroupsGap = keyof typeof GAPS;
 
 export interface TokenGroups {
   readonly known: readonly string[];
-  /** Why further groups are unknown, or undefined if there are no others. */
+  /** Why some of the user's groups could not be read. It is undefined if `known` has all of them. */
   readonly gap: GroupsGap | undefined;
 }
 
@@ -92,7 +93,10 @@ function findClaim(object: unknown, path: string): unknown {
   return undefined;
 }
 
-/** `_claim_names` lists claims that must be fetched elsewhere (OpenID Connect Core, 5.6.2). `hasgroups` is Microsoft's short form of it. */
+/**
+ * Returns whether the issuer has left this claim out of the token, although it has a value. `_claim_names` lists the claims that must be
+ * fetched elsewhere (OpenID Connect Core, 5.6.2). Microsoft's `hasgroups` says the same about the claim `groups`.
+ */
 function isOmitted(source: Claims, claim: string): boolean {
   return (
     findClaim(source._claim_names, claim) !== undefined ||

@@ -1,7 +1,7 @@
 /** A parsed ASN.1 value (BER or DER). Each accessor throws an Error when the value has another shape. */
 import type forge from "node-forge";
 
-/** Loaded when it is needed, because most brokers have only PEM files. */
+/** Loads the ASN.1 parser of node-forge. That happens only on first use, because most brokers have only PEM files and never need it. */
 function loadParser(): typeof forge.asn1 {
   return (require("node-forge") as typeof forge).asn1;
 }
@@ -17,7 +17,7 @@ export class Asn1 {
   }
 
   static parse(bytes: Uint8Array): Asn1 {
-    // The library's declarations lack the options.
+    // The cast is needed because node-forge's type declarations lack the options parameter of `fromDer`.
     const fromDer = loadParser().fromDer as unknown as (bytes: string, options: object) => forge.asn1.Asn1;
     return new Asn1(fromDer(Buffer.from(bytes).toString("latin1"), { parseAllBytes: false, decodeBitStrings: false }));
   }

@@ -63,7 +63,11 @@ export function readJks(file: Buffer, password: string | undefined): KeyStore | 
   return password === undefined || listSpellings(password).some(isIntact) ? { keys, trusted } : undefined;
 }
 
-/** The data is a salt, the key XORed with a chain of digests that begins at the salt, and a digest of the key. */
+/**
+ * Decrypts a private key of a JKS file to PEM, or returns undefined if the password is wrong. The encrypted data has three parts: a salt,
+ * the masked key, and a SHA-1 checksum of the password and the key. The mask is XORed with the key. Each 20 bytes of it are the SHA-1 of
+ * the password and the previous 20 bytes, starting from the salt.
+ */
 function decryptKey(encrypted: Asn1, password: string): string | undefined {
   const algorithm = encrypted.at(0).at(0).oid;
   if (algorithm !== KEY_PROTECTOR) throw new UnsupportedEncryption(algorithm);

@@ -2,7 +2,10 @@
 import { Trouble } from "../../base/trouble.ts";
 
 export interface KeyEntry {
-  /** As PEM. The key's own certificate comes first. A PKCS12 file stores no chains, so all its other certificates follow. */
+  /**
+   * The key's certificate chain as PEM, with its own certificate first. A PKCS12 file does not store chains, so there all the file's other
+   * certificates follow.
+   */
   readonly certificates: readonly string[];
   /** Returns the private key as PEM, or undefined if the password is wrong. Throws UnsupportedEncryption. */
   decrypt(password: string): string | undefined;
@@ -14,15 +17,15 @@ export interface KeyStore {
   readonly trusted: readonly string[];
 }
 
-/** The message names the algorithm. */
+/** The error for a key store or key that is encrypted with an unsupported algorithm. Its message is the name or OID of that algorithm. */
 export class UnsupportedEncryption extends Error {}
 
 /**
- * Lists the variants of a configured password to try, the literal one first.
+ * Lists the variants of a configured key store password to try, the literal one first.
  *
- * The trimmed variants exist because Kafka trims passwords, and a password file may have a byte-order mark or a line end. The others are
- * the UTF-8 bytes read as ISO-8859-1. Java reads properties files like that, and OpenSSL before 1.1 reads passwords like that. A store that
- * was made so has a password with two characters for each umlaut.
+ * Two variants are trimmed, because Kafka trims passwords, and because a password file may have a byte-order mark or a line end. The other
+ * variants are the password's UTF-8 bytes read as ISO-8859-1. Java reads properties files that way, and OpenSSL before 1.1 reads passwords
+ * that way. A store that was created like that really has "Ã¤" in its password where the user typed "ä".
  */
 export function listSpellings(password: string): readonly string[] {
   const literal = [password, password.replace(/^\uFEFF|\r?\n$/g, ""), password.trim()];

@@ -1,13 +1,16 @@
 /**
- * Password-based decryption of PKCS12 files and PKCS8 keys: PBES1 and PBES2 (RFC 8018), scrypt (RFC 7914), and the schemes of PKCS12
- * (RFC 7292, appendices B and C). The runtime's cryptography does the work. node-forge's own reader has one password for a whole file,
- * encodes it wrongly when it is not ASCII, and holds the event loop for tenths of a second.
+ * Password-based decryption of PKCS12 files and PKCS8 keys: PBES1 and PBES2 (RFC 8018), scrypt (RFC 7914), and the schemes of PKCS12 (RFC
+ * 7292, appendices B and C). It uses the runtime's cryptography. The PKCS12 reader of node-forge is not used, for three reasons. It takes
+ * only one password for a whole file, it encodes a non-ASCII password wrongly, and it blocks the event loop for tenths of a second.
  */
 import { createDecipheriv, hash, pbkdf2Sync, scryptSync } from "node:crypto";
 import { Asn1 } from "./asn1.ts";
 import { toUtf16, UnsupportedEncryption } from "./key-store.ts";
 
-/** The maximum iteration count, which is Java's limit. A damaged file must not block the event loop for ever. */
+/**
+ * The most key derivation iterations that a key store may ask for. Java has the same limit. Without one, a damaged file could block the
+ * event loop for ever.
+ */
 const MAX_ITERATIONS = 5_000_000;
 const SCRYPT_MAX_BYTES = 64 * 1024 ** 2;
 
@@ -67,7 +70,8 @@ export function decryptSequence(algorithm: Asn1, data: Buffer, password: string)
     try {
       const plain = Buffer.concat([decipher.update(data), decipher.final()]);
       const content = Asn1.parse(plain);
-      // One wrong key in 256 leaves valid padding, so the content must be checked too.
+      // A wrong password is usually detected by invalid padding. But one wrong key in 256 gives valid padding by chance, so the result must
+      // also look like an ASN.1 sequence.
       if (content.isSequence && content.der.length > plain.length / 2) return content;
     } catch {
       // The padding or the content is malformed, which is how a wrong key shows.
@@ -76,7 +80,10 @@ export function decryptSequence(algorithm: Asn1, data: Buffer, password: string)
   return undefined;
 }
 
-/** One key for each way in which programs turn the password into bytes. */
+/**
+ * Derives the candidate decryption keys from a password. There is one for each way in which different programs encode the password as
+ * bytes.
+ */
 function deriveKeys(algorithm: Asn1, password: string): readonly CipherKey[] {
   const { oid } = algorithm.at(0);
   const parameters = algorithm.at(1);
@@ -101,7 +108,10 @@ function encodeAsBytes(password: string): readonly Buffer[] {
   return utf8.length === password.length ? [utf8] : [utf8, Buffer.from(password, "latin1")];
 }
 
-/** UTF-16 with a terminator. Some programs write the empty password without it. */
+/**
+ * Returns the possible byte encodings of a password for PKCS12's key derivation. The standard one is UTF-16 with a terminating zero. Some
+ * programs encode the empty password as no bytes at all.
+ */
 export function encodeForPkcs12(password: string): readonly Buffer[] {
   return [toUtf16(`${password}\0`), ...(password === "" ? [Buffer.alloc(0)] : [])];
 }
@@ -123,7 +133,7 @@ function derivePbes2Key(parameters: Asn1, secret: Buffer): CipherKey {
 
 export interface Pkcs12KeyInput {
   readonly digest: string;
-  /** From `encodeForPkcs12`. */
+  /** The password's bytes, as `encodeForPkcs12` returns them. */
   readonly secret: Buffer;
   readonly salt: Buffer;
   readonly iterations: number;
@@ -131,7 +141,10 @@ export interface Pkcs12KeyInput {
 
 const PURPOSES = { key: 1, iv: 2, mac: 3 } as const;
 
-/** RFC 7292, appendix B.2. */
+/**
+ * Derives `length` bytes of a key, an initialization vector or a MAC key from a password, with PKCS12's own algorithm (RFC 7292, appendix
+ * B.2).
+ */
 export function derivePkcs12Key(input: Pkcs12KeyInput, purpose: keyof typeof PURPOSES, length: number): Buffer {
   const { digest, secret, salt, iterations } = input;
   const blockBytes = /^sha(384|512)/.test(digest) ? 128 : 64;
@@ -142,7 +155,8 @@ export function derivePkcs12Key(input: Pkcs12KeyInput, purpose: keyof typeof PUR
   while (output.length < length) {
     const part = hashRepeatedly(digest, state, iterations);
     output = Buffer.concat([output, part]);
-    // Each block after the first is a big-endian number, to which the repeated digest and 1 are added.
+    // Prepare `state` for the next round. Each of its blocks except the first is treated as a big-endian number. To that are added 1 and
+    // the digest, repeated to the size of a block.
     const addend = fillBlocks(part).subarray(0, blockBytes);
     for (let start = blockBytes; start < state.length; start += blockBytes) {
       let carry = 1;

@@ -11,11 +11,15 @@ export interface PemBlock {
 export const PEM_BEGIN = "-----BEGIN ";
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)-----END \1-----/g;
-/** OpenSSL's traditional encrypted keys have these headers. The initialization vector has 8 or 16 bytes, as the cipher's blocks. */
+/**
+ * Matches the headers of a private key in OpenSSL's traditional encrypted PEM format. DEK-Info has the cipher and the initialization
+ * vector, which is 8 bytes for DES and 16 bytes for other ciphers.
+ */
 const ENCRYPTION_HEADERS = /Proc-Type:\s*4,ENCRYPTED\s*DEK-Info:\s*(DES[\w-]*,[0-9A-F]{16}|[\w-]+,[0-9A-F]{32})/i;
 
 export function findPemBlocks(text: string): readonly PemBlock[] {
-  // An environment variable often has the two characters \n where the file had a line end.
+  // The two characters \n or \r are treated as a line end, because PEM text in an environment variable often has them in place of real line
+  // ends.
   return [...text.replace(/\\[rn]/g, "\n").matchAll(BLOCK)].map(([, label = "", body = ""]) => {
     const cipher = ENCRYPTION_HEADERS.exec(body)?.[1];
     const der = Buffer.from(body.replace(ENCRYPTION_HEADERS, "").replace(/\s+/g, ""), "base64");

@@ -7,10 +7,13 @@ import { findPemBlocks, type PemBlock } from "./pem.ts";
 import { decryptPkcs8 } from "./pkcs12.ts";
 
 const CURVES: ReadonlySet<string> = new Set(["prime256v1", "secp384r1", "secp521r1"]);
-/** A shorter key cannot make the signatures of TLS 1.3. */
+/** The smallest RSA key that is accepted, in bits. A shorter key cannot make the signatures that TLS 1.3 requires. */
 const MIN_RSA_BITS = 1024;
 
-/** The runtime does not parse keys of these types, so they are recognized by the encoded object identifier in them. */
+/**
+ * The key types that the runtime cannot parse, each with its DER-encoded object identifier. A key that fails to parse is searched for
+ * these, so that the error can name its type.
+ */
 const UNKNOWN_TYPES: readonly (readonly [oidHex: string, type: string])[] = [
   ["06092a864886f70d01010a", "RSASSA-PSS"],
   ["06032b6571", "Ed448"],
@@ -18,7 +21,10 @@ const UNKNOWN_TYPES: readonly (readonly [oidHex: string, type: string])[] = [
   ["06092b24030302080101", "EC on a Brainpool curve"],
 ];
 
-/** How the key of a PEM block is decrypted. */
+/**
+ * Returns the function that decrypts the private key of a PEM block with a password. For an unencrypted key, that function ignores the
+ * password.
+ */
 export function toDecrypter({ label, der, text }: PemBlock): KeyEntry["decrypt"] {
   if (label === "ENCRYPTED PRIVATE KEY") return (password) => decryptPkcs8(Asn1.parse(der), password);
   if (!text.includes("DEK-Info")) return () => text;
@@ -33,13 +39,13 @@ export function toDecrypter({ label, der, text }: PemBlock): KeyEntry["decrypt"]
 }
 
 export interface KeyPasswords {
-  /** They are tried in this order. */
+  /** The passwords with which to try to decrypt a private key, in order. */
   readonly passwords: readonly (string | undefined)[];
-  /** The setting that an error names when none is right. */
+  /** The name of the setting that the error message blames if none of the passwords is right. */
   readonly setting: string;
 }
 
-/** `name` is what errors call the store. */
+/** Decrypts and parses a private key, trying each of the passwords. `name` identifies the key store in error messages. */
 export function openPrivateKey(decrypt: KeyEntry["decrypt"], { passwords, setting }: KeyPasswords, name: string): KeyObject {
   for (const password of new Set([...passwords.flatMap((each) => (each === undefined ? [] : listSpellings(each))), ""])) {
     let text: string | undefined;

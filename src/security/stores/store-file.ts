@@ -14,7 +14,10 @@ import { readPkcs12 } from "./pkcs12.ts";
 
 export type ReadFile = (path: string) => Uint8Array;
 
-/** `name` is what errors call it: "ssl.keystore.location=/etc/weir/broker.pem". */
+/**
+ * The raw content of a key store or trust store. `name` identifies it in error messages, such as
+ * "ssl.keystore.location=/etc/weir/broker.pem".
+ */
 export type StoreContent =
   | { readonly name: string; readonly format: "PEM"; readonly blocks: readonly PemBlock[] }
   | { readonly name: string; readonly format: "JKS" | "PKCS12"; readonly bytes: Buffer };
@@ -29,7 +32,9 @@ export interface SettingNames {
 const DER_SEQUENCE = 0x30;
 const LOOKS_LIKE_PATH = /^(?:[/~]|\.\.?\/|file:|[A-Za-z]:\\)|\.(?:pem|key|crt|cer|der|p12|pfx|jks)$/i;
 
-/** Throws Trouble "tls-bad-certificate", as the other functions of this file do. */
+/**
+ * Reads a key store or trust store that a setting gives as PEM text. Throws Trouble "tls-bad-certificate" if the text is something else.
+ */
 export function readStoreText(text: string, { ofFile, ofText }: SettingNames): StoreContent {
   if (text.includes(PEM_BEGIN)) return { name: ofText, format: "PEM", blocks: findPemBlocks(text) };
   if (LOOKS_LIKE_PATH.test(text.trim()))
@@ -69,7 +74,10 @@ export function readStoreFile(path: string, { ofFile, ofText }: SettingNames, re
   throw badCertificate(`${name} is neither PEM nor PKCS12 nor JKS`, "name a file of one of these kinds");
 }
 
-/** A PKCS12 file begins with its version, 3. Certificates, keys and PKCS7 bundles in DER begin otherwise. */
+/**
+ * Throws a Trouble if a DER file is not a PKCS12 file, and says what it is instead. A PKCS12 file begins with its version, the integer 3. A
+ * certificate, a key or a PKCS7 bundle in DER does not.
+ */
 function refuseOtherDer(name: string, path: string, bytes: Buffer): void {
   let first: Asn1;
   let count: number;

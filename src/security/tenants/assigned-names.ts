@@ -37,8 +37,9 @@ export function findPrincipalTenant(tenants: readonly Assignee[], principal: str
 }
 
 /**
- * Returns the tenant that an ACL is inside of, so that its administrators may manage it. An ALLOW for a group that is assigned to the
- * tenant counts. A DENY for such a group does not, because an operator may have added it before the assignment.
+ * Returns the tenant whose administrators may manage this ACL, or undefined. Both the ACL's resource and its principal must belong to that
+ * tenant. A user group that an operator has assigned to the tenant belongs to it only in an ALLOW. A DENY for such a group stays with the
+ * operators, because one of them may have added it before the assignment.
  */
 export function findAclTenant(tenants: readonly Assignee[], acl: Acl): string | undefined {
   const tenant = acl.permission === Permission.ALLOW ? findGroupTenant(tenants, acl.principal) : undefined;
@@ -46,8 +47,8 @@ export function findAclTenant(tenants: readonly Assignee[], acl: Acl): string | 
 }
 
 /**
- * Returns the user name that an OAuth client gets in each tenant that it is assigned to, such as `shop.billing`. There are several only if
- * two brokers have assigned it at the same moment.
+ * Returns the user name that an OAuth client gets in each tenant that it is assigned to. For example, the client `billing` of the tenant
+ * `shop` is the user `shop.billing`. A client has several tenants only if two brokers have assigned it at the same moment.
  */
 export function listClientMembers(tenants: readonly Assignee[], clientId: string): string[] {
   const prefixes = tenants

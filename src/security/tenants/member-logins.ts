@@ -11,6 +11,6 @@ export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, 
   if (tenant.isDeleted === true)
     return { reason: `the tenant ${tenant.name} was deleted; ask an operator for another user`, fault: "tenant-closed" };
   if (tenant.isClosed) return { reason: `the tenant ${tenant.name} is closed; an operator can reopen it`, fault: "tenant-closed" };
-  // Only the authorizer keeps a member inside its tenant.
+  // Without an authorizer, a tenant's user is rejected, because nothing would keep it from using the resources of other tenants.
   return hasAuthorizer ? undefined : { reason: "this broker serves no members of tenants, because it has no authorizer.class.name" };
 }

@@ -1,11 +1,12 @@
 /**
- * The topics that tenants share with each other. A share is stored as an ACL: READ or DESCRIBE on topics of one tenant, the owner, for a
- * principal of another one, the reader. `User:pay.*` stands for all users of the tenant `pay`.
+ * Decides which topics tenants share with each other. A share is stored as an ACL that allows READ or DESCRIBE on topics of one tenant, the
+ * owner, to a principal of another tenant, the reader. `User:pay.*` stands for all users of the tenant `pay`.
  *
- * Only these ACLs give a user access outside its tenant. An ACL on `*`, for `User:*` or with another operation does not.
+ * Only such ACLs give a user access outside its tenant. An ACL on `*`, for `User:*` or with another operation does not.
  *
- * A share is only offered until the reader accepts it. A client can read an offered topic if it names it. But listings leave the topic out,
- * so a subscription to the pattern `.*` does not find it. Accepting changes only that, and never a permission.
+ * A new share is only an offer until the reader accepts it. A client can read an offered topic if it asks for it by name. But listings
+ * leave that topic out, so a subscription to the pattern `.*` does not find it. Accepting the share only makes the topic appear in
+ * listings, and changes no permission.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -30,14 +31,17 @@ interface Shared {
   /** The index of the ACLs that share topics with this tenant, including DENY entries. */
   readonly index: AclIndex;
   readonly grants: readonly Acl[];
-  /** The same data for the accepted grants alone, or undefined if all grants are accepted. */
+  /** The same index for only those topic shares that the reading tenant has accepted. It is undefined if it has accepted all of them. */
   readonly accepted?: Shared;
   readonly names: ReadonlySet<string>;
   readonly prefixes: readonly string[];
   readonly ownersByPrincipal: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** The cached indexes, by the ACLs' change token and then by the reading tenant. */
+/**
+ * Caches the shared topics of each reading tenant. The key is an object that identifies the current version of the ACLs, so the cache is
+ * rebuilt when they change.
+ */
 const INDEXED = new WeakMap<object, ReadonlyMap<string, Shared>>();
 
 const toAllMembers = (tenant: string): string => `User:${toTenantPrefix(tenant)}${WILDCARD}`;
@@ -89,7 +93,10 @@ function findShared(source: SharingSource, reader: string | undefined, grants: G
   return grants === "accepted" ? (shared?.accepted ?? shared) : shared;
 }
 
-/** Returns whether a member may use a topic outside its tenant. The caller must check any DENY that is not between two tenants. */
+/**
+ * Returns whether another tenant has shared this topic with the user, for this operation. Only ACLs between two tenants are considered. The
+ * caller must still check other DENY ACLs, such as an operator's for `User:*`.
+ */
 export function mayUseShared(source: SharingSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
   const reader = getTenantName(who);
   const shared = isSharedOperation(operation) ? findShared(source, reader, grants) : undefined;
@@ -99,8 +106,8 @@ export function mayUseShared(source: SharingSource, who: Who, operation: Operati
 }
 
 /**
- * Returns whether the ACL's principal already has an accepted READ share from the same owning tenant. Its pattern subscriptions may then be
- * expecting further topics of that owner.
+ * Returns whether the principal of an ACL that shares a topic has already accepted a READ share from the same owning tenant. If so, its
+ * regex subscriptions may be expecting further topics of that tenant.
  */
 export function isFromAcceptedOwner(source: SharingSource, acl: Acl): boolean {
   const { owner, reader } = tryReadSharing(acl) ?? {};
@@ -109,21 +116,24 @@ export function isFromAcceptedOwner(source: SharingSource, acl: Acl): boolean {
   return findShared(source, reader, "accepted")?.grants.some(isAlike) === true;
 }
 
-/** Whether an ACL shares the topic with some principal of `reader`. */
+/** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
 export function isSharedWith(source: SharingSource, reader: string | undefined, topic: string, grants: Grants = "all"): boolean {
   const shared = findShared(source, reader, grants);
   if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
   return shared.names.has(topic) || shared.prefixes.some((prefix) => topic.startsWith(prefix));
 }
 
-/** As `isSharedWith`, but DESCRIBE is not enough. */
+/**
+ * Returns whether the topic's tenant has granted READ on it to at least one user or user group of the tenant `reader`. A share that only
+ * allows DESCRIBE does not count.
+ */
 export function isSharedForReading(source: SharingSource, reader: string | undefined, topic: string): boolean {
   const allowsReading = ({ operation, patternType, resourceName }: Acl): boolean =>
     operation === Operation.READ && (patternType === PatternType.PREFIXED ? topic.startsWith(resourceName) : topic === resourceName);
   return isSharedWith(source, reader, topic) && findShared(source, reader)!.grants.some(allowsReading);
 }
 
-/** The topics that exist, and for which `isSharedWith` is true. They are in order of name. */
+/** Lists the existing topics that other tenants share with the tenant `reader`, sorted by name. */
 export function listSharedTopics(
   source: SharingSource & { topics(): Iterable<{ readonly name: string }>; getTopic(name: string): object | undefined },
   reader: string | undefined,
@@ -135,7 +145,7 @@ export function listSharedTopics(
   return names.filter((name) => isSharedWith(source, reader, name, grants) && source.getTopic(name) !== undefined).sort();
 }
 
-/** The tenants that share something with this member, in order of name. */
+/** Lists the other tenants that share topics with this user, sorted by name. */
 export function listOwners(source: SharingSource, who: User & Pick<Who, "groups">, grants: Grants = "all"): string[] {
   const reader = getTenantName(who);
   const shared = findShared(source, reader, grants);

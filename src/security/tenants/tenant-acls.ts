@@ -8,10 +8,13 @@ import { toTenantPrefix, tryReadUserName } from "../../metadata/maps/tenants.ts"
 import { type Acl, type AclFilter, type AclPattern, matchesAcl, PatternType, PROTO_IMPORTS, WILDCARD } from "../acl.ts";
 import { AclResource } from "../authorizer.ts";
 
-/** The limit for a tenant's ACLs and users together. */
+/** The most ACLs and users that one tenant may have, counted together. */
 export const MAX_TENANT_ENTRIES = 10_000;
 
-/** The text before the tenant's prefix in the names of each resource type. Other types belong to no tenant. */
+/**
+ * For each resource type that can belong to a tenant, the text that comes before the tenant's prefix in a resource name. For example, the
+ * tenant `shop` has the topic `shop.orders` and the user `User:shop.alice`. Resources of other types belong to no tenant.
+ */
 const NAME_STARTS: Readonly<Record<number, string>> = {
   [AclResource.TOPIC]: "",
   [AclResource.GROUP]: "",
@@ -19,7 +22,10 @@ const NAME_STARTS: Readonly<Record<number, string>> = {
   [AclResource.USER]: "User:",
 };
 
-/** Returns the tenant that this user would belong to. `shop.*` belongs to none, because it would look like all members but be one user. */
+/**
+ * Returns the tenant whose prefix a user name has, such as `shop` for `shop.alice`. A user that is literally named `shop.*` belongs to no
+ * tenant, because its ACLs would look as if they were for all users of `shop`.
+ */
 export function tryReadUserTenant(user: string): string | undefined {
   const tenant = tryReadTenantName(user);
   return tenant === undefined || ["", WILDCARD].includes(user.slice(toTenantPrefix(tenant).length)) ? undefined : tenant;
@@ -62,7 +68,10 @@ export function widenFromTenant<Pattern extends AclPattern>(pattern: Pattern, pr
   return isAll ? { ...pattern, patternType: PatternType.LITERAL, resourceName: WILDCARD } : pattern;
 }
 
-/** A filter also finds an ACL by the name that it had before `narrowToTenant`. */
+/**
+ * Returns whether a filter matches an ACL of a tenant. An ACL that was created for `*` is stored for the tenant's prefix, such as `shop.`
+ * (`narrowToTenant`). A filter for `*` matches that ACL too. The same applies to the pseudo topic for Protobuf imports.
+ */
 export function matchesTenantAcl(filter: AclFilter, acl: Acl, tenant: string): boolean {
   if (matchesAcl(filter, acl)) return true;
   if (filter.resourceName !== WILDCARD && filter.resourceName !== PROTO_IMPORTS) return false;

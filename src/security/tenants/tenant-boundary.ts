@@ -1,6 +1,8 @@
 /**
- * Isolates tenants, before super users, ACLs and `authorizer.log.only` apply. A tenant's user has no permission outside it or on the
- * cluster, and its administrator has all permissions inside. The only way out is to read a shared topic (`shared-topics.ts`).
+ * Isolates tenants from each other. This check comes before super users, ACLs and `authorizer.log.only`. A tenant's user has no permission
+ * on resources outside its tenant, or on the cluster resource. The only exception is reading a topic that another tenant has shared
+ * (`shared-topics.ts`). A tenant's administrator has all permissions inside its tenant.
+ *
  * Without tenants, a check costs one comparison.
  */
 
@@ -9,7 +11,11 @@ import { listTenants, TENANTS, type Tenant, tryReadUserName } from "../../metada
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { isSharedWith, mayUseShared, type SharingSource } from "./shared-topics.ts";
 
-/** "undecided": the ACLs decide. */
+/**
+ * The result of the tenant check for a user and a resource. "outside" means that the resource is not in the user's tenant, or that this
+ * tenant is closed. "administered" means that the user administers the resource's tenant, and may do everything. With "undecided", the ACLs
+ * decide.
+ */
 export type BoundaryVerdict = "outside" | "administered" | "undecided";
 
 const NONE: readonly Tenant[] = [];
@@ -33,7 +39,10 @@ export class TenantBoundary {
     return name === "" ? undefined : this.#read(this.#metadata.image).byName.get(name);
   }
 
-  /** A member administers no other tenant than its own, whichever groups it is in. A closed tenant has no administrators. */
+  /**
+   * Returns the tenants that the user administers, directly or through one of its user groups. A user that belongs to a tenant can
+   * administer only that one. A closed tenant has no administrators.
+   */
   listAdministered(who: Who): readonly Tenant[] {
     const { byAdmin } = this.#read(this.#metadata.image);
     if (byAdmin.size === 0) return NONE;

@@ -2,9 +2,9 @@
  * Enforces one tenant's rate limits on this broker. The requests of its users wait here, in order of arrival, before they take memory or
  * are decoded.
  *
- * It does not work like a client quota, which pauses a connection only after its request, and allows a burst of ten seconds' worth. With
- * that, each further connection would get one request for free, and the burst would slow down other tenants. Here the largest burst is
- * `BURST_S` seconds' worth plus one request.
+ * A client quota works differently. It pauses a connection only after its request was served, and allows a burst of ten seconds' worth of
+ * its rate. For a tenant that would not do, because each new connection would get one request for free, and the burst would slow down other
+ * tenants. Here the largest burst is `BURST_S` seconds' worth of the rate, plus one request.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { RateMeter } from "../../base/rates/rate-meter.ts";
@@ -20,9 +20,12 @@ export const BURST_S = 0.1;
  * and no records.
  */
 export const LONGEST_FETCH_WAIT_MS = 1_000;
-/** The longest interval between checks of the queues, so that waiting requests notice a changed limit. */
+/** The longest interval between two checks of a tenant's queued requests, so that they notice soon if the tenant's limit is changed. */
 const RECHECK_MS = 100;
-/** The time limit for releasing requests in one event-loop iteration. After a pause of the broker, many requests are due at once. */
+/**
+ * The longest time that the rate limiter spends on starting a tenant's queued requests in one event-loop iteration. The limit is needed
+ * because many requests are due at once after the broker's process was paused.
+ */
 const SLICE_MS = 0.25;
 
 interface Waiting {
@@ -80,7 +83,8 @@ export class TenantLimiter {
     const rate = this.getRate(quota);
     if (rate === undefined) return;
     const nowMs = this.#clock.monotonicMs();
-    // `getRoom` sets the meter's rate. A change of rate resets the meter, so it must come before the amount is counted.
+    // `getRoom` is called only for its side effect of giving the meter the current rate. A change of the rate resets the meter, so that
+    // must happen before the amount is counted.
     this.#meters[quota].getRoom(nowMs, rate, BURST_S);
     this.#meters[quota].count(nowMs, amount);
   }
@@ -95,13 +99,19 @@ export class TenantLimiter {
     return rate === undefined ? 0 : Math.ceil(this.#meters[quota].waitMs(this.#clock.monotonicMs(), rate, BURST_S, ahead));
   }
 
-  /** The wait of the first request of a queue. */
+  /**
+   * Returns how long the first request in the queue for this kind of limit must still wait. Every request waits for the limit on request
+   * time. A fetch does not wait for the byte limit if that would take longer than LONGEST_FETCH_WAIT_MS.
+   */
   #getWaitMs(quota: TenantQuota): number {
     const ownMs = quota === "request" ? 0 : this.#getExcessMs(quota);
     return Math.max(quota === "fetch" && ownMs > LONGEST_FETCH_WAIT_MS ? 0 : ownMs, this.#getExcessMs("request"));
   }
 
-  /** Returns the oldest request that may begin now, so that an exhausted byte quota does not delay heartbeats. */
+  /**
+   * Returns the oldest queued request whose limits allow it to begin now. It may overtake older requests in other queues, so that an
+   * exhausted byte limit does not delay heartbeats.
+   */
   #findNext(): (Waiting & { readonly quota: TenantQuota; readonly begin: () => void }) | undefined {
     let next: (Waiting & { quota: TenantQuota; begin: () => void }) | undefined;
     for (const quota of TENANT_QUOTAS) {

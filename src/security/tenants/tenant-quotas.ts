@@ -17,7 +17,10 @@ export const MAX_TENANT_SERIES = 5_000;
 export interface TenantUse {
   limits: TenantLimits;
   readonly limiter: TenantLimiter;
-  /** `amount` is in bytes, or in percent of a second. */
+  /**
+   * The tenant's usage and throttling for each kind of limit. `amount` is in bytes for "produce" and "fetch". For "request" it is request
+   * time, where 100 means one second.
+   */
   readonly counts: Readonly<Record<TenantQuota, { amount: number; throttles: number; throttleMs: number }>>;
 }
 
@@ -64,7 +67,7 @@ export class TenantQuotas {
 
   #makeUse(name: string): TenantUse {
     const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
-    // The limits default to none, because a request may still be waiting when its tenant is deleted.
+    // If the tenant is not found, the rate limiter sees no limits. That happens if a request is still queued when its tenant is deleted.
     const limiter = new TenantLimiter(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
     return { limits: {}, limiter, counts: { produce: none(), fetch: none(), request: none() } };
   }

@@ -71,7 +71,7 @@ interface Instance {
   askedMs: number;
   pushedMs: number;
   isTerminating: boolean;
-  /** Why the last push was refused. */
+  /** Why the client's last push of metrics was rejected. It is undefined if that push was accepted. */
   refusal: PushOutcome | undefined;
   expiresMs: number;
 }
@@ -133,8 +133,8 @@ export class ClientMetrics {
     const { clock, maxBytes, decompress } = this.#options;
     if (instance.isTerminating) return "terminated";
     const nowMs = clock.monotonicMs();
-    // The first push after a subscription request is never too early. Clients send it after only a part of the interval, so that they do
-    // not all push at once.
+    // A push is too early if the interval has not passed since the last one. The first push after GetTelemetrySubscriptions is exempt,
+    // because clients send it after a random part of the interval, so that they do not all push at once.
     if (instance.askedMs > instance.pushedMs || nowMs - instance.pushedMs >= instance.requested.intervalMs) instance.pushedMs = nowMs;
     else if (!isTerminating) return "too-early";
     if (subscriptionId !== instance.requested.subscriptionId) return "unknown-subscription";
@@ -206,7 +206,8 @@ export class ClientMetrics {
       client_source_address: connection.host,
       client_source_port: connection.remoteAddress.slice(connection.remoteAddress.lastIndexOf(":") + 1),
     };
-    // A pattern that was written for Kafka spells an IPv6 address with all eight groups.
+    // The client's address is matched in two spellings. A pattern that was written for Kafka expects an IPv6 address as Java prints it,
+    // with all eight groups.
     const spellings = [attributes, { ...attributes, client_source_address: toJavaAddress(connection.host) }];
     const matching = this.#subscriptions.filter(({ match }) =>
       spellings.some((spelling) => match.every(([name, pattern]) => pattern.matches(spelling[name]))),

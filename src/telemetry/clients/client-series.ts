@@ -17,7 +17,7 @@ interface Value {
   value: number;
 }
 
-/** The metrics of one client. */
+/** The latest values of the metrics that one client has pushed, and the labels with which /metrics shows them. */
 export class ClientSeries {
   readonly labels: Readonly<Record<(typeof LABEL_NAMES)[number], string>>;
   readonly values = new Map<string, Value>();

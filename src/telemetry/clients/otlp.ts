@@ -18,7 +18,7 @@ export interface ClientMetric {
   readonly type: "counter" | "gauge";
   /** True if `value` is the increase of a counter since the last push, and not its total. */
   readonly isDelta: boolean;
-  /** With several data points, the sum for counters and the maximum for gauges. */
+  /** The metric's value. If the push has several data points for it, this is their sum for a counter, and their maximum for a gauge. */
   value: number;
 }
 
