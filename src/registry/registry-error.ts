@@ -20,8 +20,8 @@ export class RegistryError extends Error {
 export const NOT_NOW = "registry-not-now";
 
 /**
- * Creates the error for a request that has changed nothing, so that it can be sent again, perhaps to another owner. After any other Trouble
- * it may have taken effect.
+ * Creates the error for a registry request that certainly has changed nothing, so that it can be retried, perhaps at a new leader of
+ * `_schemas`. After any other Trouble, the request may have taken effect.
  */
 export function notNow(reason: string): Trouble {
   return new Trouble({ code: NOT_NOW, message: reason, retryable: true });

@@ -7,7 +7,10 @@ import type { Confirmations } from "../storage/wal/confirmations.ts";
 
 export interface RegistryOptions extends CoordinatorOptions {
   readonly peers: Pick<PeerNetwork, "request" | "handle" | "getState">;
-  /** Proves that this broker has not been failed over, before it responds. It is undefined if the WAL's lock already guarantees that. */
+  /**
+   * Checks that this broker has not been failed over. The leader of `_schemas` does that before it responds, so that it serves no outdated
+   * state. It is undefined if the lock on the broker's WAL already rules out a failover.
+   */
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm"> | undefined;
   readonly authorizer: Authorizer;
   /** The version of this program. */

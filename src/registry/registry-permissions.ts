@@ -1,9 +1,10 @@
 /**
- * Authorizes access to the subjects of the schema registry. The subjects `T-key` and `T-value` follow the ACLs of the topic `T`. Any other
- * subject is the topic resource `subject:NAME`, which no topic can be called. In the context of a tenant, both have the tenant's prefix.
+ * Authorizes access to the subjects of the schema registry with Kafka's topic ACLs. The subjects `T-key` and `T-value` use the ACLs of the
+ * topic `T`. Any other subject uses those of the topic resource `subject:NAME`, which is not a valid name for a real topic. For a tenant's
+ * subjects, both resource names have the tenant's prefix.
  *
- * Protobuf serializers register each import under its path. So an ALLOW for WRITE on the literal resource `subject:*.proto` lets its
- * holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
+ * Protobuf serializers register each imported file as a subject that is named after its path. So an ALLOW for WRITE on the literal resource
+ * `subject:*.proto` lets its holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
  */
 
 import { toTenantPrefix } from "../metadata/maps/tenants.ts";
@@ -29,8 +30,8 @@ const OPERATIONS = {
 export type Action = keyof typeof OPERATIONS;
 
 /**
- * The actions on `.proto` subjects that WRITE on `subject:*.proto` allows. A DENY of one of the listed operations on the subject takes the
- * action away.
+ * An ALLOW for WRITE on the resource `subject:*.proto` permits these registry actions on all `.proto` subjects. For each action, the list
+ * has the ACL operations whose DENY on a particular subject overrides that.
  */
 const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
   list: [Operation.READ, Operation.DESCRIBE],
@@ -47,7 +48,10 @@ export class RegistryPermissions {
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
 
-  /** `hasStoredNames` is true if the request may name a tenant's subjects by their stored names (see `RegistryRequest`). */
+  /**
+   * `hasStoredNames` is true if the request may name a tenant's subjects as they are stored, with the tenant's context, and not only by the
+   * short names that the tenant's users see (see `RegistryRequest`).
+   */
   constructor(authorizer: Authorizer, image: SharingSource, caller: Caller, hasStoredNames = false) {
     this.names = new TenantSubjects(image, caller, hasStoredNames);
     this.#authorizer = authorizer;
@@ -69,7 +73,8 @@ export class RegistryPermissions {
   }
 
   /**
-   * Throws a RegistryError unless the action is allowed. The rejection names `shown` instead of a subject that the caller must not learn.
+   * Throws a RegistryError unless the caller may perform the action on the subject. If `shown` is given, such as "schema 7", the error
+   * names that instead of the subject, whose name the caller must not learn.
    */
   demand(action: Action, subject: string, shown?: string): void {
     const caller = this.#caller;
@@ -78,8 +83,8 @@ export class RegistryPermissions {
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
     const name = this.names.toResourceName(subject);
-    // Look for an ACL that explicitly allows the action. With authorizer.log.only, a check without logging always says yes, and the
-    // missing ACL would not be logged.
+    // First look for an ACL that explicitly allows one of the operations. A silent call of `isAllowed` cannot be used for that. With
+    // `authorizer.log.only` it always returns true, so the missing ACL would never reach the logging call below.
     const isStated = (operation: Operation): boolean =>
       this.#authorizer.findStated(caller, operation, AclResource.TOPIC, name) === "allowed";
     if (operations.some(isStated) || this.#mayAsImport(caller, action, subject)) return;
@@ -90,11 +95,14 @@ export class RegistryPermissions {
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${action} ${what}. That needs ${needed} on ${where}.`);
   }
 
-  /** Throws a RegistryError if a subject or a context is outside the caller's tenant. The rejection is the same whoever owns it. */
+  /**
+   * Throws a RegistryError if the caller belongs to a tenant, and the subject or context lies outside that tenant. The error does not
+   * reveal whether it exists or which tenant owns it.
+   */
   demandInside(subject: string): void {
     const [caller, names] = [this.#caller, this.names];
     if (caller === "broker" || !names.isOutside(subject)) return;
-    // This call only writes the denial to the audit log.
+    // The request is rejected in any case. The authorizer is called only so that it writes the denial to the audit log.
     this.#authorizer.isAllowed(caller, Operation.DESCRIBE, AclResource.TOPIC, names.toResourceName(subject), false, API_NAME);
     const who = `${quote(caller.principal)} is a member of the tenant ${names.member}`;
     throw new RegistryError(

@@ -28,15 +28,15 @@ const DISABLED = "the schema registry is off, because this broker has schema.reg
 const COPY_BEHIND = `This schema is not known yet, and the link that copies ${SCHEMAS_TOPIC} is behind its source. Try again.`;
 const BY_ID = /\/(?:schemas\/(?:ids|guids)|validation)\//;
 /**
- * How often, and at which interval, a look-up of an unknown id is repeated while a cluster link may still import the schema. A link imports
- * a tenant's schemas every 5 s.
+ * A look-up of an unknown schema id is retried 12 times, a second apart, while a cluster link copies the tenant's schemas from another
+ * cluster. The link imports new schemas only every 5 s, so a copied record can arrive before its schema.
  */
 const IMPORT_WAIT = { checks: 12, pauseMs: 1_000 } as const;
 
 export class Registry implements RegistryPort {
   /**
-   * Waits until a cluster link's copy of `_schemas` has all that its source had at the call, and then resolves with true. The code of
-   * cluster links sets it.
+   * Waits until this cluster's `_schemas`, which a cluster link copies, has all records that the source cluster had at the time of the
+   * call. Resolves with whether it got there. The code for cluster links sets this field.
    */
   catchUpCopy: ((topicId: string) => Promise<boolean>) | undefined;
   readonly #options: RegistryOptions;
@@ -78,8 +78,8 @@ export class Registry implements RegistryPort {
   }
 
   /**
-   * Repeats a request after `_schemas` has caught up, because a link may copy a record before its schema. Returns undefined if `_schemas`
-   * is not being copied.
+   * Retries a look-up of an unknown schema once a cluster link's copy of `_schemas` has caught up with the source cluster. The link may
+   * have copied a record before its schema. Returns undefined if no link copies `_schemas`.
    */
   async #askAfterCopy(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer | undefined> {
     const { metadata } = this.#options;

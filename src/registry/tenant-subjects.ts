@@ -1,11 +1,15 @@
 /**
- * Maps the registry subjects of tenants to the names that one caller sees. The tenant `shop` has the context `.shop`. It also has the
- * subjects `shop.T-key` and `shop.T-value` of the default context, which a topic `shop.T` from before the tenant may have.
+ * Translates between the stored names of tenants' registry subjects and the names that one caller sees.
  *
- * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. The tenant's users (its
- * members) call it `orders-value`, and others `shop.orders-value`. These names are only a convenience, because `registry-permissions.ts`
- * decides by the stored name. If the topic is shared, the members of other tenants call the subject `__tenant.shop.orders-value`, after the
- * name of the topic.
+ * The subjects of the tenant `shop` are stored in the context `.shop`. A topic `shop.T` that is older than the tenant may have the subjects
+ * `shop.T-key` and `shop.T-value` in the default context. Those belong to the tenant too.
+ *
+ * So the topic `shop.orders` has the subject `:.shop:orders-value`, or `shop.orders-value` if only that exists. Callers name it as follows:
+ * - The tenant's users (its members): `orders-value`.
+ * - Members of another tenant with which the topic is shared: `__tenant.shop.orders-value`, like the topic.
+ * - Users without a tenant: `shop.orders-value`.
+ *
+ * These names are only a convenience. `registry-permissions.ts` authorizes by the stored name.
  */
 
 import { tryReadSubjectTopic } from "../config/topics/record-parts.ts";
@@ -26,7 +30,7 @@ export const isNamedAfterTopic = (subject: string): boolean => tryReadSubjectTop
 
 export const toTenantContext = (tenant: string): string => `.${tenant}`;
 
-/** Returns a name that means the same subject in every context. */
+/** Returns the subject's name with its context spelled out, such as `:.:orders-value`, so that it means the same from every context. */
 function toExplicit(subject: string): string {
   const { context, name } = splitSubject(subject);
   return `:${context}:${name}`;
@@ -45,7 +49,10 @@ export class TenantSubjects {
   readonly #image: SharingSource;
   readonly #hasStoredNames: boolean;
 
-  /** `hasStoredNames` is true if the request may name a tenant's subjects by their stored names (see `RegistryRequest`). */
+  /**
+   * `hasStoredNames` is true if the request may name a tenant's subjects as they are stored, with the tenant's context or prefix, and not
+   * only by the short names that the tenant's users see (see `RegistryRequest`).
+   */
   constructor(image: SharingSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
@@ -93,8 +100,9 @@ export class TenantSubjects {
   }
 
   /**
-   * Whether the subject appears when the caller lists the subjects that begin with `prefix`. If another tenant has only offered to share
-   * it, it appears only if the prefix names other tenants, or the request is from the `weir` command or the console.
+   * Returns whether the subject appears when the caller lists the subjects that begin with `prefix`. A tenant's user sees its tenant's
+   * subjects, and those of shares that its tenant has accepted. A subject that another tenant has only offered to share appears only if the
+   * prefix asks for other tenants, or if the request is from the `weir` command or the console.
    */
   isListed(subject: string, prefix: string): boolean {
     if (!this.isOutside(subject)) return true;
@@ -112,8 +120,8 @@ export class TenantSubjects {
   }
 
   /**
-   * Returns the stored name of a subject that the caller has named. A tenant's subject has two possible stored names, and `state` tells
-   * which exists. Without `state`, either is returned, because both have the same permissions.
+   * Translates a subject name from a request into its stored name. The subject of a tenant's topic can be stored as `:.shop:orders-value`
+   * or as `shop.orders-value`, and `state` tells which exists. Without `state` either is returned, which is enough for a permission check.
    */
   read(written: string, state?: RegistryState, context = this.home): string {
     if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
@@ -124,8 +132,9 @@ export class TenantSubjects {
     const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
     const exists = (subject: string): boolean =>
       state.getVersions(subject).length > 0 || (state.getSetting("CONFIG", subject) ?? state.getSetting("MODE", subject)) !== undefined;
-    // Both stored names may exist. A tenant's user lists subjects by their short names, and other callers by their stored names. Each
-    // must get the subject that its own list has shown.
+    // The subject may exist both in the tenant's context (`inContext`) and, from before the tenant, in the default context (`adopted`).
+    // Each caller must get the one that its own subject list shows under this name. That is `inContext` for a tenant's user, and `adopted`
+    // for other callers.
     if (this.member === undefined) return exists(adopted) || getMode(state, adopted) === "IMPORT" ? adopted : inContext;
     return exists(inContext) || !exists(adopted) ? inContext : adopted;
   }
@@ -153,8 +162,8 @@ export class TenantSubjects {
   }
 
   /**
-   * Returns the subject name to store in a reference or an alias of the subject `from`. The caller has written that name as it names its
-   * own subjects, but the stored one is relative to the context of `from`.
+   * Returns the name under which the subject `from` stores a reference or an alias to another subject. The caller has `written` that other
+   * subject as it names its own subjects. The stored name must instead be relative to the context of `from`.
    */
   readReference(from: string, written: string, state: RegistryState): string {
     const target = this.read(written, state);
@@ -167,7 +176,10 @@ export class TenantSubjects {
     return this.member === undefined || this.isOutside(target) ? toExplicit(target) : this.show(target, state);
   }
 
-  /** Resolves a name that a member has written with the name of its tenant, as in `__tenant.shop.orders-value`. */
+  /**
+   * Translates a subject name in which a tenant's user names a tenant explicitly: `__tenant.shop.orders-value` becomes
+   * `:.shop:orders-value`. Returns undefined for any other name.
+   */
   #tryReadSpelledOut(written: string): string | undefined {
     const prefix = this.member === undefined ? "" : toTenantPrefix(this.member);
     const stored = toStoredName(prefix, written);
@@ -175,7 +187,10 @@ export class TenantSubjects {
     return tenant && qualify("", toTenantContext(tenant)) + stored.slice(toTenantPrefix(tenant).length);
   }
 
-  /** Returns the other possible stored name for the subject of a tenant's topic. */
+  /**
+   * Converts between the two possible stored names of a subject of a tenant's topic: `:.shop:orders-value` and `shop.orders-value`. Returns
+   * undefined for any other subject.
+   */
   #findTwin(subject: string): string | undefined {
     const tenant = this.findTenant(subject);
     if (tenant === undefined) return undefined;

@@ -26,30 +26,40 @@ import { TenantSubjects } from "../tenant-subjects.ts";
 import type { Owner } from "./owner.ts";
 import { type Caller, REGISTRY_CALL, type RegistryCall, type RegistryReply } from "./registry-call.ts";
 
-/** The timeout of a request. It is longer than a takeover, and shorter than the 30 s after which Confluent's clients give up. */
+/**
+ * The timeout of a schema registry request. It is longer than a broker failover, and shorter than the 30 s after which Confluent's clients
+ * give up.
+ */
 const ANSWER_WITHIN_MS = 20_000;
-/** The interval at which a waiting request polls for a new leader. A lost machine sends no TCP reset. */
+/**
+ * While a forwarded request waits for its response, this broker checks at this interval whether `_schemas` has a new leader. The connection
+ * would not show that the old leader's machine is lost, because it sends no TCP reset.
+ */
 const CHECK_INTERVAL_MS = 500;
 const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
-/** The initial size limit for a call's response. If that is too small, the call is repeated with a larger one. */
+/**
+ * The initial size limit for the response to a request that is forwarded to the leader of `_schemas`. If the response is larger, the
+ * request is repeated with a limit that is 16 times as high.
+ */
 const FIRST_ROOM_BYTES = 64 * 1024;
 const ROOM_GROWTH = 16;
 /**
- * The total response bytes that the forwarded requests in flight may reserve, for each kind of request. A leader closes a connection
- * between brokers in which 32 MiB are queued, and transaction requests need their share of that. Reads have their own limit, because
- * changes wait for each other and must not hold up reads.
+ * The total size of the responses that this broker's forwarded requests may have outstanding. Each request reserves its response size
+ * limit. The total is limited because the leader closes a connection between brokers in which 32 MiB are queued, and transaction requests
+ * use that connection too. GETs have their own total, because writes wait for each other at the leader and must not hold up reads.
  */
 const QUEUE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
 type Queue = keyof typeof QUEUE_BYTES;
 /**
- * The maximum number of concurrent calls of one tenant. The leader parses one schema and runs one change at a time. So one tenant must not
- * fill its queues, or those of this broker.
+ * The maximum number of one tenant's concurrent requests that parse a schema or change the registry. The leader of `_schemas` does such
+ * work one request at a time. Without the limit, one tenant could fill the queues there and at this broker.
  */
 export const MAX_TENANT_CALLS = 4;
 const PARSING_READ = /[?&](?:format|findTags|maps)=[^&]/;
 /**
- * How long a cached response is used without asking the leader again. The cache must expire, because another registry that writes
- * `_schemas` deletes schemas without recording that in the metadata log.
+ * How long a cached schema is served without asking the leader of `_schemas` again. Weir's own permanent deletions clear the cache through
+ * the metadata log. The cache must still expire, because another registry that writes `_schemas` deletes schemas without recording that
+ * there.
  */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
@@ -57,8 +67,8 @@ const MAX_CACHED_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
 
 /**
- * A cached response of the leader to a look-up by id or GUID. It is never a "not found". With this cache, consumers are served while the
- * leader changes.
+ * A response to a schema look-up by id or GUID, which this broker has cached from the leader of `_schemas`. "Not found" is never cached.
+ * The cache keeps consumers working while that leader changes.
  */
 interface LastingAnswer {
   readonly answer: RegistryAnswer;
@@ -143,8 +153,9 @@ export class Forwarding {
   }
 
   /**
-   * Returns the cache key for a request. The same URL has a different response for each tenant, and for callers with whom other tenants
-   * share topics. A share that was offered but not accepted matters only if the request uses stored subject names.
+   * Returns the cache key for a schema look-up. The same URL has a different response for each tenant, so the key has the caller's tenant,
+   * and the tenants whose shared topics it has accepted. Tenants that have only offered to share count too if the request names subjects by
+   * their stored, tenant-prefixed names (`hasStoredNames`).
    */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
     const { home, owners, acceptedOwners } = new TenantSubjects(this.#options.metadata.image, caller);
@@ -227,7 +238,10 @@ export class Forwarding {
   }
 }
 
-/** Whether the request is a registration with the version -1, or a change of tags that names no new version. */
+/**
+ * Returns whether the request creates a new version each time that it is sent, so that it must not be retried. That holds for a
+ * registration with the version -1, and for a change of tags that gives no `newVersion`.
+ */
 function asksForNextVersion(target: string, body: Uint8Array): boolean {
   if (!/\/versions(?:\/[^/?]+\/tags)?\/?(?:\?|$)/.test(target) || target.includes("/compatibility/subjects/") || body.length === 0)
     return false;

@@ -11,8 +11,8 @@ export interface RegistryCall extends RegistryRequest {
   /** The request's timeout. A change that has not begun within it is not made. */
   readonly withinMs: number;
   /**
-   * The size limit of the response. A larger one is replaced by status 413, and the request may be repeated. A DELETE cannot be repeated,
-   * so it has no limit.
+   * The size limit of the response, in bytes. A larger response is replaced by status 413, and the forwarding broker may repeat the request
+   * with a higher limit. The limit does not apply to a DELETE, because that cannot be repeated.
    */
   readonly roomBytes: number;
 }

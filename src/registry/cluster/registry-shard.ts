@@ -33,8 +33,8 @@ const LOAD_BUFFER_BYTES = 2 * 1024 ** 2;
 const BATCH_BYTES = 1024 ** 2;
 const MAX_WAITING_CHANGES = 256;
 /**
- * For how long new requests may wait for a running read of `_schemas`. A read waits for the bucket without a timeout. Later requests are
- * rejected and retried instead, or they would all stay in memory.
+ * Once a read of the `_schemas` topic has been running for this long, new registry requests are rejected, and retried by their brokers,
+ * instead of waiting for it. The read has no timeout while the bucket is unavailable, so waiting requests would pile up in memory.
  */
 const JOIN_READ_WITHIN_MS = 5_000;
 
@@ -88,7 +88,7 @@ export class RegistryShard implements LogShard {
     return this.#isPurging ? undefined : getRegistryNote(this.#options.metadata.image, "purges");
   }
 
-  /** Nothing is loaded in advance. Each request reads the records that are missing. */
+  /** Does nothing, because the registry is loaded lazily. Each request first reads the records of `_schemas` that are not in memory yet. */
   async load(): Promise<void> {}
 
   close(): void {
@@ -139,8 +139,9 @@ export class RegistryShard implements LogShard {
       onProblem: ({ message, offset }) =>
         logger.warn("registry.load-waits", `the schema registry cannot read its topic yet: ${message}`, { offset }),
       isClosed: () => {
-        // If the partition stops serving during the read, close this registry for good. After a failed hand-over the partition serves
-        // again, and the state would lack records.
+        // If the `_schemas` partition stops serving during the read, as when its leadership begins to move, this registry object is closed
+        // for good. If the move fails, the partition serves again, but the interrupted read would have left records out of the state in
+        // memory.
         if (!this.isServing) this.close();
         return this.state === "closed";
       },
@@ -154,7 +155,10 @@ export class RegistryShard implements LogShard {
     logger.info("registry.loaded", "the schema registry is served by this broker", fields);
   }
 
-  /** Replays in short slices, because one batch may hold thousands of schemas, and producers share the event loop. */
+  /**
+   * Applies records of `_schemas` to the registry's state in memory. It yields to the event loop regularly, because one batch may hold
+   * thousands of schemas, and producers must not wait for that.
+   */
   async #replay(registry: RegistryState, bytes: Uint8Array, fromOffset: number): Promise<void> {
     const { clock, decompress } = this.#options;
     const records: DecodedRecord[] = [];

@@ -11,8 +11,9 @@ import { MAX_INT32 } from "../state/stored-records.ts";
 
 const NOTE_WITHIN_MS = 10_000;
 /**
- * The fraction of ids that is reserved ahead. A leader reserves a tenth as many ids as it has assigned. So a small registry has no gaps in
- * its ids, and a large one needs few writes to the bucket.
+ * How many schema ids a leader reserves in advance in the metadata log: a tenth of the number that it has assigned so far, and at most
+ * 1,000. Reserved ids are skipped after a leader change. So a small registry has no gaps in its ids, and a large one needs few metadata
+ * writes.
  */
 const RESERVED_SHARE = 0.1;
 const MAX_RESERVED = 1000;
@@ -45,8 +46,9 @@ export class SchemaIds {
   }
 
   /**
-   * Counts a permanent deletion in the metadata log. Call it before the deletion. It also reserves all ids up to `highestId`, because
-   * imported ids were not reserved until now.
+   * Increments the count of permanent schema deletions in the metadata log, which makes all brokers clear their schema caches. Call it
+   * before the deletion. It also reserves all ids up to `highestId`, so that a deleted id is never reused. An import does not reserve its
+   * ids.
    */
   notePurge(highestId: number): Promise<void> {
     const { image } = this.#metadata;

@@ -8,7 +8,9 @@ import { isTooDeep, MAX_INT32 } from "../state/stored-records.ts";
 import type { Asked, VersionName } from "../work/asked.ts";
 
 export interface RouteRequest extends Asked {
-  /** The context of the path's prefix `/contexts/NAME`, or else the caller's own. */
+  /**
+   * The schema registry context of the request: NAME if the path begins with `/contexts/NAME`, and otherwise the caller's default context.
+   */
   readonly context: string;
   /** Whether the path or its subject names a context, which may be the default one. */
   readonly namesContext: boolean;
@@ -26,8 +28,9 @@ export interface RouteRequest extends Asked {
 }
 
 /**
- * Returns whether the subject names in the references of `subject` must be translated for this caller. If so, the caller names them like
- * its own subjects, and not relative to the context of `subject`.
+ * Returns whether the subject names in a schema's references must be translated between the caller's view and the stored form. That holds
+ * for a tenant's user, and for a request that reaches a tenant's subject without naming its context. Such a caller writes references like
+ * its own subject names, and not relative to the context of `subject`.
  */
 export function translatesReferences({ names, namesContext }: RouteRequest, subject: string): boolean {
   return names.member !== undefined || (!namesContext && names.isInTenantContext(subject));
@@ -36,7 +39,7 @@ export function translatesReferences({ names, namesContext }: RouteRequest, subj
 /** A response that is already serialized. Any other result of a route is sent as JSON. */
 export class Written {
   readonly text: string;
-  /** For a look-up by id, the subject by whose permissions the schema was read. */
+  /** For a schema look-up by id, the subject whose ACLs have allowed the read. The response may be cached for that subject's readers. */
   readonly subject: string | undefined;
 
   constructor(text: string, subject?: string) {
@@ -50,12 +53,15 @@ export type Routes = Readonly<Record<string, (request: RouteRequest) => unknown>
 
 type ErrorName = ConstructorParameters<typeof RegistryError>[0];
 
-/** The minimum length of a name that is checked for typos. Shorter names differ by one letter without being related. */
+/**
+ * An unknown parameter or field is rejected as a typo of a known one only if it has at least this length. Shorter names often differ by one
+ * letter without being related.
+ */
 const MIN_MISTYPED_LENGTH = 5;
 
 /**
- * The maximum number of JSON values in a body, where a schema is one value. Zod creates an issue for each wrong value, in one step on the
- * event loop.
+ * The maximum number of JSON values in a request body. A schema's text counts as one value. The limit protects the event loop, because the
+ * validation library Zod creates an error object for each invalid value without yielding.
  */
 const MAX_BODY_VALUES = 100_000;
 
@@ -73,7 +79,7 @@ export function getFlag({ query }: RouteRequest, name: string): boolean {
   throw new RegistryError("BAD_REQUEST", `The parameter ${name} must be true or false, not ${quote(text)}.`);
 }
 
-/** Returns undefined if the parameter is absent or negative. */
+/** Reads a query parameter that is a whole number, such as `limit`. Returns undefined if it is absent or negative. */
 function getCount({ query }: RouteRequest, name: string): number | undefined {
   const text = query.get(name) ?? "";
   if (ABSENT.test(text)) return undefined;
@@ -109,7 +115,7 @@ function hasTooManyValues(body: unknown): boolean {
   return false;
 }
 
-/** `code` is the error for a body that is JSON of the wrong shape. */
+/** Parses the request's JSON body, and validates it against the Zod schema `shape`. `code` is the error for valid JSON that fails that. */
 export function parseBody<Shape extends z.ZodObject>({ body }: RouteRequest, shape: Shape, code: ErrorName): z.output<Shape> {
   let value: unknown;
   try {

@@ -21,14 +21,15 @@ const ROOT_ROUTES: Routes = {
     id: "",
   }),
   "GET /v1/metadata/version": ({ release }) => release,
-  // A command that imports schemas from another registry asks for the tenants, so that it leaves their subjects and settings alone.
+  // `weir schema import` reads this list of the cluster's tenants, so that an import from another registry leaves their subjects and
+  // settings alone.
   "GET /v1/metadata/tenants": ({ permissions, names }) => {
     permissions.demandCluster("import schemas");
     return names.listTenants();
   },
 };
 
-/** The parameters of all routes. Python's client writes two of them with an underscore. */
+/** The query parameters of all routes, for detecting typos. `deleted_only` and `reference_format` are the spellings of Python's client. */
 const PARAMETERS = [
   ...["subjectPrefix", "contextPrefix", "subject", "deleted", "deletedOnly", "deleted_only", "latestOnly", "offset", "limit", "permanent"],
   ...["normalize", "verbose", "format", "referenceFormat", "reference_format", "findTags", "fetchMaxId", "ruleType", "aliases"],
@@ -65,7 +66,8 @@ function findRoute(method: string, path: string, home: string) {
   if (route === undefined && fitting.length > 0) {
     throw new RegistryError("METHOD_NOT_ALLOWED", `HTTP 405 Method Not Allowed. Use ${fitting.map((each) => each.method).join(" or ")}.`);
   }
-  // An unknown path gets 404. Serializers ask for /associations, which Weir does not have, and continue after this response.
+  // An unknown path must get status 404. Confluent's serializers request /associations, which Weir does not implement, and carry on after a
+  // 404.
   if (route === undefined) {
     const remedy = all[0] === "registry" ? ". The registry's URL has one /registry too many. Its own listener serves it at the root." : "";
     throw new RegistryError("NO_SUCH_ROUTE", `HTTP 404 Not Found${remedy}`);

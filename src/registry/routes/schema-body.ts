@@ -11,15 +11,15 @@ import type { Registration } from "../work/registration.ts";
 import { askDecoder, invalidSchema, toSource } from "../work/sources.ts";
 import { getFlag, parseBody, type RouteRequest, translatesReferences } from "./route.ts";
 
-/** Some tools write a number as text. */
+/** An id or a version number in a request body. A string of digits is accepted too, because some tools send numbers that way. */
 const Int32 = z.preprocess(
   (value) => (typeof value === "string" && /^-?\d+$/.test(value) ? Number(value) : value),
   z.int().min(-1).max(MAX_INT32),
 );
 const Name = z.string().min(1).max(1000);
 /**
- * The `metadata` or `ruleSet` of a request. Any object is accepted here, because a look-up must also find what an earlier release has
- * stored. `../work/contract-shapes.ts` validates it before it is stored.
+ * The `metadata` or `ruleSet` of a request's data contract. Any JSON object is accepted here, because a look-up must also match values that
+ * an earlier release has stored without validating them. A new value is validated by `../work/contract-shapes.ts` before it is stored.
  */
 const ContractPart = z.looseObject({}).nullish();
 const EntityType = z.preprocess((type) => (typeof type === "string" ? type.toLowerCase() : type), z.enum(ENTITY_TYPES));

@@ -16,11 +16,11 @@ import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showSubje
 interface Found {
   /** The subject versions that have the requested id or GUID. They all have the same schema. */
   readonly versions: readonly Version[];
-  /** A version that the caller may read. */
+  /** The one of `versions` that is shown in the response. The caller is allowed to read it. */
   readonly first: Version;
   /**
-   * The subject whose permissions let the caller read the schema. The response may be cached for that subject's readers. It is undefined if
-   * the response must not be cached, because it may change without a deletion.
+   * The subject whose ACLs let the caller read the schema. Other brokers may cache the response for that subject's readers, until a schema
+   * is permanently deleted. It is undefined if the response must not be cached, because it can change in other ways.
    */
   readonly lastingBy: string | undefined;
 }
@@ -50,14 +50,15 @@ function findById(request: RouteRequest): Found {
 }
 
 /**
- * Finds a schema id among a tenant's schemas. The tenant's users see no schema outside it. Other callers also find schemas that belong to
- * no tenant, because they may write those to the tenant's topics.
+ * Looks up a schema id for a request that concerns one tenant. The tenant's own users find only its schemas. Other callers, such as
+ * operators, also find schemas that belong to no tenant, because they may write records with those to the tenant's topics.
  */
 function findForTenant(request: RouteRequest, all: readonly Version[], tenant: string, meant: string): Found {
   const { names } = request;
   const own = all.filter((each) => names.findTenantOfVersion(each) === tenant);
   const usable = own.length > 0 || names.member !== undefined ? own : all.filter((each) => names.findTenantOfVersion(each) === undefined);
-  // Respond with 403 and not 404, because after "not found" clients ask again without the subject.
+  // The id exists only in another tenant. The response is 403 and not 404, because after a 404 clients repeat the look-up without the
+  // subject, and could then get that other tenant's schema.
   if (usable.length === 0 && all.length > 0 && names.member === undefined) {
     throw new RegistryError("FORBIDDEN", `Schema ${request.parameter} belongs to another tenant than subject ${quote(meant)}.`);
   }
@@ -92,12 +93,13 @@ function isAccepted(request: RouteRequest, version: Version): boolean {
 }
 
 /**
- * Finds a schema id for a tenant's user with whom other tenants share topics. Imported schemas keep their ids, so one id may stand for
- * different schemas in the user's tenant and in a sharing one. Only the subject tells which is meant. A share that was offered but not
- * accepted counts only for an id that the user would otherwise not find.
+ * Looks up a schema id for a tenant's user who can also read topics that other tenants share with it.
  *
- * In a sharing tenant, the subject of a topic that is not shared does not count. A subject of RecordNameStrategy does, because a shared
- * record may have its id.
+ * Imported schemas keep their ids, so one id may stand for different schemas in the user's tenant and in a sharing one. Only the request's
+ * subject tells which is meant. Without it, an ambiguous id gets status 403.
+ *
+ * In a sharing tenant, the subjects of shared topics are considered. So are subjects of RecordNameStrategy, because a shared record may use
+ * them. A share that was offered but not accepted is considered only if the id is not found otherwise.
  */
 function findForReader(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
@@ -107,7 +109,8 @@ function findForReader(request: RouteRequest, all: readonly Version[], meant: st
   const [counted, owners] = own.length + accepted.length > 0 ? [accepted, names.acceptedOwners] : [shared, names.owners];
   const ofRecords = all.filter((each) => !isNamedAfterTopic(each.subject) && owners.includes(names.findTenantOfVersion(each) ?? ""));
   const first = own[0] ?? counted[0];
-  // Equal references may name different schemas in two contexts.
+  // Two versions count as the same schema if their content is equal. If they have references, they must also be in the same context,
+  // because an equal reference can name different schemas in two contexts.
   const isSame = ({ subject, content }: Version): boolean =>
     Bun.deepEquals(content, first!.content) && (content.references.length === 0 || getContext(subject) === getContext(first!.subject));
   if (first !== undefined && ![...counted, ...ofRecords].every(isSame)) {
@@ -120,8 +123,8 @@ function findForReader(request: RouteRequest, all: readonly Version[], meant: st
 }
 
 /**
- * Finds the schema with the GUID in the request's path. Topics that another tenant has offered to share, without that being accepted, count
- * only if the caller could otherwise not read the schema.
+ * Finds the schema with the GUID in the request's path. A tenant's user finds its tenant's schemas, and those of topics that other tenants
+ * share with it. A share that its tenant has not accepted yet is used only if the caller could otherwise not read the schema.
  */
 function findByGuid(request: RouteRequest): Found {
   const all = request.state.findByGuid(request.parameter.toLowerCase());
@@ -159,7 +162,7 @@ function findHighestId({ state, names }: RouteRequest): number {
   return own.reduce((highest, { id }) => Math.max(highest, id), 0);
 }
 
-/** Returns the versions of an id that the caller may see. */
+/** Returns the subject versions that have the requested schema id, as far as the caller may list their subjects. */
 function listUses(request: RouteRequest): readonly Version[] {
   const isWanted = readDeletedFilter(request);
   return findById(request).versions.filter(({ subject, isDeleted }) => isWanted(isDeleted) && request.permissions.may("list", subject));
@@ -223,8 +226,8 @@ export const SCHEMA_ROUTES: Routes = {
   "GET /contexts": listContexts,
   "DELETE /contexts/:context": (request) => {
     const context = toContext(request.parameter);
-    // Only a broker that deletes a tenant sends `recursive`, to delete the settings of the tenant's subjects too. A leader of an earlier
-    // release deletes only the settings of the context.
+    // The parameter `recursive` also deletes the settings of the context's subjects. It is honoured only from a broker, which sends it when
+    // a tenant is deleted. A leader of an earlier release ignores it, and deletes only the context's own settings.
     const isOfTenant = request.permissions.isBroker && getFlag(request, "recursive");
     return isOfTenant ? deleteTenantSettings(request, context.slice(1)) : deleteContext(request, context);
   },

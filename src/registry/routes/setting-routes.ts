@@ -49,8 +49,8 @@ const NOT_SET = {
 const isContext = (subject: string): boolean => splitSubject(subject).name === "";
 const isWithin = (subject: string, scope: string): boolean => scope === GLOBAL_SCOPE || getContext(subject) === getContext(scope);
 /**
- * Whether the request is about the whole registry as this caller sees it. For a tenant's user, that is the tenant's context. This level
- * always has settings to show.
+ * Returns whether the request is about the top level of the caller's settings: the whole registry, or for a tenant's user the tenant's
+ * context. A GET at that level returns the effective settings instead of "not found", even if none were set.
  */
 const isRoot = ({ subject, names }: RouteRequest): boolean => subject === qualify("", names.home);
 const nameScope = (subject: string): string => (subject === "" ? "the registry" : quote(subject));
@@ -76,8 +76,9 @@ function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject):
 }
 
 /**
- * Returns the stored form of a new alias, and checks the permission for its target. An alias that leads out of a tenant needs the
- * permission to read its target, because Iceberg tables follow aliases without checking permissions.
+ * Returns the stored form of the subject name that a new alias points to, and checks the caller's permission for it. If the alias and its
+ * target belong to different tenants, the caller must be allowed to read the target. The reason is that the writer of Iceberg tables
+ * follows aliases without checking permissions.
  */
 function readAlias(request: RouteRequest, written: string): string {
   const { names, permissions, state, subject } = request;
@@ -119,7 +120,8 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
     expectWritable(state, subject);
     const value = { ...state.getSetting("CONFIG", subject), ...changes };
     for (const name of Object.keys(changes)) if (changes[name] === null) delete value[name];
-    // A tenant's size limit does not apply to the settings of a context. They are only one record, and must stay changeable.
+    // A tenant that has reached its size limit cannot enlarge a subject's settings. The settings of its context are exempt, because they
+    // are only one record, and must stay changeable.
     const isGrowing = JSON.stringify(value).length > JSON.stringify(state.getSetting("CONFIG", subject) ?? {}).length;
     if (isGrowing && !isContext(subject)) expectTenantNotFull(request, subject);
     await write([{ kind: "CONFIG", subject, value: Object.keys(showSetting(value)).length === 0 ? null : value }]);

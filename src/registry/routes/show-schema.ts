@@ -25,7 +25,7 @@ function showReferences({ names, state }: RouteRequest, { subject, content }: Ve
   return content.references.map((each) => ({ ...each, subject: names.showReference(subject, each.subject, state) }));
 }
 
-/** Returns the content, as the parameters `format`, `referenceFormat` and `findTags` ask for it. */
+/** Returns a schema version's content for a response, formatted as the query parameters `format`, `referenceFormat` and `findTags` ask. */
 export async function showAsAsked(request: RouteRequest, version: Version) {
   const { subject, content } = version;
   const isQualified = (getText(request, "referenceFormat") ?? getText(request, "reference_format"))?.toLowerCase() === "qualified";
@@ -43,14 +43,20 @@ export async function showAsAsked(request: RouteRequest, version: Version) {
   return { ...shown, schemaTags };
 }
 
-/** The values of the parameter `format`. A format for another schema type has no effect, because a client may not know the type yet. */
+/**
+ * Maps each value of the query parameter `format` to the schema type that it applies to, and the form to print. For a schema of another
+ * type it is ignored and not rejected, because a client that looks up an id does not know the type yet.
+ */
 const FORMATS = new Map<string, readonly [SchemaType, SchemaForm]>([
   ["resolved", ["AVRO", "resolved"]],
   ["serialized", ["PROTOBUF", "serialized"]],
   ["ignore_extensions", ["PROTOBUF", "unextended"]],
 ]);
 
-/** Returns the text in the form that the parameter `format` names. Without it, even a schema that does not parse is served. */
+/**
+ * Returns a schema's text in the form that the query parameter `format` asks for. Without that parameter the stored text is normally
+ * returned unparsed, so even an invalid schema can be read.
+ */
 export async function formatText(request: RouteRequest, { subject, content, isForeign }: Version): Promise<string> {
   const format = getText(request, "format")?.trim().toLowerCase() ?? "";
   refuseMistyped("format", [format], [...FORMATS.keys()]);
@@ -66,7 +72,10 @@ export function readDeletedFilter(request: RouteRequest): (isDeleted: boolean) =
   return (isDeleted) => (isOnly ? isDeleted : isAlso || !isDeleted);
 }
 
-/** Builds a filter from the parameter `subjectPrefix`. ":*:" before it stands for all contexts, and is the default. */
+/**
+ * Returns a predicate for subject names from the query parameter `subjectPrefix`. A prefix that begins with ":*:" matches in all contexts.
+ * Without the parameter, the subjects of all contexts match, unless the path names a context.
+ */
 export function readPrefixFilter(request: RouteRequest): (subject: string) => boolean {
   const prefix = request.query.get("subjectPrefix") ?? (request.subject === "" ? ":*:" : "");
   if (request.names.member !== undefined && !/^:\.[^:]/.test(prefix)) {

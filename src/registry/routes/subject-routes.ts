@@ -75,8 +75,9 @@ async function retag(request: RouteRequest): Promise<unknown> {
 }
 
 /**
- * Handles POST /subjects/:subject, which finds the version that has a given schema. The caller may also be allowed to read a version only
- * because a readable schema refers to it. A serializer that registers nothing looks up its references in this way.
+ * Handles POST /subjects/:subject, which finds the subject's version that has a given schema. A caller without permission for the subject
+ * may still find a version if a schema that it may read refers to that version. A serializer with `auto.register.schemas=false` needs that
+ * to look up its schema's references.
  */
 async function lookUp(request: RouteRequest): Promise<unknown> {
   const { state, permissions } = request;
@@ -91,7 +92,8 @@ async function lookUp(request: RouteRequest): Promise<unknown> {
       const found = await findVersion(request, await readCandidate(request, subject), versions, "look-up");
       if (found !== undefined) return await show(request, found);
     } catch (error) {
-      // Try the subject of the next context, because the schema's references may exist only there.
+      // The look-up has failed in this subject, but the loop goes on with the subject of the same name in the next context. The schema's
+      // references may exist only there.
       if (!(error instanceof RegistryError)) throw error;
       refusal ??= error;
     }
@@ -132,7 +134,8 @@ async function testCompatibility(request: RouteRequest): Promise<unknown> {
   const subject = getSubject(request);
   permissions.demand("read", subject);
   const live = state.getVersions(subject).filter(isLive);
-  // "latest" of a subject without versions is no error, because CI pipelines test a schema before its first registration too.
+  // Testing against the version "latest" is no error if the subject has no versions yet, because CI pipelines also test a schema before its
+  // first registration.
   const isOfAll = parameter === "" || (getVersionName(request) === "latest" && live.length === 0);
   const only = isOfAll ? undefined : expectVersion(state, subject, getVersionName(request), false);
   const candidate = await readCandidate(request, subject);

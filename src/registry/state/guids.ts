@@ -1,4 +1,7 @@
-/** The two hashes of a schema's content that serve as GUIDs. Records carry them, so neither may ever change. */
+/**
+ * Computes the two kinds of schema GUID from a schema's content: Weir's own hash, and that of Confluent's registry. Produced records carry
+ * these GUIDs, so neither function may ever change.
+ */
 import { createHash, type Hash } from "node:crypto";
 import { isObject, type JsonObject } from "../../base/text/json.ts";
 import { getContext } from "../../schema/subject-names.ts";

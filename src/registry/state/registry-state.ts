@@ -1,7 +1,8 @@
 /**
- * The registry in memory: the result of replaying `_schemas`. Nothing else changes it, so it holds only what is durable.
+ * The schema registry's state in memory: the result of replaying the topic `_schemas`. Nothing else changes it, so it holds only what is
+ * durable.
  *
- * A list that a method returns never changes, except the one of `listSubjects`.
+ * An array that a method returns is never modified later, so callers may keep it across an `await`. The exception is `listSubjects`.
  */
 import { findFirstIndex } from "../../base/collections/lists.ts";
 import type { JsonObject } from "../../base/text/json.ts";
@@ -23,21 +24,24 @@ import {
 /** One version of a subject. */
 export interface Version extends SchemaValue {
   readonly subject: string;
-  /** The tenant name that the subject's name implies, if any. `TenantSubjects` says whether that tenant exists and has the subject. */
+  /**
+   * The tenant to which the subject would belong by its name, such as "shop" for `:.shop:orders-value`. That tenant need not exist.
+   * `TenantSubjects` decides whether the subject really belongs to it.
+   */
   readonly tenantName: string | undefined;
   readonly version: number;
   readonly guid: string;
-  /** If this is false, the record has no GUID, and `guid` is the one that Confluent's registry computes. */
+  /** Whether the version's record in `_schemas` has a GUID. If not, `guid` is computed as Confluent's registry does. */
   readonly hasStoredGuid: boolean;
   /** The hash of the content. It is also the GUID, unless the version comes from another registry. */
   readonly digest: string;
-  /** Whether its text comes from another registry, which prints schemas in its own way. */
+  /** Whether another registry has stored this version, or it was imported from one. Its text is then formatted in that registry's way. */
   readonly isForeign: boolean;
-  /** The size of its record, plus the memory of its objects. */
+  /** The estimated memory of this version: the size of its record in `_schemas`, plus 500 bytes for its JavaScript objects. */
   readonly sizeBytes: number;
 }
 
-/** Returns the value with which the version's record is rewritten. */
+/** Converts a subject version in memory back to the value of its `_schemas` record, for example to write it again as soft-deleted. */
 export function toStoredValue({ id, guid, hasStoredGuid, content, isDeleted, unknownFields }: Version): SchemaValue {
   return { id, guid: hasStoredGuid ? guid : undefined, content, isDeleted, unknownFields };
 }
@@ -80,7 +84,7 @@ const nameVersion = (subject: string, version: number): string => `${version} ${
 const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 export class RegistryState {
-  /** The highest id of all records that were read, also of deleted ones. */
+  /** The highest schema id in all records of `_schemas` that were replayed, including the ids of schemas that were deleted since. */
   highestId = 0;
   versionCount = 0;
   /** The size of all versions. */
@@ -90,19 +94,20 @@ export class RegistryState {
   readonly #tenantBytes = new Map<string, number>();
   /** Each subject's versions, sorted by version. No list is empty. */
   readonly #subjects = new Map<string, readonly Version[]>();
-  /** The subjects are sorted when first needed, and then kept in order. */
+  /** The sorted names of all subjects. The list is built at its first use, and is kept sorted from then on. */
   #sortedSubjects: string[] | undefined;
   readonly #byId = new VersionIndex<number>();
   /** How many subjects each context has. The default one is left out. */
   readonly #contexts = new Map<string, number>();
   /** The versions, by GUID and by digest. */
   readonly #byGuid = new VersionIndex<string>();
-  /** The versions that have references, by the version that they refer to. */
+  /** For each referenced version, the versions whose schemas refer to it. The key is "VERSION SUBJECT". */
   readonly #referrers = new VersionIndex<string>();
   readonly #settings = { CONFIG: new Map<string, JsonObject>(), MODE: new Map<string, JsonObject>() };
   /**
-   * Maps a record key, as Weir writes it, to the other spellings of the same JSON that `_schemas` has, in Latin-1. Log compaction compares
-   * bytes, so a deletion needs a tombstone for each.
+   * Another registry may write the same JSON key of `_schemas` with different bytes, such as another order of fields. This maps each key as
+   * Weir writes it to the other spellings that the topic has, as Latin-1 strings. Log compaction compares bytes, so a deletion needs a
+   * tombstone for each spelling.
    */
   readonly #otherKeys = new Map<string, readonly string[]>();
 
@@ -121,8 +126,9 @@ export class RegistryState {
   }
 
   /**
-   * Returns the versions with this GUID. For a version without a stored GUID, an earlier release returned Weir's own hash (`digest`) as the
-   * GUID. So produced records may carry either, and both are matched.
+   * Returns the versions with this schema GUID. A version that another registry stored without a GUID has two. One is computed as
+   * Confluent's registry does. The other is Weir's own hash (`digest`), which an earlier release gave out instead. Produced records may
+   * carry either, so both are matched.
    */
   findByGuid(guid: string): readonly Version[] {
     const all = this.#byGuid.get(guid);
@@ -162,7 +168,7 @@ export class RegistryState {
     return this.#settings[kind].get(subject);
   }
 
-  /** Returns the subjects and contexts that have such a setting. */
+  /** Returns the subjects and contexts that have their own configuration, or their own mode, depending on `kind`. */
   listScopes(kind: SettingKind): string[] {
     return [...this.#settings[kind].keys()];
   }
@@ -229,7 +235,7 @@ export class RegistryState {
     }
     const { id, isDeleted, unknownFields } = value;
     const computed = digestContent(subject, value.content);
-    // Many subjects may have the same text, which is then held once.
+    // Many subjects may have an identical schema. Its content is then shared with an existing version, so that it is in memory only once.
     const twin = this.#byGuid.getFirst(computed);
     const { content, digest } = twin?.digest === computed ? twin : { content: value.content, digest: computed };
     const hasStoredGuid = value.guid !== undefined;
@@ -301,8 +307,8 @@ export class RegistryState {
     this.#byId[change](version.id, version);
     this.#byGuid[change](version.digest, version);
     if (version.guid !== version.digest) this.#byGuid[change](version.guid, version);
-    // Also index a deleted version by the GUID that Confluent's registry computes. When an earlier release soft-deleted a version of
-    // another registry, it stored Weir's own hash in place of that GUID.
+    // A soft-deleted version is also indexed by the GUID that Confluent's registry would compute, because produced records may carry that.
+    // When an earlier release soft-deleted a version from another registry, it overwrote that GUID with Weir's own hash.
     else if (version.isDeleted) this.#byGuid[change](computeContentGuid(version.content), version);
     for (const reference of version.content.references) {
       this.#referrers[change](nameVersion(qualify(reference.subject, getContext(version.subject)), reference.version), version);

@@ -5,7 +5,7 @@ import type { StoredRecord } from "./stored-records.ts";
 export interface Change {
   /** Returns an id that was never assigned. */
   assignId(): Promise<number>;
-  /** Resolves when the records are durable and in the state. */
+  /** Appends the records to `_schemas`. Resolves when they are durable and have been applied to the registry's state in memory. */
   write(records: readonly StoredRecord[]): Promise<void>;
 }
 

@@ -16,7 +16,10 @@ export function showSetting(setting: JsonObject | undefined): JsonObject {
   return Object.fromEntries(Object.entries(setting ?? {}).filter(([name, value]) => value !== null && name !== "subject"));
 }
 
-/** Lists the scopes that a subject inherits from. A later one overrides an earlier one. */
+/**
+ * Lists where a subject's settings can come from: the whole registry (""), `:.__GLOBAL:`, its context, and the subject itself. A later one
+ * overrides an earlier one.
+ */
 function listScopes(subject: string): string[] {
   return ["", GLOBAL_SCOPE, qualify("", getContext(subject)), subject];
 }

@@ -24,7 +24,7 @@ export interface Reference {
 
 /** The content that a schema id identifies. */
 export interface SchemaContent {
-  /** Another registry may have stored a type that Weir cannot parse. */
+  /** The schema type, such as "AVRO". It is any string, because another registry may have stored a type that Weir cannot parse. */
   readonly type: string;
   readonly text: string;
   readonly references: readonly Reference[];
@@ -83,7 +83,10 @@ export function showContent({ type, text, references, metadata, ruleSet }: Schem
   };
 }
 
-/** Returns undefined for a record that has no effect. Throws a DecodeError. */
+/**
+ * Parses the key and the value of one `_schemas` record. Returns undefined for a record that has no effect, such as one of an unknown type.
+ * Throws a DecodeError if it is malformed.
+ */
 export function parseRecord(keyText: string, valueText: string | null): ReadRecord | undefined {
   const key = parseObject(keyText, "key");
   const kind = key.keytype;

@@ -6,8 +6,8 @@ const MAX_IDS = 100_000;
 
 export class AcceptedIds {
   /**
-   * When the registry last confirmed each id, by the monotonic clock. The ids are grouped by `SchemaDemand.scope`, which identifies a
-   * topic's keys or values. The group that was updated longest ago comes first.
+   * When the registry last confirmed each schema id, by the monotonic clock. There is one inner map for the keys and one for the values of
+   * each topic (`SchemaDemand.scope`). The inner map that was updated longest ago comes first.
    */
   readonly #scopes = new Map<string, Map<SchemaId, number>>();
   #size = 0;
@@ -28,7 +28,8 @@ export class AcceptedIds {
       this.#scopes.delete(scope);
     }
     const ids = this.#scopes.get(demand.scope) ?? new Map<SchemaId, number>();
-    // Move the group to the end of the map. The groups of deleted topics thus stay in front, and are evicted first.
+    // Move this topic's cached ids to the end of the map. Those of deleted topics are never updated, so they stay in front, and are evicted
+    // first.
     this.#scopes.delete(demand.scope);
     this.#scopes.set(demand.scope, ids.set(id, confirmedMs));
     this.#size += 1;

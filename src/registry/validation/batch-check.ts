@@ -1,9 +1,9 @@
 /**
- * Checks that each record of a batch names a schema that is registered under its topic's subject. It runs at the partition's leader.
+ * Checks at the partition leader that each record of a produced batch has the id of a schema that is registered under its topic's subject.
  *
- * A permanent deletion clears the cache of accepted ids at once. A soft deletion, a changed alias and the changes of another registry are
- * not recorded in the metadata log, so each id is also confirmed again after a time. It stays accepted if the registry does not respond
- * then.
+ * Confirmed ids are cached. A permanent deletion of a schema is recorded in the metadata log, and clears the cache at once. A soft
+ * deletion, a changed alias and the changes of another registry are not recorded there. So each id is also confirmed again after 30 s. If
+ * the registry does not respond then, the id stays accepted.
  *
  * `api/produce/schema-demands.ts` calls this check, and `id-route.ts` answers its look-ups at the leader of `_schemas`.
  */
@@ -28,7 +28,7 @@ export interface BatchCheckOptions {
   readonly lookUps: Counter;
 }
 
-/** An id about which the registry must be asked before the append. */
+/** A schema id in a produced batch that is not in the cache, so that the registry must confirm it before the batch is appended. */
 export interface UnverifiedId {
   readonly demand: SchemaDemand;
   readonly id: SchemaId;
@@ -39,7 +39,9 @@ export interface TryAgain {
   readonly message: string;
 }
 
-/** The age from which an id in use is confirmed again in the background. */
+/**
+ * If a produced batch has a schema id that the registry last confirmed longer ago than this, the id is confirmed again in the background.
+ */
 export const REFRESH_MS = 30_000;
 /**
  * The maximum age of the registry's confirmation of a schema id. Ids in use are refreshed sooner. A batch with an id that was confirmed
@@ -103,7 +105,10 @@ export class BatchCheck {
     return unverified.length === 0 ? undefined : unverified;
   }
 
-  /** Returns undefined if all ids are registered. It stops at the first id that is not, so a bad batch costs one look-up. Never rejects. */
+  /**
+   * Asks the registry about the batch's uncached schema ids. Returns undefined if all are registered, and otherwise a rejection or a
+   * retriable error. It stops at the first id that is not registered, so a bad batch costs one look-up. Never rejects.
+   */
   async confirm(batch: Uint8Array, unverified: readonly UnverifiedId[], timeoutMs: number): Promise<BatchRefusal | TryAgain | undefined> {
     const { clock, decompress } = this.#options;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, LOOKUP_TIMEOUT_MS);
@@ -114,8 +119,8 @@ export class BatchCheck {
       if (verdict.kind === "accepted") continue;
       if (verdict.kind === "refused") return refuseRecords(openRecords(batch, decompress), demand, id, () => verdict.message);
       if (!wasAccepted()) return { kind: "unavailable", message: `Schema id ${id} cannot be checked now. ${verdict.message}` };
-      // The registry is unavailable, so keep accepting an id that it has confirmed before. Later batches then do not wait, and repeat
-      // the look-up in the background.
+      // The registry is unavailable, so an id that it has confirmed earlier stays accepted. It is cached as 30 s old. So later batches do
+      // not wait for the registry, but still start a look-up in the background.
       this.#accepted.set(demand, id, clock.monotonicMs() - REFRESH_MS);
     }
     if (unverified.length <= MAX_UNVERIFIED) return undefined;
@@ -135,8 +140,8 @@ export class BatchCheck {
 
   async #ask(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const { registry, clock, lookUps } = this.#options;
-    // Take the cache before the look-up. If a schema is permanently deleted meanwhile, the outdated response then goes into a cache that
-    // is no longer used.
+    // Get the cache object before the look-up. A permanent deletion of a schema replaces that object. So if one happens during the look-up,
+    // the outdated response goes into the old cache, which is no longer used.
     const accepted = this.#getAccepted();
     const askedMs = clock.monotonicMs();
     if (askedMs - (accepted.getConfirmedMs(demand, id) ?? Number.NEGATIVE_INFINITY) < REFRESH_MS) return ACCEPTED;

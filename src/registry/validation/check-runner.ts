@@ -14,7 +14,7 @@ import type { ValueCheck } from "../../schema/value-check.ts";
 import { measureSchemaId, SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import { openRecords, visitIds } from "./record-ids.ts";
 
-/** The limits for one batch. */
+/** The limits for validating one produced batch: its distinct schema ids, the invalid records reported, and the length of each message. */
 const MAX_IDS = 1_000;
 const MAX_FAULTS = 100;
 const MAX_MESSAGE_CHARACTERS = 1_000;
@@ -28,8 +28,8 @@ export class CheckRunner {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #write: (response: Buffer) => void;
   /**
-   * The hash of each schema, by the request's scope and the schema id. Compiled schemas are cached by this hash, because scopes change
-   * often, and that must not make a schema compile again.
+   * Maps a schema id to the hash of its schema. The key also has the request's `scope`, which names the topic and changes every 30 s, so
+   * that ids are resolved again. Compiled schemas are cached by the hash instead, so a new scope does not compile them again.
    */
   readonly #digests = new BoundedMap<string, string>(MAX_KNOWN_IDS);
   readonly #checks = new LruCache<ValueCheck>(MAX_CACHED_CHARACTERS, { maxEntries: MAX_CACHED_SCHEMAS });

@@ -18,8 +18,8 @@ export type Verdict =
 const START_INTERVAL_MS = 5;
 const MAX_WAITING_IDS = 256;
 /**
- * The timeout for looking up a schema id. While a topic's request to the registry is older than this, its other batches do not wait at all,
- * because each wait holds up all requests of the producer's connection.
+ * The timeout for looking up a schema id in the registry. If a topic's current look-up has already taken longer, its other batches get a
+ * retriable error at once. Waiting would hold up all requests of their producers' connections.
  */
 export const LOOKUP_TIMEOUT_MS = 3_000;
 
@@ -52,8 +52,8 @@ export class IdLookups {
   }
 
   /**
-   * Looks up a schema id, and waits at most `withinMs` for the result. The request continues after that, so that the producer's retry finds
-   * its result.
+   * Looks up a schema id, and waits at most `withinMs` for the result. The look-up continues after a timeout, so that its result is cached
+   * when the producer retries.
    */
   async lookUp(demand: SchemaDemand, id: SchemaId, withinMs: number): Promise<Verdict> {
     const verdict = this.enqueue(demand, id);

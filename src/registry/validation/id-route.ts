@@ -1,19 +1,24 @@
 /**
- * The route by which brokers ask whether a topic accepts a schema id: `GET /validation/ID?topic=T&part=value&strategy=TopicNameStrategy`.
- * The response has `refusal`, a text for the producer, if it does not. Clients do not have this route.
+ * The internal routes with which brokers ask the schema registry about a topic's schemas. Clients cannot use them.
  *
- * Tables ask `GET /validation/ID/source` with the same parameters. The response has `source`, or is the error 40403. Soft-deleted versions
- * count, because old records have their ids. Both kinds of subject that begin with the topic's name count with any strategy. The ID
- * "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema. `weir.schema.check` adds `check=true`. The response then
- * lacks `source` if rules of the schema encrypt the values that name it.
+ * `GET /validation/ID?topic=T&part=value&strategy=TopicNameStrategy` asks whether a topic accepts a schema id. If it does not, the response
+ * has `refusal`, a text for the producer. That text names only the expected subject, because the producer may have no permission to learn
+ * of other subjects, or of the names in the schema.
  *
- * `GET /validation/chosen/source` has `topic`, and the `schema` and `message` of its settings. The response also has `chosen`. An alias is
- * not followed, because the permission was checked for the subject that the setting names.
+ * `GET /validation/ID/source`, with the same parameters, gets the schema itself, for Iceberg tables and for `weir.schema.check`. The
+ * response has `source`, or is the error 40403.
+ * - Soft-deleted versions are found too, because old records have their ids.
+ * - The subjects TOPIC-PART and TOPIC-RECORDNAME are accepted with any strategy.
+ * - The ID "latest" stands for the latest version of TOPIC-PART, if that is a JSON Schema.
+ * - `weir.schema.check` adds `check=true`. The response then lacks `source` if the schema's rules encrypt the values, which therefore
+ *   cannot be checked.
  *
- * The topic of a tenant has its subjects in the tenant's context, under its short name. Subjects of the default context count too if they
- * begin with its stored name. No topic gets the schema of a tenant that is not its own, not even by an alias.
+ * `GET /validation/chosen/source` gets the schema that a topic's settings name. Its parameters are `topic`, and the `schema` and `message`
+ * of those settings. The response also has `chosen`. An alias is not followed, because the permission was checked only for the subject that
+ * the setting names.
  *
- * A rejection names only the subject that was expected. The producer may have no permission to learn of others, or of the schema's names.
+ * A tenant's topic has its subjects in the tenant's context, under the topic's name without the tenant's prefix. Subjects of the default
+ * context count too if they begin with the topic's full name. No topic gets the schema of another tenant, not even by an alias.
  */
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { pickMessage } from "../../schema/chosen-schema.ts";
@@ -36,7 +41,7 @@ interface Question {
    * one is preferred, and is named in rejections.
    */
   readonly prefixes: readonly string[];
-  /** What comes before the record's name with RecordNameStrategy. */
+  /** The prefix of the expected subject with RecordNameStrategy, before the record's name: a tenant's context such as ":.shop:", or "". */
   readonly scope: string;
   isUsable(version: Version): boolean;
 }

@@ -42,7 +42,7 @@ export function visitIds(
   let index = 0;
   let hasHeader = false;
   let record: WalkedRecord | undefined;
-  // Most records repeat the GUID before them, and then need no new string.
+  // The last schema GUID and its position in the batch. Most records have the same GUID as the record before, and then reuse this string.
   let guid = "";
   let guidAt = -1;
   const read = (at: number, length: number): SchemaId | undefined => {

@@ -34,15 +34,16 @@ export interface ValueVerdict {
 /** The longest time that a batch waits for the validation of its values. The wait holds up all requests of the producer's connection. */
 const MAX_WAIT_MS = 5_000;
 /**
- * The maximum number of requests to the validating child process for one batch. The first has no schemas, the second has those that the
- * child lacks, and the third has a refreshed latest schema. One more is allowed in case the child is replaced in between.
+ * The maximum number of requests to the validating child process for one batch. The first request carries no schemas. The second carries
+ * those that the child has reported missing. If values fail against the cached latest schema, the third carries a freshly read one. One
+ * more is allowed in case the child is restarted in between.
  */
 const MAX_ROUNDS = 4;
 const MAX_CACHED_BYTES = 32 * 1024 ** 2;
 const MAX_BATCH_SCHEMA_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
 const NO_BODY = new Uint8Array();
-/** These errors are not retryable, because a retry would get the same one. */
+/** The schema registry's error codes for which a produced batch is rejected. After any other error, the producer is told to retry. */
 const LASTING: readonly unknown[] = [
   RegistryErrorCodes.SCHEMA_NOT_FOUND,
   RegistryErrorCodes.INVALID_SCHEMA,

@@ -16,11 +16,14 @@ export interface Asked extends RegistryStore {
   readonly clock: Clock;
   readonly getDecoder: () => SchemaDecoder;
   /**
-   * Whether the client compiles Protobuf texts, and so needs maps written as `map<K, V>`. It counts such a map's entry among the nested
-   * messages, and rejects an entry that is written out as a message.
+   * Whether the client needs the map fields of a Protobuf schema written as `map<K, V>`, and not as explicit `map_entry` messages. A client
+   * that compiles the schema's text does, because its compiler rejects such messages. It still counts each map as a nested message when it
+   * numbers them.
    */
   readonly wantsShortMaps: boolean;
-  /** Writes a line of the audit log, which begins with the caller's name. */
+  /**
+   * Logs a change of the registry for auditing. `done` says what happened, such as "deleted context X". The caller's name is put before it.
+   */
   report(done: string): void;
 }
 
@@ -56,8 +59,8 @@ export function expectWritable(state: RegistryState, subject: string): void {
 }
 
 /**
- * Returns the subject by whose permissions the caller may read one of `versions`. Whoever may read a schema may also read those that it
- * refers to, because it cannot be used without them.
+ * Returns the subject whose ACLs allow the caller to read one of `versions`, or undefined if there is none. It may be the subject of a
+ * schema that refers to the version. Whoever may read a schema may also read its references, because it cannot be used without them.
  */
 export function findReadingRight({ state, permissions }: Asked, versions: readonly Version[]): string | undefined {
   const reached = new Set(versions);

@@ -18,15 +18,16 @@ export class Candidate {
   readonly given: SchemaContent;
   readonly isNormalized: boolean;
   /**
-   * True if the client leaves out map entries (`message` blocks with the option `map_entry`) when it numbers the nested messages of a
-   * Protobuf schema.
+   * True if the client skips map entries when it numbers the nested messages of a Protobuf schema. A map entry is the `message` block with
+   * the option `map_entry` that stands for a map field. Records name their message by that number, so the stored text must give the same
+   * numbers.
    */
   readonly skipsMapEntries: boolean;
   readonly #asked: Asked;
   readonly #printed = new Map<SchemaForm, Promise<string>>();
   /**
-   * A defect of the schema that a strict parse rejects, and that is tolerated only in schemas that are already stored. It is known once
-   * `print` has run.
+   * The error message if the schema fails strict parsing. Such a schema can still be looked up, because it may be stored already. It is set
+   * once `print` has run.
    */
   #flaw: string | undefined;
 
@@ -45,8 +46,9 @@ export class Candidate {
   static async open(asked: Asked, subject: string, sent: SchemaContent, normalize: boolean): Promise<Candidate> {
     checkSize(sent.text);
     const given = { ...sent, references: sent.references.map((reference) => resolve(asked, subject, reference)) };
-    // Java's serializer writes Protobuf maps as nested messages. If it asks for normalization, it expects those to vanish, and leaves
-    // them out when it numbers the nested messages.
+    // Confluent's Java serializer sends Protobuf map fields as nested `map_entry` messages. If it asks for normalization, it expects the
+    // registry to remove those, and skips them when it numbers the nested messages. So they are moved last, where they do not affect the
+    // other messages' numbers.
     const skipsMapEntries = normalize && given.type === "PROTOBUF" && given.text.includes("map_entry");
     const text = skipsMapEntries ? await printSchema(asked, subject, given, "maps-last") : given.text;
     return new Candidate(asked, subject, { ...given, text }, normalize, skipsMapEntries);

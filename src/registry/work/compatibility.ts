@@ -1,4 +1,7 @@
-/** Compares a new schema with the versions that the subject's compatibility level names. The rules are in `../../schema/`. */
+/**
+ * Checks a new schema's compatibility with the subject's earlier versions: the latest one, or all for a transitive level. The rules for
+ * each schema type are in `../../schema/`.
+ */
 import type { Level } from "../../protocol/registry-request.ts";
 import { MAX_INCOMPATIBILITIES } from "../../schema/limits.ts";
 import { type Direction, type Incompatibility, POLICIES } from "../../schema/schema.ts";
@@ -48,7 +51,10 @@ export async function checkCompatibility(asked: Asked, subject: string, content:
   return { level, problems: [] };
 }
 
-/** The property `confluent:reserved` names fields that no version may have again. */
+/**
+ * Checks the metadata property `confluent:reserved`, which lists field names that the schema must not use. The new schema must not have
+ * such a field, and must still reserve all names that the `older` version does.
+ */
 async function checkReservedFields(
   { state, getDecoder }: Asked,
   subject: string,

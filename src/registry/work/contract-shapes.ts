@@ -9,7 +9,7 @@ import { quote, RegistryError } from "../registry-error.ts";
 import { RULE_DEFAULTS } from "../state/stored-records.ts";
 import type { Contract } from "./contracts.ts";
 
-/** Null is the same as absent. */
+/** Makes a field optional. A JSON null is treated like an absent field. */
 const optional = <Shape extends z.ZodType>(shape: Shape) => shape.nullish().transform((value) => value ?? undefined);
 
 function open<Fields extends z.ZodRawShape>(fields: Fields) {
@@ -33,7 +33,10 @@ function choice(values: readonly [string, ...string[]], fallback: string) {
 
 const Texts = optional(z.array(z.string()));
 const Text = optional(z.string());
-/** A map of strings. Numbers and booleans are converted to text, because Go's client rejects a number, which Java's reads as its text. */
+/**
+ * A JSON object whose values are strings. Numbers and booleans are converted to strings before they are stored. Confluent's Java client
+ * would read them as text anyway, but the Go client rejects a number.
+ */
 const Pairs = optional(z.record(z.string(), z.union([z.string(), z.number(), z.boolean()], "it must be a string").transform(String)));
 
 function listOfRules(modes: readonly [string, ...string[]]) {
@@ -67,8 +70,9 @@ const RuleSet = open({
 });
 
 /**
- * Adds the defaults of rules, and puts the fields in one order. A part that an earlier release or another registry has stored may be
- * invalid, and then stays as it is.
+ * Prepares a data contract's metadata and rule set for storing: fills in the default fields of rules, and puts all fields in a fixed order.
+ * Metadata or a rule set that fails validation is left unchanged. It may be inherited from a version that an earlier release or another
+ * registry has stored.
  */
 export function completeContract({ metadata, ruleSet }: Contract): Contract {
   const complete = (shape: z.ZodType, part: JsonObject | undefined): JsonObject | undefined =>

@@ -1,6 +1,9 @@
 /**
- * The metadata and the rules of a data contract. Weir stores them with a schema, and the clients apply them. A new version has the
- * configured defaults, then its own values or those of the latest version, and then the configured overrides. An empty object is a value too.
+ * Merges and compares the metadata and the rules of data contracts. Weir only stores them with a schema, and the clients apply them.
+ *
+ * A new version's values are merged from three layers, of which a later one wins: the subject's configured defaults, the request's values,
+ * and the configured overrides. If the request has no metadata or no rule set, that of the latest version is used. An empty object prevents
+ * that inheritance.
  */
 import { isObject, type JsonObject } from "../../base/text/json.ts";
 import { RULE_DEFAULTS, RULE_LISTS, type SchemaContent } from "../state/stored-records.ts";
@@ -26,19 +29,28 @@ export function getProperty({ metadata }: Contract, name: string): string | unde
   return value === undefined || value === null ? undefined : toText(value);
 }
 
-/** Sets the version property. With `isAdded`, it does so even if the content lacks the property. */
+/**
+ * Sets the metadata property `confluent:version` to the version number, if the schema has that property. With `isAdded`, it is added if
+ * missing.
+ */
 export function withVersionProperty(content: SchemaContent, version: number, isAdded: boolean): SchemaContent {
   if (!isAdded && getProperty(content, VERSION_PROPERTY) === undefined) return content;
   return { ...content, metadata: mergeAll([content.metadata, { properties: { [VERSION_PROPERTY]: String(version) } }]) };
 }
 
-/** Returns the same text for all the ways in which clients write these metadata. */
+/**
+ * Returns a canonical text of a data contract's metadata, for comparing them regardless of how a client has written them. The property
+ * `confluent:version` is left out.
+ */
 export function describeMetadata(metadata: JsonObject | undefined): string {
   const properties = isObject(metadata?.properties) ? { ...metadata.properties, [VERSION_PROPERTY]: undefined } : undefined;
   return describe({ ...metadata, properties });
 }
 
-/** Returns the same text for all the ways in which clients write these rules. Their order counts. */
+/**
+ * Returns a canonical text of a data contract's rule set, for comparing rule sets regardless of how a client has written them. A different
+ * order of the rules gives a different text.
+ */
 export function describeRules(ruleSet: JsonObject | undefined): string {
   const describeRule = (rule: JsonObject): string => {
     const [kind, mode] = [toText(rule.kind || RULE_DEFAULTS.kind), toText(rule.mode || RULE_DEFAULTS.mode)];

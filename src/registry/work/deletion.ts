@@ -77,8 +77,8 @@ export function deleteContext(asked: Asked, context: string): Promise<object> {
 }
 
 /**
- * When a tenant is deleted, this deletes the settings of its context, and those of its subjects that have no versions, such as aliases. The
- * tenant's own mode does not protect them.
+ * Deletes the registry settings of a tenant that is being deleted: those of its context, and those of its subjects without versions, such
+ * as aliases. It does so even if the tenant's context is in a read-only mode.
  */
 export async function deleteTenantSettings(asked: Asked, tenant: string): Promise<object> {
   const { state, names } = asked;
@@ -123,7 +123,8 @@ function planDeletion(
         `Delete those ${isPermanent ? "permanently " : ""}first.`,
     );
   }
-  // The newest version is deleted first, because a crash may cut the list short, and a version can refer to an older one.
+  // The deletions are written newest version first. A crash may leave only the first of them, and a remaining version must not refer to an
+  // older one that is deleted.
   return versions.toReversed().map((each) => ({
     kind: "SCHEMA",
     subject: each.subject,

@@ -1,4 +1,4 @@
-/** Finds the version of a subject that has a given schema, however either of them is written. */
+/** Finds the version of a subject that has a given schema, even if the two texts are formatted differently. */
 import { createHash } from "node:crypto";
 import type { MapPositions } from "../../schema/schema.ts";
 import { getContext, qualify } from "../../schema/subject-names.ts";
@@ -16,8 +16,9 @@ export type Purpose = "look-up" | "registration";
 type Form = "comparable" | "comparable-normalized";
 
 /**
- * The hashes of stored schemas in each form, or "" for one that does not parse. They are computed from the stored text, which another
- * registry or an earlier release may have printed in its own way.
+ * Caches, for each stored schema, the hash of its text in the two canonical forms that are used for comparing schemas. It is "" for a
+ * schema that does not parse. The stored text cannot be compared directly, because another registry or an earlier release may have
+ * formatted it in its own way.
  */
 const HASHES = { comparable: new WeakMap<SchemaContent, string>(), "comparable-normalized": new WeakMap<SchemaContent, string>() };
 const MAP_POSITIONS = new WeakMap<SchemaContent, MapPositions>();
@@ -40,8 +41,8 @@ export async function findVersion(
   const printed = await candidate.print();
   const stored = alike.find(({ content }) => content.text === printed);
   if (stored !== undefined) return stored;
-  // A schema without references may also match a stored one that has some. Avro's generated classes have their references inlined, and
-  // some Protobuf clients register built-in files as references.
+  // A schema that was sent without references is also compared with stored versions that have some. Avro's generated classes send their
+  // schema with the references inlined, and some Protobuf clients register built-in files as references.
   const comparable = named === "" ? [...new Set([...alike, ...fitting])] : alike;
   const search = async (among: readonly Version[], form: Form): Promise<Version | undefined> => {
     if (among.length === 0) return undefined;
@@ -51,12 +52,16 @@ export async function findVersion(
     return given.type === "PROTOBUF" && twins.length > 0 ? chooseByMaps(asked, candidate, twins, purpose) : twins[0];
   };
   if (candidate.isNormalized) return search(comparable, "comparable-normalized");
-  // Other registries reorder what they store. Their schemas must still be found by the producers that have registered them.
+  // Versions that another registry has stored are also compared in normalized form, because other registries reorder a schema's parts. The
+  // producers that registered those schemas there must still find them.
   const foreign = comparable.filter(({ isForeign }) => isForeign);
   return (await search(comparable, "comparable")) ?? search(foreign, "comparable-normalized");
 }
 
-/** Returns the versions whose data contract fits, the best one first. A client that sends no metadata or no rules accepts any. */
+/**
+ * Returns the versions whose metadata and rule set (their data contract) match the request's, the best match first. If the request has no
+ * metadata or no rule set, any matches.
+ */
 function filterByContract(candidate: Candidate, versions: readonly Version[], purpose: Purpose): Version[] {
   const { given, latest } = candidate;
   if (given.metadata === undefined && given.ruleSet === undefined) return versions.toReversed();
@@ -82,8 +87,9 @@ function filterByContract(candidate: Candidate, versions: readonly Version[], pu
 }
 
 /**
- * Chooses among stored Protobuf versions (`twins`) that equal the candidate except for where their maps stand among the nested messages.
- * Records name their message by its index, so that position decides how a client's records are read.
+ * Chooses among stored Protobuf versions (`twins`) that equal the requested schema, except for the position of their map fields among the
+ * nested messages. A map may count as a nested message, and records name their message by its index. So that position decides whether the
+ * client's records are decoded as the right message. Returns undefined if no version fits.
  */
 async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly Version[], purpose: Purpose): Promise<Version | undefined> {
   const locate = (content: SchemaContent) => askDecoder(asked.getDecoder().locateMaps(toSource(asked.state, candidate.subject, content)));
@@ -96,17 +102,18 @@ async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly 
     if (text.counted === sent.counted && text.uncounted === sent.uncounted) return twin;
     if (asked.wantsShortMaps && !twin.isForeign && text.counted === sent.uncounted && text.uncounted === sent.counted) return twin;
     const countsAlike = text.counted === sent.counted;
-    // Also accept a version if the client counts map entries as nested messages, although the stored text does not show them. Earlier
-    // releases accepted that, and so do other registries with normalization.
+    // A stored version is also accepted if the client's schema counts its maps as nested messages, but the stored text writes them as
+    // `map<K, V>`. Earlier releases accepted that, and so do other registries when normalization is on.
     const isAccepted = stored.isEarlier
       ? sent.counted === stored.counted
       : candidate.isNormalized && text.counted === "" && text.uncounted !== "";
     if (!countsAlike && !isAccepted) continue;
-    // A new version would gain nothing if the messages are numbered alike, and only uncounted maps stand elsewhere. Go's serializer
-    // prints maps first, wherever they are declared.
+    // Registering a new version would be pointless if both schemas give their nested messages the same indexes, and differ only in the
+    // position of maps that are not counted. That happens with Go's serializer, which prints maps first, wherever they are declared.
     const gainsNothing = countsAlike && (sent.uncounted !== "" || candidate.skipsMapEntries);
-    // Add a new version only in place of the latest one, and only if the subject is writable. Otherwise use the near match, because a
-    // producer must still start, and must not make an old schema the latest one.
+    // This version matches except for the position of its Protobuf maps. The request becomes a new version only if this is the subject's
+    // latest version, and the subject is writable. Otherwise this near match is returned, because a producer must still be able to start,
+    // and must not make an old schema the latest one.
     const mayAdd = purpose === "registration" && twin === candidate.latest && getMode(asked.state, candidate.subject) === "READWRITE";
     if (gainsNothing || !mayAdd) nearest ??= twin;
   }
@@ -128,7 +135,8 @@ async function hashStored(asked: Asked, { subject, content }: Version, form: For
     hash = hashText(await printSchema(asked, subject, content, form));
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error;
-    // Do not cache the failure if the schema has references, because an imported schema's reference may still arrive.
+    // The stored schema does not parse. That failure is not cached if it has references, because a missing referenced schema may still be
+    // imported.
     if (content.references.length > 0) return hash;
   }
   hashes.set(content, hash);

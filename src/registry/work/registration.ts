@@ -21,7 +21,9 @@ export interface Registration {
   /** Only an import sets the id and the GUID. */
   readonly id: number | undefined;
   readonly guid: string | undefined;
-  /** "next" asks for a new version, even if the subject has the schema. */
+  /**
+   * The version number that the request asks for, if any. "next" (the version -1) forces a new version, even if the subject has the schema.
+   */
   readonly version: number | "next" | undefined;
 }
 
@@ -107,8 +109,8 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
     if (twins.length > 0 && !twins.some((each) => each.digest === digest)) {
       throw notPermitted(`Overwrite new schema with id ${id} is not permitted. That id belongs to another schema.`);
     }
-    // If no GUID is stored, the version still counts as coming from another registry, and gets the GUID that Confluent's registry
-    // computes.
+    // Chooses the GUID to store. It may be undefined. The version then counts as one from another registry, and its GUID is computed as
+    // Confluent's registry does.
     const guid = twins.length === 0 || given === digest ? given : twins.find((each) => each.hasStoredGuid && each.guid !== digest)?.guid;
     if (twins.length === 0 && given !== undefined && state.findByGuid(given).some(({ content: { text } }) => text !== content.text)) {
       throw notPermitted(`The GUID ${given} belongs to another schema.`);

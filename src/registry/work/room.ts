@@ -1,6 +1,6 @@
 /**
- * The limits of the registry's size. A producer that makes a schema for each record would otherwise exhaust the memory of one leader after
- * the other.
+ * Limits the size of the schema registry, which the leader of `_schemas` holds in memory. Without a limit, a producer that registers a new
+ * schema for each record would exhaust the memory of that broker, and then of each broker that takes over.
  */
 import { RegistryError } from "../registry-error.ts";
 import type { Asked } from "./asked.ts";

@@ -36,7 +36,10 @@ export function missingReference({ name, subject, version }: Reference): Registr
   return invalidSchema(`the reference ${quote(name)} names version ${version} of subject ${quote(subject)}, which does not exist`);
 }
 
-/** Rejects with a RegistryError if the decoder rejects the schema. */
+/**
+ * Awaits a call to the schema parser. If the parser rejects the schema, that becomes the RegistryError INVALID_SCHEMA. Other errors pass
+ * through.
+ */
 export async function askDecoder<Result>(work: Promise<Result>): Promise<Result> {
   try {
     return await work;
