@@ -50,8 +50,8 @@ export class TenantSubjects {
   readonly #hasStoredNames: boolean;
 
   /**
-   * `hasStoredNames` is true if the request may name a tenant's subjects as they are stored, with the tenant's context or prefix, and not
-   * only by the short names that the tenant's users see (see `RegistryRequest`).
+   * `hasStoredNames` is true for requests of the `weir` command and the console. A user of the tenant `shop` may then name its subject
+   * `orders-value` with the tenant's prefix too, as `shop.orders-value`.
    */
   constructor(image: SharingSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
