@@ -111,6 +111,9 @@ const SHARED_WITH_PAGES = [
   "src/config/topics/topic-names.ts",
 ];
 
+/** They load zod, which would slow the start of every broker and command. */
+const REPORT_SCHEMAS = ["src/protocol/report-schemas.ts", "src/client/admin/result-schemas.ts"];
+
 export function checkLayers(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const file of files) {
@@ -124,6 +127,9 @@ export function checkLayers(files: readonly SourceFile[]): Finding[] {
     for (const { target, line, isTypeOnly } of importsOf(file)) {
       if (isPage(file.path) !== isPage(target) && !isTypeOnly && !SHARED_WITH_PAGES.includes(target)) {
         findings.push({ path: file.path, line, message: `the pages and the broker share only types, so this must not import ${target}` });
+      }
+      if (REPORT_SCHEMAS.includes(target) && !isTypeOnly && module !== "console" && !REPORT_SCHEMAS.includes(file.path)) {
+        findings.push({ path: file.path, line, message: `${target} loads zod, so use "import type"` });
       }
       const targetModule = moduleOf(target);
       if (targetModule === undefined) {

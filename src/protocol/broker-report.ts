@@ -3,6 +3,7 @@
  * replica of a broker's WAL.
  */
 import { EMPTY, json, ownCall } from "./own-tags.ts";
+import type { BrokerFailure, ClusterEvent, Takeover } from "./report-schemas.ts";
 import type { WalWait } from "./waits/wal-wait.ts";
 
 export type SideReport =
@@ -13,13 +14,7 @@ export type SideReport =
 /** The largest failure that every acknowledged record survives. */
 export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machines";
 
-export interface TakeoverReport {
-  readonly phase: "suspected" | "evacuating";
-  /** The node id of the broker that runs the failover. It is null if a starting broker or a command runs it. */
-  readonly by: number | null;
-  /** The number of the current attempt to recover the failed broker's WAL. It is 0 if none has begun. */
-  readonly attempt: number;
-}
+export type TakeoverReport = Takeover;
 
 /** A WAL whose partitions have no leader, because their newest records are only in it. `partitions` is their number. */
 export interface WaitingWal {
@@ -126,33 +121,11 @@ export interface EventRequest {
   readonly broker?: number | undefined;
 }
 
-export interface EventReport {
-  /** The event's id, which is the same at every broker. */
-  readonly id: string;
-  readonly atMs: number;
-  /** The kind of the event. `metadata/maps/event-maps.ts` lists the kinds. */
-  readonly kind: string;
-  readonly severity: "error" | "warning" | "info";
-  readonly broker: number | null;
-  readonly message: string;
-  readonly details: Readonly<Record<string, unknown>>;
-}
+/** `metadata/maps/event-maps.ts` lists the kinds of events. */
+export type EventReport = ClusterEvent;
 
 /** The last failure of a broker. */
-export interface FailureReport {
-  readonly broker: number;
-  readonly rack: string | null;
-  readonly atMs: number;
-  /** Whether the failure happened within the last day. */
-  readonly isRecent: boolean;
-  readonly status: "lost" | "replaced" | "back";
-  readonly replacedBy: number | null;
-  /** The number of failures that have followed each other within a day. */
-  readonly count: number;
-  /** The failover that followed the failure. It is null if there was none, or if it has not ended. */
-  readonly takeover: { readonly by: number | null; readonly partitions: number; readonly tookMs: number } | null;
-  readonly message: string;
-}
+export type FailureReport = BrokerFailure;
 
 export interface EventsReport {
   /** The matching events, the newest first. */

@@ -4,34 +4,11 @@ import type { BrokerReportFields, FailureReport } from "../../protocol/broker-re
 import type { ConditionCause } from "../../protocol/causes/conditions.ts";
 import { readConditions } from "../../protocol/causes/old-wordings.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
+import type { Attention, NamedApplication } from "./result-schemas.ts";
 import { judgeClientState } from "./state-attention.ts";
 import { DEGRADATION_OUTLOOKS, judgeRecovered, judgeWaiting, partitionsHave, SIDE_OUTLOOKS } from "./wal-attention.ts";
 
-export interface Attention {
-  /** An error makes the cluster unhealthy, and a warning makes it degraded. An application's findings do neither. */
-  readonly severity: "error" | "warning" | "info";
-  /** A stable identifier of the kind of problem. */
-  readonly code: string;
-  readonly message: string;
-  readonly remedy: string | null;
-  readonly broker: number | null;
-  /** When it happened, if it is about the past. */
-  readonly atMs?: number;
-  /** The other resources that the problem concerns. The Overview links the group, the topic and its partition. */
-  readonly group?: string;
-  readonly topic?: string;
-  readonly partition?: number;
-  readonly transactionalId?: string;
-  /** The applications that cause it, as far as the user may see them. */
-  readonly applications?: readonly NamedApplication[];
-}
-
-export interface NamedApplication {
-  /** The application's id, as `toApplicationId` computes it. */
-  readonly id: string;
-  readonly principal: string | null;
-  readonly clientId: string | null;
-}
+export type { Attention, NamedApplication };
 
 export interface Judgement {
   readonly health: {

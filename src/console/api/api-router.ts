@@ -2,11 +2,14 @@
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { TOPIC_NAME_RULE, TOPIC_NAME_SYNTAX } from "../../config/topics/topic-names.ts";
+import { Count, Int64 } from "../../protocol/report-schemas.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
 import type { HttpUser } from "../users/http-user.ts";
 import { ApiProblem } from "./problems.ts";
 import { refuseUnknownInput } from "./unknown-input.ts";
+
+export { Count, Int64 };
 
 export interface ApiEnv {
   readonly Bindings: { readonly caller: HttpCaller };
@@ -50,13 +53,6 @@ export function makeRouter(tags: string[] = []): ApiRouter {
   return router;
 }
 
-/** Offsets, lag and other 64-bit integers are decimal text, because JavaScript and many JSON parsers round large numbers. */
-export const Int64 = z
-  .string()
-  .regex(/^-?\d{1,19}$/)
-  .refine((text) => !/^-?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) === BigInt(text), "does not fit into 64 bits")
-  .openapi("Int64", { description: "A 64-bit integer as decimal text.", example: "9007199254740993" });
-
 export const Int64OrNull = z.union([Int64, z.null()]);
 
 export const Offset = z
@@ -68,7 +64,6 @@ export const Offset = z
 export const toInt64 = (value: bigint | number | null | undefined): string | null => value?.toString() ?? null;
 
 export const INT32_MAX = 2 ** 31 - 1;
-export const Count = z.number().int();
 export const Partition = Count.min(0).max(INT32_MAX);
 /** A boolean in a query. */
 export const Flag = z.enum(["true", "false"]);

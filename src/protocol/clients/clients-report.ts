@@ -5,6 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
+import type { ClientError, ClientTopic } from "../report-schemas.ts";
 
 /** Record bytes and requests per second. They are means over the last minute, or since the application first connected. */
 export interface ClientRates {
@@ -14,43 +15,15 @@ export interface ClientRates {
 }
 
 /** A topic that the application has written or read through this broker in the last hour. */
-export interface ClientTopicFields {
-  readonly name: string;
-  /** Bytes per second, as in `ClientRates`. A rate is null if the application has not produced or not fetched. */
-  readonly producedBytes: number | null;
-  readonly fetchedBytes: number | null;
-  /** The wall time at which the application last used the topic. */
-  readonly lastMs: number;
-}
+export type ClientTopicFields = ClientTopic;
 
-/** An application's errors that have the same API, error code and resource. `reason` comes from a recent one of them. */
-export interface ClientErrorFields {
-  /** The API's name, such as "Produce". It is null if the connection failed outside a request, for example in the TLS handshake. */
-  readonly api: string | null;
-  /** Kafka's name of the error code, such as "MESSAGE_TOO_LARGE", or one of "TLS_HANDSHAKE_FAILED", "CONNECTION_CLOSED" and "THROTTLED". */
-  readonly error: string;
-  /** The topic, the group and the transactional id that the error concerns. The names include the prefix of a tenant. */
-  readonly topic: string | null;
-  readonly group: string | null;
-  readonly transactionalId: string | null;
-  /**
-   * An explanation for people, such as "a batch of 2.1 MB is above `max.message.bytes` of orders, 1 MB". Settings and commands are in
-   * backticks.
-   */
-  readonly reason: string;
-  /** What the user should change, or null if the broker cannot know. */
-  readonly remedy: string | null;
+/** An application's errors that have the same API, error code and resource. Names include the prefix of a tenant. */
+export interface ClientErrorFields extends Omit<ClientError, "isProblem"> {
   /**
    * The producer's epoch, if this broker does not know why it was rejected. The transaction coordinator's `ClientsReport.aborts` may have
    * the cause.
    */
   readonly unexplainedEpoch?: number | undefined;
-  /** Whether the error is part of normal operation, and clients handle it. An example is NOT_LEADER_OR_FOLLOWER during a partition move. */
-  readonly isRoutine: boolean;
-  readonly count: number;
-  /** The wall times of the first and the last of these errors. */
-  readonly firstMs: number;
-  readonly lastMs: number;
   /**
    * The number of these errors in each 30 s of the last hour (`base/rates/trend.ts`). Present if trends were requested, and the error is
    * not routine.

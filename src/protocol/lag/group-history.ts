@@ -4,13 +4,9 @@
  * Clients choose the member ids, client ids and reasons, so whoever shows one must escape it.
  */
 import { checked, json, ownCall } from "../own-tags.ts";
+import type { EventMember, Rewind } from "../report-schemas.ts";
 
-export interface GroupMemberFields {
-  readonly memberId: string;
-  readonly clientId: string;
-  /** The member's host, without a port and without Kafka's leading slash. */
-  readonly host: string;
-}
+export type GroupMemberFields = EventMember;
 
 export type RebalanceCause =
   | "joined"
@@ -59,19 +55,7 @@ export type GroupEventFields = { /** Wall time. */ readonly atMs: number } & (
 );
 
 /** An offset commit that has moved a group's offsets backwards. The group reads the records in between again. */
-export interface RewindFields {
-  /** The wall time of the offset commit. */
-  readonly atMs: number;
-  /** The first of the `partitions` that went backwards, with its offsets as decimal strings. */
-  readonly topic: string;
-  readonly partition: number;
-  readonly from: string;
-  readonly to: string;
-  readonly partitions: number;
-  /** Who committed the offsets. "other" is a client that is not a member, such as a tool that resets offsets, or a cluster link. */
-  readonly by: "member" | "transaction" | "other";
-  readonly member: GroupMemberFields | null;
-}
+export type RewindFields = Omit<Rewind, "message">;
 
 /** A process has joined with the `group.instance.id` of a member that had not left. That need not cause a rebalance. */
 export interface ReplacementFields {

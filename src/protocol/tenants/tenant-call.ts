@@ -1,29 +1,9 @@
 /** What Weir adds to Kafka's protocol for `weir tenant` and the console. */
 import { checked, json, ownCall } from "../own-tags.ts";
+import type { TenantFields } from "../report-schemas.ts";
 import type { AdoptionPlan } from "./adoption.ts";
 
-/** A tenant's limits, where null means no limit. The rates, the request time and the connections apply to each broker separately. */
-export interface TenantLimitFields {
-  readonly partitions: number | null;
-  readonly produceBytesPerSecond: number | null;
-  readonly fetchBytesPerSecond: number | null;
-  readonly requestPercentage: number | null;
-  readonly connections: number | null;
-}
-
-export interface TenantReport {
-  readonly name: string;
-  /** The principals of the tenant's administrators. */
-  readonly admins: readonly string[];
-  /** The patterns of the identity provider's user groups and OAuth clients that belong to the tenant. */
-  readonly groups: readonly string[];
-  readonly clients: readonly string[];
-  readonly isClosed: boolean;
-  readonly limits: TenantLimitFields;
-  readonly topics: number;
-  readonly partitions: number;
-  readonly users: number;
-}
+export type TenantReport = TenantFields;
 
 /** The changes to a tenant. An absent field leaves its setting unchanged. */
 export interface TenantSettings {
@@ -33,7 +13,7 @@ export interface TenantSettings {
   readonly removeGroups?: readonly string[];
   readonly addClients?: readonly string[];
   readonly removeClients?: readonly string[];
-  readonly limits?: Partial<TenantLimitFields>;
+  readonly limits?: Partial<TenantReport["limits"]>;
   readonly isClosed?: boolean;
 }
 

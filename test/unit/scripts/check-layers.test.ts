@@ -23,6 +23,15 @@ test("imports of modules below, of the same module and of packages are allowed",
   expect(checkLayers([file("src/partition/a.ts", text)])).toEqual([]);
 });
 
+test("only the console may load the schemas of reports, and other modules import their types", () => {
+  const count = (module: string, names: string) =>
+    checkLayers([file(`src/${module}/a.ts`, `import ${names} from "../protocol/report-schemas.ts";`)]).length;
+  expect(count("cli", "{ Takeover }")).toBe(1);
+  expect(count("cli", "{ type Takeover }")).toBe(1);
+  expect(count("cli", "type { Takeover }")).toBe(0);
+  expect(count("console", "{ Takeover }")).toBe(0);
+});
+
 test("an import in a comment is no import", () => {
   expect(checkLayers([file("src/base/a.ts", '// import { x } from "../api/handler.ts";\n/* from "../cli/x.ts" */')])).toEqual([]);
 });

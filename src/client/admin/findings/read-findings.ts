@@ -21,6 +21,6 @@ export async function readFindings(
     readLagAttention(kafka, nodeIds, filter, shown).then((findings) => nameApplications(kafka, findings)),
     readClientFindings(kafka, filter, nodeIds),
   ]);
-  const findings = [...ofGroups, ...shortenFindings(ofClients, shown).map((each) => ({ applications: [], ...each }))];
+  const findings = [...ofGroups, ...shortenFindings(ofClients, shown).map(({ applications = [], ...each }) => ({ applications, ...each }))];
   return findings.sort((left, right) => Number(left.severity === "info") - Number(right.severity === "info"));
 }

@@ -3,23 +3,10 @@
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
+import type { GroupSubscription } from "../result-schemas.ts";
 import type { GroupView, MemberView } from "./group-view.ts";
 
-export interface Subscription {
-  readonly topic: string;
-  /** The number of members that subscribe to the topic. */
-  readonly subscribers: number;
-  /** The client id of one of them. */
-  readonly client: string | null;
-  /** It is 0 if the topic does not exist, and null if that is not known. */
-  readonly partitions: number | null;
-  /** The partitions that are assigned to a member that subscribes to the topic. */
-  readonly assigned: number;
-  /** The partitions that are assigned only to other members, which usually do not read them. */
-  readonly misassigned: number;
-  /** A sentence, if a stable group has partitions that no subscriber is assigned, or the topic does not exist. */
-  readonly problem: string | null;
-}
+export type Subscription = GroupSubscription;
 
 const ABSENT: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
 

@@ -1,12 +1,12 @@
 /** The schemas of the routes for applications and findings. */
 import { z } from "@hono/zod-openapi";
+import { Attention, NamedApplication, NamedApplications } from "../../../client/admin/result-schemas.ts";
+import { ClientError, ClientTopic, Time } from "../../../protocol/report-schemas.ts";
 import { Count, Flag, PageQuery, pageOf, TopicName } from "../api-router.ts";
-import { Attention, NamedApplication, NamedApplications } from "../cluster/cluster-schemas.ts";
 import { GROUP_ID_CHARACTERS_MAX } from "../groups/group-schemas.ts";
 import { MissingBroker } from "../stats/stats-schemas.ts";
 
 const Texts = z.array(z.string()).readonly();
-const Time = z.number().describe("Milliseconds since 1970.");
 
 export const ClientQuery = PageQuery.extend({
   search: z.string().max(1000).optional().describe("A part of the client id, user, library or address. The search ignores case."),
@@ -51,34 +51,6 @@ export type Silence = z.infer<typeof Silence>;
 
 export const SilenceList = z.object({ items: z.array(Silence) }).openapi("SilenceList");
 export type SilenceList = z.infer<typeof SilenceList>;
-
-export const ClientError = z
-  .object({
-    api: z.string().nullable().describe("The request, such as Produce. Null: the connection failed outside a request."),
-    error: z.string().describe("Kafka's name of the error, or TLS_HANDSHAKE_FAILED, CONNECTION_CLOSED or THROTTLED."),
-    topic: z.string().nullable(),
-    group: z.string().nullable(),
-    transactionalId: z.string().nullable(),
-    reason: z.string().describe("The reason of a recent one. Settings and commands stand between backticks."),
-    remedy: z.string().nullable(),
-    isRoutine: z.boolean().describe("The error belongs to normal work, and clients handle it."),
-    isProblem: z.boolean().describe("The error is not routine, and has occurred in the last hour."),
-    count: Count,
-    firstMs: Time,
-    lastMs: Time,
-  })
-  .openapi("ClientError", { description: "Errors with the same request, error and resource. Names that you may not describe are null." });
-export type ClientError = z.infer<typeof ClientError>;
-
-export const ClientTopic = z
-  .object({
-    name: z.string(),
-    producedBytes: z.number().nullable().describe("Bytes in a second. Null: the application has not written to the topic."),
-    fetchedBytes: z.number().nullable().describe("Bytes in a second. Null: the application has not read the topic."),
-    lastMs: Time,
-  })
-  .openapi("ClientTopic", { description: "A topic that an application has written or read in the last hour." });
-export type ClientTopic = z.infer<typeof ClientTopic>;
 
 export const Series = z.array(z.number().nullable());
 export const StepTimes = z

@@ -1,71 +1,18 @@
 /** The HTTP API's response schemas for the cluster and its brokers. */
 
 import { z } from "@hono/zod-openapi";
+import { Attention } from "../../../client/admin/result-schemas.ts";
+import { BrokerFailure, ClusterEvent, Takeover } from "../../../protocol/report-schemas.ts";
 import { Count } from "../api-router.ts";
 import { Latency, MissingBroker, NamedTopicStats, Rates, TopicStats } from "../stats/stats-schemas.ts";
 
 /** Makes a named schema nullable through a union, because an OpenAPI reference to a named schema cannot be nullable itself. */
 const orNull = <Schema extends z.ZodType>(schema: Schema) => z.union([schema, z.null()]);
 
-export const NamedApplication = z
-  .object({
-    id: z.string().describe("The value for `application` in GET /clients."),
-    principal: z.string().nullable(),
-    clientId: z.string().nullable(),
-  })
-  .openapi("NamedApplication");
-export type NamedApplication = z.infer<typeof NamedApplication>;
-
-export const NamedApplications = z.array(NamedApplication).readonly();
-
-export const Attention = z
-  .object({
-    severity: z.enum(["error", "warning", "info"]),
-    code: z.string().openapi({ description: "A stable code for the kind of item.", example: "broker-silent" }),
-    message: z.string(),
-    remedy: z.string().nullable(),
-    broker: Count.nullable(),
-    atMs: z.number().optional().describe("The time of the event, if the item is about the past."),
-    group: z.string().optional(),
-    topic: z.string().optional(),
-    partition: Count.optional(),
-    transactionalId: z.string().optional(),
-    applications: NamedApplications.optional().describe("The applications that cause a finding, as far as the user may see them."),
-  })
-  .openapi("Attention");
-export type Attention = z.infer<typeof Attention>;
-
-export const ClusterEvent = z
-  .object({
-    id: z.string().describe("The event's id, which is the same at every broker."),
-    atMs: z.number(),
-    kind: z.string().openapi({ description: "A stable name for the kind of event. Later releases may add kinds.", example: "taken-over" }),
-    severity: z.enum(["error", "warning", "info"]),
-    broker: Count.nullable(),
-    message: z.string(),
-    details: z.record(z.string(), z.unknown()).describe("The details of the event. Their fields depend on the kind."),
-  })
-  .openapi("ClusterEvent");
-export type ClusterEvent = z.infer<typeof ClusterEvent>;
-
 export const ClusterEventList = z
   .object({ items: z.array(ClusterEvent).describe("The events, newest first."), total: Count })
   .openapi("ClusterEventList");
 export type ClusterEventList = z.infer<typeof ClusterEventList>;
-
-const BrokerFailure = z
-  .object({
-    broker: Count,
-    rack: z.string().nullable(),
-    atMs: z.number(),
-    isRecent: z.boolean().describe("Whether the failure was within the last day."),
-    status: z.enum(["lost", "replaced", "back"]),
-    replacedBy: Count.nullable(),
-    count: Count.describe("The number of failures that followed each other within a day."),
-    takeover: z.object({ by: Count.nullable(), partitions: Count, tookMs: z.number() }).nullable(),
-    message: z.string(),
-  })
-  .openapi("BrokerFailure");
 
 const WalUse = z.object({ usedBytes: z.number(), capacityBytes: z.number() });
 
@@ -161,7 +108,7 @@ export const Broker = z
           "With `auto:` in `wal`, why the remote replica is on a peer or in a zone bucket. Also why it stays on a drained or slow broker.",
         ),
     }),
-    takeover: z.object({ phase: z.enum(["suspected", "evacuating"]), by: Count.nullable(), attempt: Count }).nullable(),
+    takeover: Takeover.nullable(),
     waitingPartitions: Count.describe("The number of partitions that are offline until a WAL of this broker is recovered."),
     waits: z
       .array(

@@ -1,37 +1,13 @@
 /** The schema of what the brokers have seen of a group in the last hour. */
 import { z } from "@hono/zod-openapi";
-import { Count, Int64 } from "../api-router.ts";
-import { ClientError, Series, StepTimes } from "../clients/client-schemas.ts";
-import { NamedApplication } from "../cluster/cluster-schemas.ts";
-import { ErrorCount, EventMember } from "./group-schemas.ts";
+import { GroupSubscription, NamedApplication } from "../../../client/admin/result-schemas.ts";
+import { ClientError, Rewind } from "../../../protocol/report-schemas.ts";
+import { Count } from "../api-router.ts";
+import { Series, StepTimes } from "../clients/client-schemas.ts";
+import { ErrorCount } from "./group-schemas.ts";
 
 const recentOf = <Event extends z.ZodType>(event: Event) =>
   z.object({ count: Count, latest: z.array(event).readonly().describe("The last five, the latest first.") }).nullable();
-
-export const GroupSubscription = z
-  .object({
-    topic: z.string(),
-    subscribers: Count.describe("The number of members that subscribe to the topic."),
-    client: z.string().nullable().describe("The client id of one of them."),
-    partitions: Count.nullable().describe("0: the topic does not exist. Null: not known."),
-    assigned: Count.describe("The partitions that are assigned to a member that subscribes to the topic."),
-    misassigned: Count.describe("The partitions that are assigned only to members that do not subscribe to the topic."),
-    problem: z.string().nullable().describe("A sentence, if the group is stable and no subscriber has some of the partitions."),
-  })
-  .openapi("GroupSubscription");
-export type GroupSubscription = z.infer<typeof GroupSubscription>;
-
-const Rewind = z.object({
-  atMs: z.number(),
-  topic: z.string(),
-  partition: Count.describe("The first of the `partitions` that the commit has set back."),
-  from: Int64,
-  to: Int64,
-  partitions: Count,
-  by: z.enum(["member", "transaction", "other"]).describe("other: a client that is no member, such as a tool that resets offsets."),
-  member: EventMember.nullable(),
-  message: z.string(),
-});
 
 export const GroupFacts = z
   .object({

@@ -1,7 +1,8 @@
 /** The request and response schemas of the HTTP routes that describe groups. */
 import { z } from "@hono/zod-openapi";
+import { NamedApplication, NamedApplications } from "../../../client/admin/result-schemas.ts";
+import { EventMember } from "../../../protocol/report-schemas.ts";
 import { Count, Int64, Int64OrNull, Order, PageQuery, pageOf, TopicName } from "../api-router.ts";
-import { NamedApplication, NamedApplications } from "../cluster/cluster-schemas.ts";
 
 /** The maximum length of a group id. At three bytes for each character, the id and a suffix still fit into a string of Kafka's protocol. */
 export const GROUP_ID_CHARACTERS_MAX = 10_000;
@@ -187,8 +188,6 @@ export type GroupMember = z.infer<typeof GroupMember>;
 
 export const GroupMemberList = pageOf(GroupMember).openapi("GroupMemberList");
 export type GroupMemberList = z.infer<typeof GroupMemberList>;
-
-export const EventMember = z.object({ memberId: z.string(), clientId: z.string(), host: z.string() });
 
 export const GroupEvent = z
   .object({

@@ -44,7 +44,7 @@ function addList(api: ApiRouter): void {
       const stats = await readTenantStats(kafka);
       const costs = await tryInTime(services.clock, readTenantCosts(kafka));
       const items = takePage(found, query).map((tenant) => ({
-        ...show(tenant),
+        ...tenant,
         ...stats.get(tenant.name),
         dollarsPerMonth: costs?.tenants.find(({ name }) => name === tenant.name)?.dollarsPerMonth.total ?? null,
       }));
@@ -129,14 +129,7 @@ function addDeletion(api: ApiRouter): void {
   );
 }
 
-const show = (tenant: TenantReport): Tenant => ({
-  ...tenant,
-  admins: [...tenant.admins],
-  groups: [...tenant.groups],
-  clients: [...tenant.clients],
-});
-
-const change = async (scope: Scope, question: TenantRequest): Promise<Tenant> => show((await ask(scope, question))[0]!);
+const change = async (scope: Scope, question: TenantRequest): Promise<Tenant> => (await ask(scope, question))[0]!;
 
 const STATUSES: Statuses = [
   [/^tenant-unknown$/, 404],

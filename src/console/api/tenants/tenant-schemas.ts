@@ -1,37 +1,16 @@
 /** The request and response schemas of the HTTP routes for tenants. */
 import { z } from "@hono/zod-openapi";
 import { TENANT_NAME } from "../../../metadata/maps/tenants.ts";
-import { Count, pageOf } from "../api-router.ts";
+import { ABOUT_TENANT_LIMITS, TENANT_LIMITS, TenantFields } from "../../../protocol/report-schemas.ts";
+import { pageOf } from "../api-router.ts";
 import { Principal } from "../permissions/permission-schemas.ts";
 import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const TenantName = z.string().regex(TENANT_NAME, "a tenant's name has 1 to 32 lower-case letters and digits").openapi({ example: "shop" });
 const Admins = z.array(Principal).max(100);
 const Patterns = z.array(z.string().min(1).max(201)).max(100).default([]);
-const Limit = z.number().int().min(1).nullable();
 
-const LIMITS = {
-  partitions: Limit,
-  produceBytesPerSecond: Limit,
-  fetchBytesPerSecond: Limit,
-  requestPercentage: Limit,
-  connections: Limit,
-};
-const ABOUT_LIMITS = { description: "The tenant's limits. Null: no limit. All but the partitions apply to each broker." };
-
-export const Tenant = z
-  .object({
-    name: TenantName,
-    admins: z.array(z.string()).describe("The principals of the administrators. They may do everything inside the tenant."),
-    groups: z.array(z.string()).describe("Groups of single sign-on to which its administrators may grant roles. A star ends a prefix."),
-    clients: z.array(z.string()).describe("OAuth clients whose service accounts are members. A star ends a prefix."),
-    isClosed: z.boolean().describe("Whether the tenant is closed. Its members then cannot authenticate. Its data stays."),
-    limits: z.object(LIMITS).openapi(ABOUT_LIMITS),
-    topics: Count,
-    partitions: Count,
-    users: Count.describe("The number of the tenant's users that have a password."),
-  })
-  .openapi("Tenant");
+export const Tenant = TenantFields.extend({ name: TenantName }).openapi("Tenant");
 export type Tenant = z.infer<typeof Tenant>;
 
 export const TenantRow = Tenant.extend({
@@ -64,7 +43,7 @@ export const DeletionQuery = z.object({
     ),
 });
 
-const SomeLimits = z.strictObject(LIMITS).partial().openapi(ABOUT_LIMITS);
+const SomeLimits = z.strictObject(TENANT_LIMITS).partial().openapi(ABOUT_TENANT_LIMITS);
 
 export const NewTenant = z
   .strictObject({

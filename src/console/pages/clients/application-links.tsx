@@ -1,6 +1,6 @@
 /** Links to the pages of applications. */
 import { Fragment } from "preact";
-import type { NamedApplication } from "../../api/cluster/cluster-schemas.ts";
+import type { NamedApplication } from "../../../client/admin/result-schemas.ts";
 import { formatInteger, NameLink, UserText } from "../kit/kit.ts";
 
 const NAMED = 5;

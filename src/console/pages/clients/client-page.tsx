@@ -1,5 +1,7 @@
 /** One application: its findings, errors, hints, rates and their trends, groups, topics and connections. */
-import type { ClientApplication, ClientError, ClientList, ClientTopic } from "../../api/clients/client-schemas.ts";
+
+import type { ClientError, ClientTopic } from "../../../protocol/report-schemas.ts";
+import type { ClientApplication, ClientList } from "../../api/clients/client-schemas.ts";
 import {
   Await,
   Card,

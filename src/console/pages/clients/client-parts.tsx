@@ -1,5 +1,7 @@
 /** The parts that the views of applications share: names, errors, hints and notices. */
-import type { ClientApplication, ClientError, ClientList, Finding } from "../../api/clients/client-schemas.ts";
+
+import type { ClientError } from "../../../protocol/report-schemas.ts";
+import type { ClientApplication, ClientList, Finding } from "../../api/clients/client-schemas.ts";
 import {
   Badge,
   formatAgo,

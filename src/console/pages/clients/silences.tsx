@@ -1,9 +1,9 @@
 /** Silences a finding, and lists the silenced ones. Both are shown only to a user who may change the cluster's settings. */
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
+import type { Attention } from "../../../client/admin/result-schemas.ts";
 import { isFindingCode } from "../../../config/findings/finding-codes.ts";
 import type { Silence, SilenceList } from "../../api/clients/client-schemas.ts";
-import type { Attention } from "../../api/cluster/cluster-schemas.ts";
 import {
   api,
   Button,

@@ -2,7 +2,8 @@
  * What the brokers have seen of a group in the last hour: errors, subscriptions, offset commits that went backwards, and replaced members.
  */
 import type { ComponentChildren } from "preact";
-import type { GroupFacts, GroupSubscription } from "../../api/groups/fact-schemas.ts";
+import type { GroupSubscription } from "../../../client/admin/result-schemas.ts";
+import type { GroupFacts } from "../../api/groups/fact-schemas.ts";
 import { ErrorItem, keyOfError } from "../clients/client-parts.tsx";
 import { CreatedTopics } from "../clients/created-topics.tsx";
 import { TrendCard } from "../clients/trend-card.tsx";

@@ -1,6 +1,6 @@
 /** Lists problems and findings with their remedies, and links to the affected brokers, groups, topics and applications. */
 import { useState } from "preact/hooks";
-import type { Attention } from "../../api/cluster/cluster-schemas.ts";
+import type { Attention } from "../../../client/admin/result-schemas.ts";
 import { ApplicationLine } from "../clients/application-links.tsx";
 import { SilenceButton } from "../clients/silences.tsx";
 import { Badge, Button, Command, formatAgo, formatTime, groupUrl, QuotingText, topicUrl, toSentence, usePath } from "../kit/kit.ts";

@@ -1,6 +1,7 @@
 /** The console's card for recent broker events: starts, stops, failures and failovers. */
 import { useState } from "preact/hooks";
-import type { ClusterEvent, ClusterEventList, ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
+import type { ClusterEvent } from "../../../protocol/report-schemas.ts";
+import type { ClusterEventList, ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
 import { Button, Card, ErrorNotice, formatAgo, formatInteger, formatTime, useApi } from "../kit/kit.ts";
 
 const TONES = { error: "danger", warning: "warning", info: "neutral" } as const;

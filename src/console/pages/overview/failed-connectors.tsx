@@ -2,7 +2,9 @@
  * Adds the failed connectors to the cluster's health. The page requests them separately, so that a slow Connect worker does not delay the
  * other stats.
  */
-import type { Attention, ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
+
+import type { Attention } from "../../../client/admin/result-schemas.ts";
+import type { ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
 import type { ConnectorList, ConnectorRow } from "../../api/connect/connect-schemas.ts";
 import { formatCount, useApi } from "../kit/kit.ts";
 import { Health } from "./health.tsx";

@@ -1,6 +1,6 @@
 /** What members of a tenant may do over HTTP. Each operation of the OpenAPI document needs a rule here, so a new route fails until it has one. */
 import { afterAll, beforeAll, expect } from "bun:test";
-import type { Attention } from "../../../../src/console/api/cluster/cluster-schemas.ts";
+import type { Attention } from "../../../../src/client/admin/result-schemas.ts";
 import type { TenantList } from "../../../../src/console/api/tenants/tenant-schemas.ts";
 import { type ApiDocument, listOperations, makeRequest, type Operation } from "../../../support/api-operations.ts";
 import { askUntil } from "../../../support/local-brokers.ts";
