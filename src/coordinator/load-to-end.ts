@@ -1,6 +1,6 @@
 /**
  * Loads a partition of a coordinator's internal topic. It reads the log once, from its start to the end offset that it had when the load
- * began. A read that ends early is retried, and never mistaken for the end of the log (case M18). Records that cannot be read are not
+ * began. A read that ends early is retried, and never mistaken for the end of the log. Records that cannot be read are not
  * treated as absent. The load reports the problem, and waits until they can be read.
  */
 import { longestPauseMs } from "../base/backoff.ts";

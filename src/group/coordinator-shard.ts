@@ -5,7 +5,7 @@
  * Invariants
  * - The state in memory equals the log's records, including those that are not durable yet. A response is sent only when all that it
  *   reports is durable.
- * - A load reads up to the log end from when it began (case M18). A short read is retried, and never mistaken for the end.
+ * - A load reads up to the log end from when it began. A short read is retried, and never mistaken for the end.
  * - If an append fails or the partition moves away, the whole shard closes. Waiting requests receive "not-coordinator", and the next
  *   coordinator loads the log.
  *

@@ -19,7 +19,7 @@
  *
  * Version 1 has no fields marked (2): it is what a partition without transactions still writes, so that a broker that knows no transactions
  * can read it. A reader rejects another magic, a version that it does not know, and a wrong checksum. No field is a 32-bit delta of an
- * offset (case M5).
+ * offset.
  */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";

@@ -4,7 +4,7 @@
  * IO.
  *
  * Invariants: `check` changes nothing; `record`, `touch` and `endTransaction` are called in the same synchronous section, right after the
- * append. The state after batches b1..bn is a function of these batches, so that checkpoint + later batches rebuild it (cases R1, R2).
+ * append. The state after batches b1..bn is a function of these batches, so that checkpoint + later batches rebuild it.
  *
  * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the response
  * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka. A producer with an open

@@ -5,7 +5,7 @@
  *
  * Invariants
  * - Transactions begin at the log's end, so `#open` is in order of first offset; markers too, so `#aborted` is in order of last offset.
- * - An ended transaction holds back the last stable offset until its marker is durable, because a crash could undo its end (case R4).
+ * - An ended transaction holds back the last stable offset until its marker is durable, because a crash could undo its end.
  *
  * Aborted transactions are held in memory and in every checkpoint, 32 bytes each. They are dropped when the log start offset passes their
  * marker, or when log compaction has purged them. docs/decisions says why.

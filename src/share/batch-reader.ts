@@ -102,7 +102,7 @@ export class BatchReader {
     const slice = await log.read(offset, limits, signal);
     const bytes = await copySlice(slice).finally(() => slice.release());
     // The loaded batches are discarded if it may no longer be possible to tell which of them were aborted. The log forgets aborted
-    // transactions below its start offset, and where log compaction has purged them (case R4). Either may have happened during the read. A
+    // transactions below its start offset, and where log compaction has purged them. Either may have happened during the read. A
     // closed log is not told of such changes, so its batches are discarded too.
     const isPurged = log.purgedEndOffset !== purgedEndOffset && offset < log.purgedEndOffset;
     if (signal.aborted || !log.isServing || offset < log.logStartOffset || isPurged || isReadCommitted !== this.#isReadCommitted) return 0;

@@ -13,7 +13,7 @@
  *
  * Invariants
  * - The state in memory matches the log. A change is applied when it is durable. Until then, only an addition of partitions may follow it.
- * - A load ends at the log end as it was when it began (case M18).
+ * - A load ends at the log end as it was when it began.
  * - At an offset gap in the log, which a lost WAL leaves, all transactional ids are forgotten. Their state may be outdated, so their
  *   markers could end later transactions, and their epochs could be assigned twice. Each id continues with a new producer id, and
  *   `reconciliation.ts` ends the transactions of the old one.

@@ -573,7 +573,7 @@ async function readColdOne(
       const { fromOffset } = one;
       const { purgedEndOffset } = log;
       const slice = await log.read(fromOffset, limits, signal);
-      // Aborted transactions are forgotten below the log start (case R4) and where log compaction has purged them. If either has passed the
+      // Aborted transactions are forgotten below the log start and where log compaction has purged them. If either has passed the
       // offset during the read, read_committed could see aborted records. A closed log notices neither.
       const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
       const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));

@@ -7,7 +7,7 @@
  *   before `begin` returns.
  * - Error codes: if a batch was certainly not appended because of the broker, the code is NOT_LEADER_OR_FOLLOWER. Every client then refreshes its metadata and
  *   retries. If the batch may have been appended, it is REQUEST_TIMED_OUT, which is retriable and "possibly persisted" for librdkafka. UNKNOWN_SERVER_ERROR is
- *   never returned (case R7).
+ *   never returned.
  * - New producers: if a new producer's batch is rejected for a temporary reason, later batches are rejected too until it is retried. This
  *   keeps their order (`produce/first-batch-guard.ts`).
  * - Memory: an application that keeps adding producers to a full broker gets THROTTLING_QUOTA_EXCEEDED for them (`produce/new-producers.ts`).

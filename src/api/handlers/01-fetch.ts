@@ -11,7 +11,7 @@
  *   that error too, but does not end the long poll.
  * - Equal requests without a session share one encoded response (`repeated-fetches.ts`).
  * - Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics, an offset below the log start is in range.
- * - zstd batches are sent with every Fetch version, as in Kafka from 4.4. A client that cannot read a codec reports that itself (case U2).
+ * - zstd batches are sent with every Fetch version, as in Kafka from 4.4. A client that cannot read a codec reports that itself.
  * - ACLs are checked for every topic of a session, and again each time that a waiting fetch reads.
  * - Quotas: a client above its quota gets an empty response with the throttle time, before anything is read.
  * - Overload: on a saturated network, a lagging consumer gets a share of the bandwidth (`flow/catch-up-share.ts`). Only bytes that are sent

@@ -10,7 +10,7 @@
  * - -5: the last offset in a segment object that the metadata log lists.
  * - -6: the offset after that one.
  *
- * A record that the consumer may not see yet counts as not found. The result is then offset -1 without an error, and never 0 (case B2).
+ * A record that the consumer may not see yet counts as not found. The result is then offset -1 without an error, and never 0.
  */
 
 import { messageOf } from "../../base/trouble.ts";

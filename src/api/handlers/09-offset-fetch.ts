@@ -3,7 +3,7 @@
  *
  * Only durable offsets are returned. If the request requires stable offsets (KIP-447), a partition whose offset a transaction is about to
  * change gets UNSTABLE_OFFSET_COMMIT. The offset is -1, and never 0, if none was committed, or if it was committed for a deleted topic of
- * the same name (case B2).
+ * the same name.
  *
  * A request can have several groups from v8, and topic ids from v10. From v9, a member of a consumer group receives offsets only with a
  * valid member epoch (KIP-848).

@@ -186,7 +186,7 @@ function describe(append: VerifiedAppend) {
 function refuse(answer: PartitionProduceResponse, code: number, apiVersion: number): void {
   if (code === ErrorCodes.NONE) return;
   // A change that the coordinator cannot store, such as a transaction with more partitions than fit in a record, makes the transaction
-  // abortable. A producer never gets UNKNOWN_SERVER_ERROR (R7).
+  // abortable. A producer never gets UNKNOWN_SERVER_ERROR.
   let known = code === ErrorCodes.UNKNOWN_SERVER_ERROR ? ErrorCodes.TRANSACTION_ABORTABLE : code;
   if (code === ErrorCodes.PRODUCER_FENCED) known = ErrorCodes.INVALID_PRODUCER_EPOCH;
   else if (code === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) known = ErrorCodes.INVALID_TXN_STATE;

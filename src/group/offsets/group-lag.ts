@@ -27,7 +27,7 @@ type GroupInShard = { readonly shard: { readonly offsets: Pick<OffsetStore, "ent
 
 /**
  * Yields the lag of each group in each partition, as the number of records that it can still read. Records that retention or DeleteRecords
- * has removed do not count (case U4). Those of open transactions count, as in Kafka's tools.
+ * has removed do not count. Those of open transactions count, as in Kafka's tools.
  *
  * Offsets of a topic that was deleted, or created again since, have no lag and are left out. So are negative offsets, which clients read as
  * "no offset". If a partition's log is not open on this broker, its end is the higher of two offsets: the end of its records in the bucket,

@@ -1,4 +1,4 @@
-/** The committed offsets in memory, by group, topic and partition. An offset that was never committed is absent, and never 0 (case B2). */
+/** The committed offsets in memory, by group, topic and partition. An offset that was never committed is absent, and never 0. */
 import { SmallMap } from "../../base/collections/small-map.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { OFFSET_BYTES, OFFSET_TOPIC_BYTES } from "../group-sizes.ts";
