@@ -1,4 +1,4 @@
-/** Apache Avro as a `SchemaFormat`. docs/schema-registry.md#avro says what it accepts, and how records look. */
+/** Apache Avro as a `SchemaFormat`. README.md says what it accepts, and how records look. */
 import { printExactJson } from "../exact-json.ts";
 import { MAX_SCHEMA_BYTES } from "../limits.ts";
 import { SchemaError, type SchemaFormat } from "../schema.ts";

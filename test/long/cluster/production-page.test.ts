@@ -222,7 +222,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     expect(readFileSync(join(hosts.clients.diskPath, "journal"), "utf8")).toContain(warning);
 
     const ofDoctor = readSection("production.md", "### Each broker's machine");
-    const doctorRows = [...ofDoctor.matchAll(/^\| `([^`]+)` \|/gm)].map(([, row]) => row);
+    const doctorRows = [...(ofDoctor.split("read the rows")[1] ?? "").matchAll(/`([^`]+)`/g)].map(([, row]) => row);
     expect(doctorRows).toContain("lifecycle rules");
     expect(doctorRows.filter((row) => !new RegExp(`^ *[-\\d]+ +${row} +(?:ok|warning|unknown) `, "m").test(reader.transcript))).toEqual([]);
     if (prometheus !== null) await expectScrapedBrokers(reader, hosts, page);

@@ -238,7 +238,7 @@ describe("the program", () => {
   });
 });
 
-test("the constants are the figures of scripts/README.md and docs/cost.md", () => {
+test("the constants are the figures of scripts/README.md", () => {
   const page = readPage("../scripts/README.md");
   const kinds = Object.values(WAL_KINDS);
   const row = (title: string, cells: readonly (number | string)[]): string => `| ${[title, ...cells].join(" | ")} |`;
@@ -255,7 +255,7 @@ test("the constants are the figures of scripts/README.md and docs/cost.md", () =
   expect(fetched?.map(Number)).toEqual([FETCH_CPU_SECONDS_PER_GB.weir, FETCH_CPU_SECONDS_PER_GB.kafka]);
   expect(page).toContain(row("CPU of the brokers, s/GB", [...kinds.map((kind) => kind.cpuSecondsPerGb), KAFKA_CPU_SECONDS_PER_GB]));
   const { writesPerGb, readsPerGb, sentPerUploadedByte } = QUIET_BROKER;
-  const cells = /^\| 1,000 \| (\S+) \| (\S+) \| \S+ \| (\S+) \|$/m.exec(readPage("cost.md"))?.slice(1);
+  const cells = /^\| 1,000 \| (\S+) \| (\S+) \| \S+ \| (\S+) \|$/m.exec(page)?.slice(1);
   expect(cells?.map((cell) => Number(cell.replace(",", "")))).toEqual([writesPerGb, readsPerGb, sentPerUploadedByte]);
 });
 

@@ -9,8 +9,8 @@ import type { Step } from "./step.ts";
 import { isAsFair } from "./uniform-view.ts";
 
 /**
- * Where docs/differences.md shows a difference. "noticeable": a client or its user can notice it. "chosen": a value that each server chooses or takes from its clock, or an
- * order that nobody may rely on; these reasons are read as one list. Without it: among the rare ones.
+ * "noticeable": a client or its user can notice the difference, so docs/differences.md lists it. "chosen": a value that each server chooses
+ * or takes from its clock, or an order that nobody may rely on. An entry without `shown` is a rare difference.
  */
 interface Shown {
   readonly id: string;

@@ -43,9 +43,7 @@ export function replaceSummary(page: string, counts: Counts): string {
 
 export function summarize(counts: Counts): string {
   const differences = [...allowed, ...partings, ...readings];
-  const rowsOf = (shown: "noticeable" | undefined): string =>
-    differences.flatMap((each) => (each.shown === shown ? [`- ${each.reason}`] : [])).join("\n");
-  const chosen = differences.flatMap(({ shown, reason }) => (shown === "chosen" ? [reason] : []));
+  const rows = differences.flatMap(({ shown, reason }) => (shown === "noticeable" ? [`- ${reason}`] : []));
   const versions = Object.values(counts.apis).flatMap((each) => Object.values(each));
   return `${HEADING}
 
@@ -54,12 +52,8 @@ export function summarize(counts: Counts): string {
 Both servers received ${number.format(counts.compared)} random requests of ${Object.keys(counts.apis).length} APIs in ${versions.length} versions, without those of share groups and streams groups.
 ${counts.diverged === 0 ? "The responses differed only as follows." : `There were ${counts.diverged} kinds of differences beyond the following.`}
 
-${rowsOf("noticeable")}
+${rows.join("\n")}
 
-These values depend on the server: ${chosen.join("; ")}.
-
-### Rare differences
-
-${rowsOf(undefined)}
+[The test's list](../test/conformance/kafka/differential/allowed.ts) also has the rare differences, and the values that each server chooses, such as ids.
 `;
 }

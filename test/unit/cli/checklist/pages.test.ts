@@ -34,7 +34,7 @@ test("each of the first alerts exists, and links to the section that its rule na
   const text = readFileSync(join(repositoryRoot, "packaging/prometheus/weir-alerts.yaml"), "utf8");
   const { groups } = Bun.YAML.parse(text) as { groups: { rules: { alert: string; annotations: { runbook: string } }[] }[] };
   const rules = groups.flatMap((group) => group.rules).map(({ alert, annotations }) => `${alert} ${annotations.runbook}`);
-  const named = [...findSection(path, "The first alerts").matchAll(/^\| \[`(\w+)`\]\((\S+)\)/gm)];
+  const named = [...findSection(path, "The first alerts").matchAll(/^- \[`(\w+)`\]\((\S+)\)/gm)];
   expect(named).not.toBeEmpty();
   expect(rules).toEqual(expect.arrayContaining(named.map(([, alert, link]) => `${alert} docs/${link}`)));
   expect(text).toContain(`up{job="${/job_name: (\w+)/.exec(path)?.[1]}"}`);
