@@ -1,4 +1,7 @@
-/** Limits the steps of work on a schema, which nested unions can make exponential. It counts no time, so all brokers get one result. */
+/**
+ * Limits the number of steps that an operation on a schema may take, because nested unions can make the work exponential. It counts steps
+ * instead of time, so that every broker accepts and rejects the same schemas.
+ */
 import { SchemaError } from "./schema.ts";
 
 export class Budget {

@@ -13,12 +13,15 @@ import type { SchemaId } from "./wire-format.ts";
 
 const clip = (text: string, length: number): string => (text.length > length ? `${text.slice(0, length)}…` : text);
 
-/** Whether the number is a plausible schema id. Other values are more likely the first bytes of other binary data. */
+/**
+ * Whether an id that was read from a record's first bytes is plausible as a schema id. A number outside 1 to 2^24 - 1 more likely means
+ * that the record is other binary data, without an id.
+ */
 export const isLikelyId = (id: SchemaId | undefined): boolean => typeof id === "number" && id > 0 && id < 2 ** 24;
 
 /**
- * Picks a Protobuf message. `names` are the full names of all messages of the schema. `given` may lack the package, and is needed unless
- * the file has only one message.
+ * Picks the Protobuf message type with which to decode records. `names` are the full names of all message types in the schema. `given` is
+ * the name that the user chose, with or without its package. It may be omitted if the schema has only one top-level message.
  */
 export function pickMessage(names: readonly string[], given: string | undefined): { readonly name: string } | { readonly problem: string } {
   const all = new Set(names);

@@ -18,8 +18,10 @@ export type ExactObject = Map<string, ExactJson>;
 export type ExactJson = null | boolean | string | ExactNumber | ExactJson[] | ExactObject;
 
 /**
- * @param subject What an error calls the text, such as "The schema" or "The record".
- * @param maxDepth How many arrays and objects may be within each other.
+ * Parses JSON text. Each number keeps its exact text, and each object becomes a Map.
+ *
+ * @param subject What error messages call the text, such as "The schema" or "The record".
+ * @param maxDepth The maximum nesting depth of arrays and objects.
  * @throws SchemaError with the line and the column.
  */
 export function parseExactJson(text: string, subject = "The text", maxDepth = MAX_DEPTH): ExactJson {

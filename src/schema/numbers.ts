@@ -1,7 +1,10 @@
-/** The exact value of a JSON number, and the texts of numbers. */
+/** Parses and prints JSON numbers without rounding them to doubles by accident. */
 import { type ExactJson, ExactNumber } from "./exact-json.ts";
 
-/** The value is `digits` divided by 10 to the power of `scale`. */
+/**
+ * An exact decimal number, whose value is `digits` divided by 10 to the power of `scale`. For example, 12.30 has the digits "1230" and the
+ * scale 2.
+ */
 export interface DecimalParts {
   readonly sign: "" | "-";
   /** The digits without leading zeros, so they are empty for zero. */

@@ -18,12 +18,12 @@ import type {
   TagChange,
 } from "./schema.ts";
 
-/** The result for one record. */
+/** The result of decoding or encoding one record: the converted value, or a message that says why it failed. */
 export type Converted<Value> = { readonly value: Value } | { readonly problem: string };
 
 export interface SchemaDecoder {
   print(schema: SchemaSource, form: SchemaForm): Promise<string>;
-  /** Both schemas have the same type. */
+  /** Returns the incompatibilities of the newer schema with the older one. Both must have the same type, such as Avro. */
   compare(newer: SchemaSource, older: SchemaSource, direction: Direction, policy?: Policy): Promise<readonly Incompatibility[]>;
   listNames(schema: SchemaSource): Promise<readonly string[]>;
   /** Returns the names of the fields of the outermost record. */

@@ -51,15 +51,19 @@ export type SchemaForm =
   | "comparable-normalized";
 
 /**
- * The positions of the maps of a Protobuf schema that come before nested messages, and so affect the message indexes of records. The
- * comparable forms of a schema leave those out. The strings here are only compared with each other.
+ * Where a Protobuf schema has map fields that come before nested messages. A record names a nested message by its position, and a map's
+ * entry type can shift that position. The "comparable" printed forms of a schema omit this, so it is compared separately. The strings are
+ * opaque.
  */
 export interface MapPositions {
-  /** The positions of the maps whose entries the message indexes of records count. */
+  /**
+   * The positions of the maps whose entry types take up a position in a record's message indexes. `uncounted` has those of the other maps.
+   */
   readonly counted: string;
   readonly uncounted: string;
   /**
-   * Whether an earlier release of Weir has stored the schema's text. Such a schema applies to all clients, however they count map entries.
+   * Whether the schema's text was stored by an earlier release of Weir, which did not record how map entries are counted. Such a schema
+   * matches the same schema from any client, however that client counts them.
    */
   readonly isEarlier: boolean;
 }
@@ -86,7 +90,7 @@ export interface TagChange extends EntityTags {
 /** A record or a field of a schema, which can have tags such as PII. */
 export interface Taggable {
   readonly type: EntityType;
-  /** The paths that name the entity. The first one is shown. */
+  /** The paths by which a request may address this record or field, such as "Order.email". Responses use the first one. */
   readonly paths: readonly string[];
   readonly tags: readonly string[];
   /** The field's name, if this is a field of the outermost record. */
@@ -95,7 +99,10 @@ export interface Taggable {
 
 export interface TaggedSchema {
   readonly entities: readonly Taggable[];
-  /** Returns the text of a schema in which some entities have other tags. It may be called once. */
+  /**
+   * Returns the schema's text, with the tags of the records and fields in `changed` replaced. Call it only once, because it may modify the
+   * parsed schema.
+   */
   print(changed: ReadonlyMap<Taggable, readonly string[]>): string;
 }
 
@@ -114,9 +121,9 @@ export interface Incompatibility {
   readonly rule: string;
   /** The place in the schema, as its author would look for it: "Order.customer.email", "#/properties/email". */
   readonly path: string;
-  /** One sentence that speaks of "the new schema" and "the old schema". */
+  /** One sentence that says what is incompatible. It calls the two schemas "the new schema" and "the old schema". */
   readonly reason: string;
-  /** A change of the new schema that would pass. An imperative sentence. */
+  /** An imperative sentence that says how to change the new schema so that it becomes compatible. */
   readonly remedy: string;
 }
 
@@ -137,17 +144,29 @@ export class SchemaError extends Error {
  */
 export interface SchemaFormat<Parsed> {
   parse(text: string, references: readonly ReferencedSchema[], isLenient?: boolean): Parsed;
-  /** Parsing and printing the result again gives the same text, except for the comparable forms. */
+  /**
+   * Prints the schema in the given form. Parsing the result and printing it again gives the same text, except for the two "comparable"
+   * forms.
+   */
   print(schema: Parsed, form: SchemaForm): string;
   /** Returns at most MAX_INCOMPATIBILITIES incompatibilities, and none if the change is compatible. */
   compare(newer: Parsed, older: Parsed, direction: Direction, policy?: Policy): Incompatibility[];
-  /** Returns the full names that a record name strategy may use: of Avro's record, of each Protobuf message, or JSON Schema's title. */
+  /**
+   * Returns the names from which a serializer's RecordNameStrategy or TopicRecordNameStrategy may form a subject: the full name of the Avro
+   * record or of each Protobuf message, or the JSON Schema's title.
+   */
   listNames(schema: Parsed): string[];
   locateMaps?(schema: Parsed): MapPositions;
   openTags(schema: Parsed): TaggedSchema;
-  /** Decodes a payload to JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes. */
+  /**
+   * Decodes a record's payload to JSON text on one line, without rounding any number. A Protobuf payload normally begins with indexes that
+   * name its message type. If `messageName` is given, that type is used, and the payload must have no indexes.
+   */
   decode(schema: Parsed, payload: Uint8Array, messageName?: string): string;
-  /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages, by name or by indexes such as "1.0". The default is the first one. */
+  /**
+   * Encodes JSON text, as `decode` returns it, to a record's payload. For Protobuf, `messageName` selects the message type, by name or by
+   * message indexes such as "1.0". The default is the first message of the file.
+   */
   encode(schema: Parsed, json: string, messageName?: string, dialect?: Dialect): Uint8Array;
   /** Returns example JSON text for `encode`, for a person to fill in. */
   makeExample?(schema: Parsed, messageName?: string): string;

@@ -35,8 +35,8 @@ export function findSubjectFault(subject: string, mayBeContext = false): string 
   if (name === "" && !mayBeContext) return "it has no name";
   if (name === "." || name === "..") return "a URL cannot name it";
   if (name === "*" || name.startsWith(":*:") || name.startsWith(":.")) return "it looks like a pattern or a second context";
-  // When the registry replays its stored records, it strips the prefix of the default context. A name that still has that prefix would then
-  // overwrite another subject.
+  // When the registry replays its stored records, it strips one prefix `:.:` of the default context from each subject. A subject stored as
+  // `:.:orders` would then overwrite the subject `orders`.
   if (qualify(subject, DEFAULT_CONTEXT) !== subject) return "it names the default context twice";
   return undefined;
 }

@@ -1,4 +1,7 @@
-/** Tags, such as PII, on the records and fields of a schema. The rules of a data contract choose their fields by them. */
+/**
+ * Reads and changes tags, which are labels such as PII on the records and fields of a schema. The rules of Confluent's data contracts use
+ * tags to select the fields that they apply to.
+ */
 import { type ExactJson, type ExactObject, printExactJson } from "./exact-json.ts";
 import { type EntityTags, SchemaError, type SchemaFormat, type TagChange, type Taggable, type TaggedSchema } from "./schema.ts";
 
@@ -12,7 +15,10 @@ export function listTags<Parsed>(format: SchemaFormat<Parsed>, schema: Parsed): 
     .entities.flatMap(({ type, paths, tags }) => (tags.length === 0 ? [] : { entityType: type, entityPath: paths[0]!, tags }));
 }
 
-/** The changes are applied in their order. Returns the text of the new schema. Throws a SchemaError. */
+/**
+ * Applies the tag changes to a schema in their order, and returns the text of the new schema. Throws a SchemaError if a change adds or
+ * removes tags at a path that the schema lacks.
+ */
 export function changeTags<Parsed>(format: SchemaFormat<Parsed>, schema: Parsed, changes: readonly TagChange[]): string {
   const { entities, print } = format.openTags(schema);
   const byPath = new Map<string, Taggable>();
@@ -32,7 +38,7 @@ export function changeTags<Parsed>(format: SchemaFormat<Parsed>, schema: Parsed,
   return print(changed);
 }
 
-/** Avro and JSON Schema keep tags in an attribute of an object. */
+/** Reads the tags of a record or field in an Avro schema or a JSON Schema. They are in its attribute "confluent:tags". */
 export function readTagsOf(object: ExactObject): string[] {
   const tags: ExactJson | undefined = object.get(TAGS_KEY);
   return Array.isArray(tags) ? tags.filter((tag) => typeof tag === "string") : [];

@@ -1,9 +1,12 @@
-/** What the three formats share to check produced values (`weir.schema.check`). */
+/**
+ * Definitions that Avro, Protobuf and JSON Schema share for validating produced record values. The topic setting `weir.schema.check` turns
+ * that validation on.
+ */
 import { isUtf8 } from "node:buffer";
 
 /**
- * Throws a SchemaError unless the payload from `start` to `end` matches the schema. The message is logged, so it names the field and never
- * holds content. The key of a map is content.
+ * Validates the payload from `start` to `end` against a schema, and throws a SchemaError if it does not match. The error message is logged.
+ * So it may name a field, but must never contain data from the record, not even the key of a map.
  */
 export type ValueCheck = (bytes: Buffer, start: number, end: number) => void;
 

@@ -13,7 +13,7 @@ export type RecordPart = "key" | "value";
 
 export const SCHEMA_ID_HEADERS = { key: "__key_schema_id", value: "__value_schema_id" } as const;
 
-/** A GUID is in lower case, with hyphens. */
+/** Identifies a schema in the registry: its numeric id, or its GUID in lower case with hyphens. */
 export type SchemaId = number | string;
 
 export interface Header {

@@ -132,7 +132,10 @@ export class BinaryWriter {
     this.writeFixed(bytes);
   }
 
-  /** Reserves `size` bytes, and returns where they begin. It may replace the buffer. */
+  /**
+   * Reserves `size` bytes at the end of the output, and returns the offset at which they begin. It may replace `#bytes` with a larger
+   * buffer, so read that field only after the call.
+   */
   #advance(size: number): number {
     const start = this.length;
     if (start + size > MAX_DECODED_BYTES) throw new SchemaError(`The encoded record has more than ${MAX_DECODED_BYTES} bytes.`);

@@ -10,7 +10,10 @@ import { invalidValue, type Step } from "./value-path.ts";
 
 /** The maximum nesting depth of a value. Avro has no limit, and a linked list is as deep as it is long. */
 const MAX_NESTING = 1_000;
-/** The maximum number of empty items in one value. Such items take no bytes, but a consumer allocates each one. */
+/**
+ * The maximum number of array items that take no bytes, such as nulls, in one Avro value. A tiny record can declare millions of them, and a
+ * consumer allocates memory for each one.
+ */
 const MAX_EMPTY_ITEMS = 1_000_000;
 const ANY_KEY: Step = { key: "*" };
 /** All Avro checks share this cursor. A cursor for each schema would keep that schema's last record batch in memory. */
@@ -19,7 +22,7 @@ const cursor = new Cursor();
 type Skip = () => void;
 
 export function makeAvroCheck({ root }: AvroSchema): ValueCheck {
-  // Serializers write a value of the type bytes as it is, without a length.
+  // If the whole schema is the type `bytes`, Kafka's Avro serializers write the payload without a length prefix. So any payload is valid.
   if (root.kind === "bytes") return () => {};
   const walk = new Walk(root);
   return (bytes, start, end) => walk.check(bytes, start, end);
@@ -120,7 +123,8 @@ class Walk {
     return () => {
       let index = 0;
       for (let count = readLong(); count !== 0; count = readLong()) {
-        // A negative count is followed by the size of the block. Readers that skip the field rely on it.
+        // Avro writes an array or a map in blocks. A negative item count is followed by the block's size in bytes. That size is verified
+        // below, because consumers use it to skip the block.
         const blockEnd = count < 0 ? readLong() + cursor.at : undefined;
         const depth = this.#descend();
         for (let left = Math.abs(count); left > 0; left--) {

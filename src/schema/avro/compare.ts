@@ -74,7 +74,7 @@ class Report {
     return found;
   }
 
-  /** Returns the new schema's type, and then the old one's. */
+  /** Returns the two types that a check compares: first the one from the new schema, and then the one from the old schema. */
   #orderByAge<Type extends AvroType = AvroType>({ reader, writer }: Check): [Type, Type] {
     return (this.#isBackward ? [reader, writer] : [writer, reader]) as [Type, Type];
   }
@@ -86,8 +86,8 @@ class Report {
   }
 
   /**
-   * Whether a name mismatch means that a different type is used here, as opposed to a renamed one. That is so if either name is defined in
-   * both schemas.
+   * Whether two compared types have different names because the new schema uses another type in this place, and not because the type was
+   * renamed. It is another type if either of the two names is defined in both the old and the new schema.
    */
   #isReplaced(check: Check): boolean {
     if (check.problems[0]?.kind !== "name") return false;

@@ -43,7 +43,10 @@ class Decoder {
   readonly #input: BinaryReader;
   readonly #maxOutputBytes: number;
   #outputBytes = 0;
-  /** The key of the record or map that was read last, if it has exactly one member. */
+  /**
+   * The only key of the Avro record or map that was decoded last. It is undefined unless that had exactly one member. In JSON, such an
+   * object could be mistaken for one that names a union branch, as in {"string": "a"}.
+   */
   #onlyKey: string | undefined;
 
   constructor(payload: Uint8Array) {
@@ -52,7 +55,7 @@ class Decoder {
   }
 
   readRoot(root: AvroType): string {
-    // Serializers write a record of the type bytes as it is, without a length.
+    // If the whole schema is the type `bytes`, Kafka's Avro serializers write the payload without a length prefix.
     if (root.kind === "bytes") return this.#emit(this.#showBytes(root, this.#input.readFixed(this.#input.bytesLeft)));
     const text = this.#read(root);
     const { bytesLeft } = this.#input;
@@ -170,7 +173,7 @@ class Decoder {
     return `[${items.join(",")}]`;
   }
 
-  /** If a key occurs twice, the last value counts, as in Avro's libraries. */
+  /** Decodes an Avro map to a JSON object. If a key occurs twice, its last value wins, as in Avro's libraries. */
   #readMap({ element }: CollectionType): string {
     const entries = new Map<string, string>();
     this.#readBlocks(() => {

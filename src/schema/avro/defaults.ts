@@ -1,6 +1,7 @@
 /**
- * Whether the default of an Avro field fits its type, by the rules of Avro's Java library. The parser does not check this, because other
- * registries hold schemas with defaults that do not fit. Such a default counts as none wherever one is needed.
+ * Whether the default of an Avro field fits the field's type, by the rules of Avro's Java library. The schema parser does not check this,
+ * because other registries hold schemas with defaults that do not fit. Code that needs a default treats a field with an invalid default as
+ * if it had no default.
  */
 
 import type { Budget } from "../budget.ts";

@@ -27,7 +27,11 @@ const FREE_STEPS = 200_000;
 const STEPS_PER_CHARACTER = 200;
 const MAX_STEPS = 2 * MAX_DECODED_BYTES;
 const FAILED_TRY_STEPS = 20;
-/** The order in which branches are tried for a plain value. Those that would change it least come first. */
+/**
+ * The order in which union branches are tried for a JSON value that does not name its branch. Lower ranks are tried first, and unlisted
+ * types have rank 0. Types that would change the value least come first: a number is tried as an integer, then as a double, then as a
+ * float.
+ */
 const RANKS: Readonly<Partial<Record<Branch["kind"], number>>> = { bytes: 1, fixed: 1, double: 2, float: 3 };
 
 export function encodeRecord(root: AvroType, json: string, dialect?: Dialect): Uint8Array {
@@ -59,8 +63,8 @@ class Encoder {
   /** How the JSON of the root value, of record fields and of collection elements is interpreted: "plain" or "standard". */
   readonly #notation: Notation;
   /**
-   * Whether the encoder is inside a union value whose JSON does not name its branch. The field names then choose the branch, so an unknown
-   * field is never ignored.
+   * Whether the encoder is inside a union value whose JSON does not say which branch it is. The encoder then picks the branch by the JSON's
+   * field names. So a field that the branch lacks is an error there, even in the REST Proxy's notation, which can otherwise ignore it.
    */
   #isGuessing = false;
 
@@ -70,7 +74,7 @@ class Encoder {
   }
 
   writeRoot(root: AvroType, value: ExactJson): Uint8Array {
-    // Serializers write a record of the type bytes as it is, without a length.
+    // If the whole schema is the type `bytes`, Kafka's Avro serializers write the payload without a length prefix.
     if (root.kind === "bytes") return new Uint8Array(toBytes(root, value, this.#notation));
     this.#write(root, value, this.#notation);
     return this.#output.copy();
@@ -254,7 +258,10 @@ class Encoder {
   }
 }
 
-/** Returns the failure that got furthest into the value, if there is exactly one. */
+/**
+ * Picks which of the failed attempts at union branches to report: the one with the longest path into the value. Returns undefined if there
+ * is a tie.
+ */
 function pickTelling(failures: readonly Failure[]): Failure | undefined {
   const [first, second] = failures.toSorted((one, other) => other.steps.length - one.steps.length);
   return first?.steps.length === second?.steps.length ? undefined : first;
@@ -296,8 +303,9 @@ function toBytes(type: Branch, value: ExactJson, notation: Notation): Uint8Array
   const fits = typeof value === "string" && value.length === (size ?? value.length) && !/[\u0100-\uffff]/.test(value);
   const raw = fits ? Buffer.from(value, "latin1") : undefined;
   if (isDecimal && notation === "standard" && typeof value === "string") {
-    // In this notation a string is the decimal's bytes. A quoted amount such as "12.30", read as bytes, usually exceeds the precision, and
-    // is then rejected. Accepting it as an amount would hide from the user that a shorter one, such as "12", is read as bytes.
+    // In the REST Proxy's notation, a JSON string for a decimal holds raw bytes, not digits. Read as bytes, "12.30" usually exceeds the
+    // precision, and is rejected. It is not read as the amount 12.30 instead, because the user would then not notice that a shorter string,
+    // such as "12", is read as the bytes 0x3132.
     if (raw !== undefined && (logical?.tryShow(raw) !== undefined || logical?.tryRead(value) === undefined)) return raw;
     throw expected("a number without quotes, or a string with one character for each byte of the unscaled decimal", value);
   }

@@ -11,7 +11,10 @@ export function makeExample(root: AvroType): ExactJson {
   const open = new Set<RecordType>();
   let valuesLeft = MAX_EXAMPLE_VALUES;
 
-  /** Returns undefined if the type contains itself here, or if the example is large enough. */
+  /**
+   * Makes an example value of a type. Returns undefined for a record that is nested inside itself, or once the example has
+   * `MAX_EXAMPLE_VALUES` values.
+   */
   const tryMake = (type: AvroType): ExactJson | undefined => {
     if (type.kind === "null") return null;
     if (valuesLeft-- <= 0) return undefined;

@@ -70,9 +70,11 @@ export type AvroType = Branch | UnionType;
 
 export interface AvroSchema {
   readonly root: AvroType;
-  /** The named types by full name, including those of the references. */
+  /**
+   * The named types (records, enums and fixed types) by full name. It includes those defined in other schemas that this schema references.
+   */
   readonly named: ReadonlyMap<string, NamedType>;
-  /** The full names that the references define. */
+  /** The full names of the types that are defined in the other schemas that this schema references. */
   readonly referenced: ReadonlySet<string>;
 }
 

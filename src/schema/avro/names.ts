@@ -57,7 +57,10 @@ export class NameTable {
    */
   readonly #awaited = new Map<string, { readonly type: NamedType; readonly written: string; readonly place: string }>();
 
-  /** A name without a dot is looked for in the namespace, and then among the types that have none. */
+  /**
+   * Finds a defined type by the name that the schema uses for it. A name without a dot is looked up in `namespace` first, and then among
+   * the types that have no namespace.
+   */
   tryFind(written: string, namespace: string): NamedType | undefined {
     return this.types.get(qualify(written, namespace)) ?? this.types.get(written);
   }
@@ -98,7 +101,10 @@ export function qualify(written: string, namespace: string): string {
   return namespace === "" || written.includes(".") ? written : `${namespace}.${written}`;
 }
 
-/** Returns what two definitions of a type must share. Docs, aliases and the default of an enum may differ, as in Java. */
+/**
+ * Returns a text that is equal for two definitions of a named type if they count as the same. It omits docs, aliases and an enum's default,
+ * because Avro's Java library lets those differ.
+ */
 function toSignature(type: NamedType): string {
   const parts: ExactJson[] = [type.kind, type.properties];
   if (type.kind === "fixed") parts.push(String(type.size));

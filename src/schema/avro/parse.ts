@@ -1,7 +1,8 @@
 /**
- * Parses the text of an Avro schema. It accepts what Avro's Java library 1.12 accepts when that does not validate defaults. It also accepts
- * two things that only older releases do: almost any namespace, and {"type": "NAME"}. A name may be used before its definition, so the
- * parser must not look into a named type that it has only referred to.
+ * Parses the text of an Avro schema. It accepts the same schemas as Avro's Java library 1.12 with the validation of defaults turned off.
+ * Like older releases of that library, it also accepts almost any namespace, and {"type": "NAME"} as a reference to a named type.
+ *
+ * A type's name may be used before its definition. The type is a placeholder until then, so the parser must not read its properties.
  */
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DEPTH, MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../limits.ts";
@@ -69,7 +70,7 @@ type Heading = Pick<NamedType, "name" | "namespace" | "fullName" | "doc" | "alia
 
 class Parser {
   readonly #names: NameTable;
-  /** The records whose fields are being read. */
+  /** The full names of the Avro records whose definitions enclose the parser's current position. */
   readonly #open = new Set<string>();
 
   constructor(names: NameTable) {
@@ -231,7 +232,7 @@ function readAliases(json: ExactObject, place: string): readonly string[] {
   throw invalid(place, '"aliases" must be an array of strings.');
 }
 
-/** Java ignores an optional attribute that is not a string. */
+/** Returns an optional string attribute of a schema. A value that is not a string is ignored, as in Avro's Java library. */
 function tryReadString(json: ExactObject, key: string): string | undefined {
   const value = json.get(key);
   return typeof value === "string" ? value : undefined;

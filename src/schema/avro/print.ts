@@ -14,8 +14,8 @@ export function printSchema(schema: AvroSchema, form: SchemaForm): string {
   const print = (isSorted: boolean, isResolved: boolean): string =>
     printExactJson(new Printer(schema, isSorted, isResolved).writeType(schema.root, "", 1));
   if (form !== "comparable" && form !== "comparable-normalized") return print(form === "normalized", form === "resolved");
-  // The comparable forms sort the attributes and inline the referenced types. Avro's libraries do not preserve the order of attributes, and
-  // the schema of a generated class has its references inlined.
+  // The "comparable" forms are used to test whether two schemas are the same. They sort the attributes, because Avro's libraries do not
+  // preserve their order. They inline the types of referenced schemas, because the schema of a generated class has them inlined too.
   try {
     return print(true, true);
   } catch (error) {
@@ -33,7 +33,7 @@ export function toCanonicalJson(schema: AvroSchema): ExactJson {
 class Printer {
   readonly #schema: AvroSchema;
   readonly #isSorted: boolean;
-  /** The full names whose definitions have begun, and those whose definitions have ended. */
+  /** The full names of the types whose definitions the printer has begun to write. `#ended` has those that it has finished. */
   readonly #begun: Set<string>;
   readonly #ended: Set<string>;
 

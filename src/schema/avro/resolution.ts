@@ -22,7 +22,10 @@ export type Problem =
 export interface Need {
   readonly owner: Check;
   readonly options: readonly Check[];
-  /** The reader's and the writer's record field, if the dependency is on the types of those fields. */
+  /**
+   * Set if this dependency is between the types of two matching record fields. It has the field of the reader's schema and the field of the
+   * writer's schema.
+   */
   readonly fields: { readonly reader: Field; readonly writer: Field } | undefined;
   optionsLeft: number;
 }
@@ -59,7 +62,10 @@ function isPromoted(reader: AvroType, writer: AvroType): boolean {
   return PROMOTIONS[reader.kind]?.includes(writer.kind) ?? false;
 }
 
-/** Java does not match an alias without a namespace if the type has one. */
+/**
+ * Returns the full names of a type's aliases that count when a reader's schema is matched with a writer's. If the type has a namespace,
+ * aliases without one are left out, because Avro's Java library does not match them.
+ */
 function listUsableAliases({ aliases, namespace }: NamedType): string[] {
   return aliases.filter((alias) => alias.namespace !== "" || namespace === "").map((alias) => alias.fullName);
 }

@@ -1,4 +1,7 @@
-/** Tags in Avro. A record's path is its full name, and a field's is `RECORD.FIELD`. Referenced types have tags in their own subjects. */
+/**
+ * Gives access to the tags of an Avro schema, which are labels such as PII on records and fields. A record is addressed by its full name,
+ * and a field by `RECORD.FIELD`. Types from referenced schemas are left out, because they are tagged in their own subjects.
+ */
 import type { ExactJson, ExactObject } from "../exact-json.ts";
 import type { Taggable, TaggedSchema } from "../schema.ts";
 import { readTagsOf, toTaggedSchema } from "../tags.ts";

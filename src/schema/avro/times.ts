@@ -1,4 +1,7 @@
-/** Avro's logical types of dates and times, as ISO 8601 text. A value outside of the years 0000 to 9999, or of a day, has no such text. */
+/**
+ * Converts Avro's logical date and time types to and from ISO 8601 text. There is no text for a date outside the years 0000 to 9999, or for
+ * a time of day that is negative or at least 24 hours.
+ */
 
 export interface TimeNotation {
   readonly base: "int" | "long";
@@ -63,7 +66,7 @@ const DATE: TimeNotation = {
   },
 };
 
-/** The notations, by logical type. */
+/** The converter to and from ISO 8601 text for each of Avro's logical date and time types. */
 export const TIME_NOTATIONS: ReadonlyMap<string, TimeNotation> = new Map([
   ["date", DATE],
   ["time-millis", timeOfDay(3, "int")],

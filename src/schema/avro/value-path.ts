@@ -5,7 +5,7 @@ import { type AvroType, isNamed } from "./model.ts";
 import { invalid } from "./names.ts";
 import { quote } from "./wording.ts";
 
-/** The name of a field, the index of an item, or the key of an entry. */
+/** One step of a path into an Avro value: the name of a record field, the index of an array item, or the key of a map entry. */
 export type Step = string | number | { readonly key: string };
 
 export function checkDepth(path: readonly Step[]): void {

@@ -1,4 +1,4 @@
-/** Short forms of Avro types, values and paths for error messages. None grows with its input. */
+/** Formats Avro types, values and paths for error messages. Long inputs are truncated, so that a message has a bounded length. */
 
 import { listSome } from "../../base/text/list-some.ts";
 import { type ExactJson, ExactNumber, printExactJson } from "../exact-json.ts";

@@ -71,7 +71,10 @@ class Check {
     }
   }
 
-  /** Checks a field, an element, a key or a value. `before` is undefined if it is new. */
+  /**
+   * Checks the proposed type of a struct field, a list element, a map key or a map value. `before` is its old type, or undefined if it is
+   * new.
+   */
   #checkField(before: ColumnType | undefined, after: unknown, id: unknown, path: string, depth: number): void {
     if (++this.#fields > MAX_FIELDS) throw new Flaw(`The table would have more than ${MAX_FIELDS} fields.`);
     if (before === undefined) this.#checkNewId(id, path);

@@ -3,7 +3,7 @@
  * with dots, Spark and DuckDB ignore case, and Spark and PyIceberg reject the names of their own metadata columns.
  */
 
-/** The maximum length of the part of a name that comes from a schema. */
+/** The maximum length of a column name that is derived from a field name in a record's schema, before any suffix is added. */
 const MAX_SOURCE_NAME_LENGTH = 128;
 /** The maximum length of a name, including the suffixes that schema evolution adds. */
 export const MAX_NAME_LENGTH = 512;
@@ -21,7 +21,7 @@ const METADATA_COLUMNS = new Set([
   "_change_type",
   "_change_ordinal",
   "_commit_snapshot_id",
-  // pyarrow adds these to each scan.
+  // pyarrow adds the following virtual columns whenever it scans a dataset.
   "__filename",
   "__fragment_index",
   "__batch_index",

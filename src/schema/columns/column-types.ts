@@ -4,7 +4,10 @@ import { type ColumnType, type DecimalType, MAX_COLUMNS, type PrimitiveType } fr
 export const MAX_PRECISION = 38;
 /** The maximum nesting depth of structs, lists and maps, not counting the table itself. */
 export const MAX_NESTING = 16;
-/** The maximum number of fields of any type, including elements, keys and values. */
+/**
+ * The maximum number of fields in an Iceberg table, at any depth. Structs, lists and maps count too, and so do list elements, map keys and
+ * map values.
+ */
 export const MAX_FIELDS = 4 * MAX_COLUMNS;
 
 const PLAIN_TYPES: readonly string[] = [
@@ -29,7 +32,7 @@ export function toDecimalType({ precision, scale }: Digits): DecimalType {
   return `decimal(${precision}, ${scale})`;
 }
 
-/** Parses a decimal type. Catalogs differ in the space after the comma. */
+/** Parses an Iceberg decimal type such as `decimal(10, 2)`. The space is optional, because only some Iceberg catalogs write it. */
 export function tryGetDigits(type: string): Digits | undefined {
   const match = /^decimal\(([1-9]\d?), ?(0|[1-9]\d?)\)$/.exec(type);
   if (match === null) return undefined;

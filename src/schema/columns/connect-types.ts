@@ -8,7 +8,7 @@ import { createDecimalMeaning, createWidestDecimalMeaning, type DecimalMeaning, 
 import { deriveShape, hasFields, type Shape } from "./shape.ts";
 import { DATE, type IntegerMeaning, LOCAL_MICROS, LOCAL_MILLIS, LOCAL_NANOS, TIME_MILLIS, TIME_NANOS, TIMESTAMP_MILLIS } from "./times.ts";
 
-/** This type is an RFC 3339 string. */
+/** The name of Debezium's logical type for a timestamp with a time zone. Its values are RFC 3339 strings. */
 export const ZONED_TIMESTAMP = "io.debezium.time.ZonedTimestamp";
 export const CONNECT_DECIMAL = "org.apache.kafka.connect.data.Decimal";
 export const VARIABLE_DECIMAL = "io.debezium.data.VariableScaleDecimal";
@@ -29,7 +29,10 @@ export const CONNECT_INTEGERS: ReadonlyMap<unknown, IntegerMeaning> = new Map([
   ["io.debezium.time.NanoTimestamp", LOCAL_NANOS],
 ]);
 
-/** Returns undefined if the parameters have no scale. */
+/**
+ * Returns the Iceberg column type and the conversions for Kafka Connect's Decimal, from the parameters of its schema. Returns undefined if
+ * the parameters have no valid scale.
+ */
 export function tryGetConnectDecimal(parameters: ExactJson | ReadonlyMap<string, string> | undefined): DecimalMeaning | undefined {
   if (!(parameters instanceof Map)) return undefined;
   const readInteger = (text: unknown) => (typeof text === "string" && /^-?\d{1,9}$/.test(text) ? Number(text) : Number.NaN);

@@ -1,4 +1,7 @@
-/** A read position in the bytes of a record, with the binary values that Avro and Protobuf share. One object serves all records. */
+/**
+ * A read position in the bytes of a record, with methods that read the varints and fixed-size numbers of Avro and Protobuf. One cursor is
+ * reused for all records.
+ */
 import { BadRecord } from "./buffers/column.ts";
 
 export class Cursor {

@@ -1,4 +1,7 @@
-/** Converts decimals for Iceberg columns. One that exceeds its declared digits becomes null, and the row keeps the raw record. */
+/**
+ * Converts decimals for Iceberg columns. A value with more digits than its declared precision is stored as null. Its table row then also
+ * stores the raw bytes of the Kafka record.
+ */
 import { MAX_DECIMAL_BYTES, MAX_DECIMAL_DIGITS, tryShowDecimal } from "../avro/logical-types.ts";
 import { tryScale } from "../numbers.ts";
 import type { Column } from "./buffers/column.ts";
@@ -10,7 +13,10 @@ import type { PrimitiveType } from "./table-schema.ts";
 
 export interface DecimalMeaning {
   readonly type: PrimitiveType;
-  /** Whether the decimal can also be written to a string column, if the table already has one for the field. See `Shape.fitsString`. */
+  /**
+   * Whether this decimal can also be written as text. If the table already has a string column for the field, that column then stays in
+   * use.
+   */
   readonly fitsString?: boolean;
   /** Adds a decimal from the unscaled number, big-endian, in two's complement. */
   putBytes(column: Column, position: number, bytes: Uint8Array, start: number, end: number): void;
@@ -18,7 +24,7 @@ export interface DecimalMeaning {
   putNumber(column: Column, position: number, text: string): void;
 }
 
-/** The most bytes of an integer that a double always holds exactly. */
+/** The length in bytes up to which any integer is exact as a JavaScript number, which has 53 bits of precision. */
 const SAFE_BYTES = 6;
 
 export const UNSIGNED_LONG = toDecimalType({ precision: 20, scale: 0 });

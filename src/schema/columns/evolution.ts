@@ -17,17 +17,23 @@ import { findHighestId, holdsType, tryGetDigits } from "./column-types.ts";
 import type { Shape } from "./shape.ts";
 import type { ColumnType, Field, PrimitiveType, TableSchema } from "./table-schema.ts";
 
-/** The fields for the top level of a table. */
+/** The fields of a record's schema that become top-level columns of the Iceberg table. */
 export interface TopFields {
   readonly shapes: readonly Shape[];
-  /** Whether a field must not have this column name. Such a name gets a trailing `_`, and the result must not be reserved. */
+  /**
+   * Whether a column name is reserved, so that a field of the record must not use it. That field's column gets a trailing `_`. The name
+   * with the `_` must not be reserved too.
+   */
   isReserved(name: string): boolean;
 }
 
 const NONE_RESERVED = () => false;
 const WIDEST: Partial<Record<PrimitiveType, PrimitiveType>> = { int: "long", float: "double" };
 
-/** Returns the schema with the new columns, or `schema` itself if it has them all. A string result says why the table cannot have them. */
+/**
+ * Returns the Iceberg table's schema, extended so that it has a column for each record field in `parts`. Returns `schema` itself if nothing
+ * must change. If the table cannot be extended in that way, it returns the reason as a string.
+ */
 export function evolveSchema(schema: TableSchema, ...parts: readonly TopFields[]): TableSchema | string {
   const evolution = new Evolution(findHighestId(schema));
   const fields = parts.reduce((sofar, { shapes, isReserved }) => evolution.fitFields(sofar, shapes, isReserved), schema.fields);
@@ -160,8 +166,9 @@ function placeFields(fields: readonly Field[], shapes: readonly Shape[], isReser
 }
 
 /**
- * Returns a hash suffix for fields whose column names collide. A counter would not do. It could shift when a later schema version adds
- * another colliding field, and a field would then get the column of another.
+ * Returns the suffix that tells apart fields whose names map to the same column name, such as `a-b` and `a.b`. It is a hash of the field's
+ * name, not a counter. A counter could shift when a later schema version adds another such field, and a field would then get another
+ * field's column.
  */
 function getTwinSuffix(name: string): string {
   return (Bun.hash.crc32(name) & 0xffff).toString(16).padStart(4, "0");

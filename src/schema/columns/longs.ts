@@ -1,4 +1,4 @@
-/** Integers of 64 bits as two halves of 32, because a bigint costs an allocation. */
+/** Arithmetic on 64-bit integers that are held as two 32-bit halves. This avoids bigints, each of which costs an allocation. */
 
 export const TWO_TO_32 = 2 ** 32;
 

@@ -16,7 +16,7 @@
  */
 export interface LeafColumn {
   readonly definitionLevels: Int16Array;
-  /** Undefined outside lists and maps. */
+  /** Parquet's repetition levels. They are undefined for a column that is not inside a list or a map. */
   readonly repetitionLevels: Int16Array | undefined;
   /** The non-null values. Nulls have no entry here. */
   readonly values: Uint8Array;

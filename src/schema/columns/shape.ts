@@ -11,7 +11,10 @@ import { MAX_COLUMNS, type PrimitiveType } from "./table-schema.ts";
 
 export type ShapeType = PrimitiveType | "struct" | "list" | "map";
 
-/** Reads one value at the cursor. Adding nothing makes a null. Throws a BadRecord or a SchemaError. */
+/**
+ * Reads one value of a record at the cursor, and adds it to `column` at `position` (a row or list element number). If it adds nothing, the
+ * value is null. It throws a BadRecord or a SchemaError for invalid input.
+ */
 export type Read<Target extends Column = Column> = (cursor: Cursor, column: Target, position: number) => void;
 
 export interface Shape {
@@ -26,7 +29,10 @@ export interface Shape {
    * column stays in use.
    */
   readonly fitsString?: boolean | undefined;
-  /** For a root: the full name of its record or message, if it has one. */
+  /**
+   * The full name of the Avro record or Protobuf message, or the name of the JSON schema. It is set only for the top-level type of a
+   * schema.
+   */
   readonly typeName?: string | undefined;
   /** The field's name as the record's schema spells it. It is empty outside a struct. */
   name: string;
@@ -68,7 +74,7 @@ export class ShapeScope {
   /** The maximum nesting depth of columns. Values that are nested more deeply are stored as JSON text. */
   readonly maxDepth: number;
   readonly #open: unknown[] = [];
-  /** The chosen fields of the struct that is being built. */
+  /** The selection of the fields that get columns in the struct that is being built. Undefined means all fields. */
   #choice: FieldChoice | undefined;
   #fieldCount = 0;
   #reachedDepth = 0;
@@ -90,7 +96,7 @@ export class ShapeScope {
     return this.#reachedDepth;
   }
 
-  /** Whether the struct that is being built skips the fields that are not chosen. */
+  /** Whether only selected fields of the struct that is being built get columns. Its reader then ignores all other fields. */
   get skipsOthers(): boolean {
     return this.#choice !== undefined;
   }
@@ -99,7 +105,10 @@ export class ShapeScope {
     return this.#choice?.has(name) ?? true;
   }
 
-  /** Builds the field `name` of the current struct by calling `make`. Meanwhile the selection of that field's own fields applies. */
+  /**
+   * Calls `make` to build the column type and the reader of the field `name` in the current struct. During that call, `wantsField` answers
+   * for the fields nested in `name`.
+   */
   makeField(name: string, make: () => Shape): Shape {
     const choice = this.#choice;
     this.#choice = choice?.get(name);
@@ -112,7 +121,10 @@ export class ShapeScope {
     if (++this.#fieldCount > MAX_FIELDS) throw new SchemaError(`It needs more than ${MAX_COLUMNS} columns or ${MAX_FIELDS} fields.`);
   }
 
-  /** Makes a struct, a list or a map. Returns undefined if `type` contains itself or is nested too deeply, so its column holds JSON. */
+  /**
+   * Calls `make` to build a struct, list or map column one nesting level deeper. Returns undefined instead if `type` is recursive, or if
+   * the maximum depth is reached. The caller then stores the value as JSON text.
+   */
   tryNest(type: unknown, make: () => Shape): Shape | undefined {
     if (this.#open.length >= this.maxDepth || this.#open.includes(type)) return undefined;
     this.#reachedDepth = Math.max(this.#reachedDepth, this.#open.push(type));
@@ -176,7 +188,10 @@ export function hasFields(struct: Shape, ...fields: string[]): boolean {
   );
 }
 
-/** Gives `shape` and its members temporary column buffers, which belong to no table. Returns the buffer of `shape`. */
+/**
+ * Gives a field's reader (`shape`), and the readers of its nested fields, temporary column buffers that belong to no table. Returns the
+ * outermost buffer.
+ */
 export function bindScratch(state: RowState, shape: Shape): Column {
   const { type, members } = shape;
   const children = members.map((member) => bindScratch(state, member));

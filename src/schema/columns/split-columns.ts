@@ -1,4 +1,7 @@
-/** Finds the fields that have several Iceberg columns, because their type has changed (`evolution.ts`). Brokers import this file. */
+/**
+ * Finds the record fields that have several columns in an Iceberg table, because their type has changed (`evolution.ts`). Unlike the code
+ * that converts records, this file is also loaded in the broker process.
+ */
 import type { ColumnType } from "./table-schema.ts";
 
 /** Matches a column name with the type suffix that `evolution.ts` appends when a field changes its type, such as `price__string`. */

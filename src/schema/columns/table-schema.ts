@@ -45,7 +45,9 @@ export interface MapType {
 
 export type ColumnType = PrimitiveType | StructType | ListType | MapType;
 
-/** The catalog assigns the field ids, so code finds a column by its name. */
+/**
+ * The schema of an Iceberg table. The Iceberg catalog assigns the field ids, so code must find a column by its name and not by a fixed id.
+ */
 export interface TableSchema extends StructType {
   readonly "schema-id": number;
 }

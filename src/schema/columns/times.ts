@@ -1,6 +1,7 @@
 /**
- * Converts dates and times for the columns of an Iceberg table. Python and several SQL engines fail on a year outside 1 to 9999. Such a
- * value becomes null, and the row keeps the raw record. It also keeps it when digits below a microsecond are cut off.
+ * Converts dates and times for the columns of an Iceberg table. A value outside the years 1 to 9999 is stored as null, because Python and
+ * several SQL engines fail on it. Digits below a microsecond are cut off. In both cases the table row also stores the raw bytes of the
+ * Kafka record.
  */
 import type { FixedColumn } from "./buffers/leaves.ts";
 import { TWO_TO_32, toNumber } from "./longs.ts";

@@ -16,7 +16,7 @@ import { RecentRefusals } from "./recent-refusals.ts";
 
 export type StartChecker = DecoderParts["start"];
 
-/** The placeholder for the schema id of a record's value that has no id. */
+/** Stands in for the schema id of a record value that has none. Such a value is checked against the latest schema of its subject. */
 export const LATEST = "latest";
 
 /**
@@ -32,15 +32,15 @@ export interface BatchResult {
    */
   readonly needs: readonly (readonly [id: SchemaId, index: number])[];
   readonly faults: readonly Fault[];
-  /** Whether a value without a schema id has a fault. */
+  /** Whether one of the invalid records has a value without a schema id, which was checked against the subject's latest schema. */
   readonly blamesLatest: boolean;
   readonly usedMs: number;
 }
 
 export interface PendingCheck {
   /**
-   * The outcome of the check. It has a `problem` if the batch exceeded the time or memory limit. It rejects like the methods of
-   * `SchemaDecoder`.
+   * The outcome of validating the batch. It has a `problem` if the validation exceeded the time or memory limit. The promise rejects with a
+   * Trouble if the checker process is overloaded or unavailable.
    */
   readonly result: Promise<Converted<BatchResult>>;
   /** Call this when the result is no longer needed. Afterwards the caller may reuse the memory of the batch. */
@@ -61,7 +61,9 @@ export class BatchChecker {
     return this.#queue.bytes;
   }
 
-  /** `schemas` has the registry's response for each of the task's ids. */
+  /**
+   * Queues a produced batch for validation in the checker process. `schemas` has the schema registry's response for each id in `task.ids`.
+   */
   check(task: CheckTask, schemas: readonly Buffer[], batch: Uint8Array): PendingCheck {
     const { promise: result, resolve, reject } = Promise.withResolvers<Converted<BatchResult>>();
     const records = [batch];

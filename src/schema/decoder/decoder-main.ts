@@ -13,7 +13,10 @@ export function runDecoder(loadFormats = loadOwnFormats): Promise<never> {
   return serveRequests({ name: "weir-decoder", keepsPriority: false }, loadRunner);
 }
 
-/** The main loop of a sandboxed child process. It enters its sandbox after `loadRunner`, and can open no file from then on. */
+/**
+ * The main loop of the child processes that parse schemas or validate records. The process enters its sandbox after `loadRunner` has
+ * returned, and cannot open files from then on.
+ */
 export async function serveRequests(
   { name, keepsPriority }: { readonly name: string; readonly keepsPriority: boolean },
   loadRunner: (write: (response: Buffer) => void) => Promise<Pick<FormatRunner, "run">>,

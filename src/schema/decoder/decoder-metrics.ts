@@ -1,4 +1,7 @@
-/** The metrics of the child process that parses schemas. They appear at its first use. The value checker shares the counters. */
+/**
+ * The metrics of the schema decoder, the child process that parses schemas. They are registered when the decoder is first used. The process
+ * that validates produced records adds to the same counters.
+ */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 
 export type DecoderMetrics = ReturnType<typeof declareDecoderMetrics>;

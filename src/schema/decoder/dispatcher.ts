@@ -74,14 +74,20 @@ export class Dispatcher {
   readonly metrics: DecoderMetrics;
   #child: Child | undefined;
   #running: Running | undefined;
-  /** The job that was running when the process failed, and may not be the cause. It runs again as the first job of a new process. */
+  /**
+   * The job that was running when the decoder process failed, if an earlier job may have caused the failure. It runs again as the first job
+   * of a new process.
+   */
   #suspect: Job | undefined;
   #checkTimer: TimerHandle | undefined;
   #lastBusyMs = 0;
   #outage: { readonly message: string; readonly untilMs: number } | undefined;
   #hasToldGaps = false;
 
-  /** If `queue` is given, its owner reports its size in the metrics. */
+  /**
+   * A caller that passes its own `queue` must report that queue's size in the metrics itself. Otherwise the dispatcher creates a queue, and
+   * reports its size.
+   */
   constructor(parts: DecoderParts, queue?: JobQueue) {
     this.#parts = parts;
     this.#queue = queue ?? new JobQueue();

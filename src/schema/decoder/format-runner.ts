@@ -22,7 +22,10 @@ interface Parsed {
   readonly schema: unknown;
 }
 
-/** The time slice of a request. After it, the remaining records wait for other jobs. */
+/**
+ * How long the decoder process converts the records of one request without a break. The remaining records are then queued again, so that
+ * other jobs can run.
+ */
 const SLICE_MS = 50;
 const MAX_CACHED_SCHEMAS = 256;
 /** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
@@ -62,7 +65,7 @@ export class FormatRunner {
     }
   }
 
-  /** Writes one response. Returns false if it is a failure. */
+  /** Runs `work`, and writes its result or its error to the parent process as one response. Returns false if it failed. */
   #step(kind: AnswerKind, work: () => Uint8Array | undefined): boolean {
     let answer: Buffer;
     try {

@@ -39,7 +39,10 @@ export interface ChildLimits {
 export interface CheckTask {
   readonly verb: "check";
   readonly topic: string;
-  /** The child caches schemas by this scope and their id. An id names the same schema only within one scope. */
+  /**
+   * The cache key under which the checker process stores these schemas, together with their ids. The same schema id can name different
+   * schemas under different scopes.
+   */
   readonly scope: string;
   readonly ids: readonly SchemaId[];
 }
@@ -89,7 +92,7 @@ export function encodeRequest(task: Task, schemas: readonly Uint8Array[], record
   return frame([Buffer.from(JSON.stringify(task)), ...schemas, ...records].flatMap((part) => frame([part])));
 }
 
-/** `bytes` does not include the request's own length prefix. */
+/** Decodes a request from the broker to the schema decoder process. `bytes` does not include the request's own length prefix. */
 export function decodeRequest(bytes: Buffer): { task: Task; schemas: string[]; records: Buffer[] } {
   const parts: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -12,7 +12,10 @@ export const MAX_WAITING_BYTES = 32 * 1024 ** 2;
 const HANDICAP_MS_PER_BYTE = 0.01;
 const [SCHEMAS, RECORDS] = [0, 1];
 
-/** The name of a topic, or one of the decoder's two queues. */
+/**
+ * Identifies a job queue. Produced batches that wait for validation have one queue for each topic name. Other jobs use the number `SCHEMAS`
+ * or `RECORDS`.
+ */
 type QueueKey = string | number;
 
 interface Queue {

@@ -18,7 +18,7 @@ export interface JobOrder<Value> {
   /** The schemas, as encoded by `encodeSource`. */
   readonly schemas: readonly Buffer[];
   readonly records: readonly RecordInput[];
-  /** Throws BrokenProtocol. */
+  /** Parses one result from the decoder process. Throws BrokenProtocol if the result is malformed. */
   readValue(body: Buffer): Value;
   /** Receives one result for each record. A task without records has one result, which always has a `value` and no `problem`. */
   resolve(results: Converted<Value>[]): void;
@@ -31,7 +31,7 @@ export class Job<Value = unknown> {
   readonly task: Task;
   readonly inputBytes: number;
   isSettled = false;
-  /** When the job began to wait, or when its current request began. */
+  /** The monotonic time at which the job was queued, or at which its current step in the decoder process began. Timeouts count from it. */
   sinceMs = 0;
   usedMs = 0;
   outputBytes = 0;
@@ -41,7 +41,9 @@ export class Job<Value = unknown> {
   readonly #results: Converted<Value>[] = [];
   #schemaKeys: readonly string[] | undefined;
   #parsedCount = 0;
-  /** The number of results before and after the current request. */
+  /**
+   * The job's current request to the decoder process covers the results from index `#requestStart` up to, but not including, `#requestEnd`.
+   */
   #requestStart = 0;
   #requestEnd = 0;
 
@@ -60,7 +62,7 @@ export class Job<Value = unknown> {
     return !this.isParsing && hasRecords(this.task);
   }
 
-  /** Whether the current request has converted a record. */
+  /** Whether the job's current request to the decoder process has produced at least one result. */
   get hasAdvanced(): boolean {
     return this.#results.length > this.#requestStart;
   }
@@ -106,7 +108,7 @@ export class Job<Value = unknown> {
     if (this.isAtRecord && this.#order.records.length === 0) this.skipRest("");
   }
 
-  /** Throws BrokenProtocol. */
+  /** Adds a result that the decoder process has sent. Throws BrokenProtocol if the result is malformed. */
   takeValue(body: Buffer): void {
     this.outputBytes += body.length;
     this.#addResult({ value: this.#order.readValue(body) });
@@ -129,14 +131,14 @@ export class Job<Value = unknown> {
       this.#refusals.add(this.#getRecordKey(this.#results.length), message);
       this.#refusals.add(this.#getTaskKey(), message);
     } else {
-      // A schema itself is blamed only if it was the first to be parsed. In a comparison, the first schema may have left no memory for the
-      // second, so only that whole task is blamed.
+      // The schema is remembered as too expensive only if it was the first one that the job parsed. When two schemas are compared, the
+      // first may have used up the memory that the second needed. In that case only this comparison is remembered.
       this.#refusals.add(this.#parsedCount === 0 ? this.#getSchemaKeys()[0]! : this.#getTaskKey(), message);
     }
     this.refuseStep("schema-too-costly", message);
   }
 
-  /** Gives all remaining records this problem. */
+  /** Finishes the job, and reports `problem` as the error of every record that has no result yet. */
   skipRest(problem: string): void {
     while (this.#results.length < this.#order.records.length) this.#results.push({ problem });
     this.#resolve();
@@ -178,8 +180,8 @@ export class Job<Value = unknown> {
     const record = this.#order.records[index];
     if (record === undefined) return undefined;
     if (record.length > MAX_DECODED_BYTES && this.task.verb !== "check") return `The record has more than ${MAX_DECODED_BYTES} bytes.`;
-    // If any record of this task has recently exceeded a limit, the task's key is remembered too. Without that entry, the record need not
-    // be hashed.
+    // Hashing a record is avoided where possible. Whenever a record exceeds a time or memory limit, the key of its task (the operation and
+    // its schemas) is remembered too. So if the task's key is absent, the record cannot be known to fail.
     if (this.#refusals.tryGet(() => this.#getTaskKey()) === undefined) return undefined;
     return this.#refusals.tryGet(() => this.#getRecordKey(index));
   }

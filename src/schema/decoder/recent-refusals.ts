@@ -1,4 +1,7 @@
-/** Remembers the schemas and records that have just exceeded a time or memory limit, so that a retry costs no second process. */
+/**
+ * Remembers the schemas and records that have recently exceeded the schema decoder's time or memory limit. A retry is then rejected at
+ * once, and does not get another decoder process killed.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 
@@ -8,7 +11,7 @@ const MAX_ENTRIES = 1_000;
 export class RecentRefusals {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #keepMs: number;
-  /** The entries, oldest first. */
+  /** The remembered error messages, oldest first, by a hash of the input that failed. */
   readonly #entries = new BoundedMap<string, { readonly message: string; readonly untilMs: number }>(MAX_ENTRIES);
 
   constructor(clock: Pick<Clock, "monotonicMs">, keepMs = KEEP_MS) {

@@ -27,7 +27,10 @@ function acceptsExactly(node: SchemaNode, value: ExactJson): boolean {
   return (!node.values || node.values.has(toValueKey(value))) && findNumberFault(node, value) === undefined && isUniqueEnough(node, value);
 }
 
-/** Checks the keywords that would be wrong with rounded numbers. Returns the end of a sentence, such as "must be <= 5". */
+/**
+ * Checks the JSON Schema keywords that need exact numbers instead of doubles: `enum`, `const`, `uniqueItems`, the type `integer`, the
+ * bounds and `multipleOf`. Returns the violation, such as "must be <= 5", or undefined if there is none.
+ */
 export function findExactFault(node: SchemaNode, value: ExactJson): string | undefined {
   if (node.values && !node.values.has(toValueKey(value))) {
     const values = [...node.values.values().take(50)];
@@ -109,8 +112,9 @@ function evaluates(schema: SchemaNode, key: string | number, member: ExactJson, 
 const branchVerdicts = new WeakMap<Budget, Map<ExactJson, Map<SchemaNode, Verdict>>>();
 
 /**
- * Returns the schemas that can mark a property or item of `value` as evaluated: `node`, its `allOf` parts and references, and the branches
- * that match the value.
+ * Returns the subschemas that decide which properties or items of `value` count as evaluated, for the keywords `unevaluatedProperties` and
+ * `unevaluatedItems`. These are `node`, its `allOf` parts and references, and the `anyOf`, `oneOf` and conditional branches that match the
+ * value.
  */
 function findEvaluating(node: SchemaNode, value: ExactJson, budget: Budget): { schemas: SchemaNode[]; isCertain: boolean } {
   const byValue = branchVerdicts.get(budget) ?? new Map<ExactJson, Map<SchemaNode, Verdict>>();

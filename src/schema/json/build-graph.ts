@@ -20,7 +20,10 @@ export function buildGraph(documents: Documents): SchemaGraph {
   return new GraphBuilder(documents).build();
 }
 
-/** A schema object that has passed the meta-schema. That is why its keywords are cast without a check. */
+/**
+ * A subschema whose JSON has been validated against the JSON Schema meta-schema. So this file casts the values of its keywords without
+ * checking their types.
+ */
 interface Source extends Place {
   readonly json: ExactObject;
 }
@@ -129,7 +132,10 @@ class GraphBuilder {
     this.#readDependencies(node, source);
   }
 
-  /** Draft 2019-09 split "dependencies" in two. Validators still apply the old keyword. */
+  /**
+   * Reads the JSON Schema keyword `dependencies`, and `dependentRequired` and `dependentSchemas`, which replace it from draft 2019-09 on.
+   * The old keyword is read in all drafts, because validators still apply it.
+   */
   #readDependencies(node: SchemaNode, source: Source): void {
     const names = new Map<string, ReadonlySet<string>>();
     const schemas = new Map<string, SchemaNode>();

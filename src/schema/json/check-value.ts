@@ -1,6 +1,6 @@
 /**
- * Validates a produced value against its JSON Schema. A value is first parsed with `JSON.parse`. The slow exact parser is used only if that
- * value fails, or if rounding a number to a double could change the result.
+ * Validates a produced record value against its JSON Schema. The value is first parsed with the fast `JSON.parse`. It is parsed again with
+ * the slow exact parser only if it fails validation, or if rounding a number to a double could change the result.
  */
 import { isUtf8 } from "node:buffer";
 import { parseExactJson } from "../exact-json.ts";

@@ -39,12 +39,16 @@ export class PropertyDefaults {
     }
   }
 
-  /** Changes `record`, and returns whether it has added anything. `sizeBytes` is the size of the record's text. */
+  /**
+   * Adds the defaults of missing properties to `record`, in place. Returns whether it has added any. `sizeBytes` is the size of the
+   * record's JSON text.
+   */
   addTo(record: ExactJson, sizeBytes: number): boolean {
     if (this.#byObject.size === 0) return false;
     const budget = makeBudget(sizeBytes);
     const room = new Budget(MAX_DECODED_BYTES - sizeBytes, `With its defaults, the record has more than ${MAX_DECODED_BYTES} bytes.`);
-    // The record changes only at the end, so that no default decides which branches match.
+    // The defaults are collected first, and added only at the end. So an added default cannot change which `anyOf`, `oneOf` or `if`
+    // branches match the record.
     const missing: [ExactObject, PropertyDefault][] = [];
     const visit = (node: SchemaNode, value: ExactJson): void => {
       if (!(value instanceof Map || Array.isArray(value))) return;
@@ -88,7 +92,10 @@ function* listMembers(node: SchemaNode, value: ExactObject | ExactJson[], budget
   if (contained !== undefined && first !== undefined) yield [contained, first];
 }
 
-/** Returns the schemas that `node` applies to `value` itself. */
+/**
+ * Returns the subschemas of `node` that apply to `value` as a whole: references, `allOf` parts, and the union and conditional branches that
+ * match the value.
+ */
 function listMatching(node: SchemaNode, value: ExactObject | ExactJson[], budget: Budget): SchemaNode[] {
   const { anyOf = [], oneOf = [], condition } = node;
   // A pattern that RE2 cannot run counts as matching, as it does when a record is validated.

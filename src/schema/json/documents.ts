@@ -19,7 +19,7 @@ interface Resource {
   readonly uri: string;
   readonly draft: Draft;
   readonly anchors: Names;
-  /** The resources of the same text, by URI. */
+  /** All resources (the document and its subschemas with an `$id`) of the schema document that contains this one, by URI. */
   readonly siblings: Names;
 }
 
@@ -27,7 +27,10 @@ type Names = Map<string, Place[]>;
 
 /** The base URI of a text without `$id`. */
 const DEFAULT_BASE = "registry://schemas/";
-/** The maximum JSON depth. A schema within a schema takes two levels of JSON. The third is for values, such as defaults. */
+/**
+ * The maximum nesting depth of a schema's JSON text. Each nested subschema takes two JSON levels, as in {"properties": {"a": {}}}. Another
+ * MAX_DEPTH levels are allowed for values such as defaults.
+ */
 const MAX_JSON_DEPTH = 3 * MAX_DEPTH;
 
 const SCHEMA_MAPS = new Set(["properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas"]);
@@ -64,7 +67,9 @@ export class Documents {
     checkAgainstMetaSchema(this.#isLenient || isReferenced ? withoutAnnotations(json) : json, draft, path);
   }
 
-  /** The place of a subschema. */
+  /**
+   * Returns the subschema `json` with its path and its enclosing resource. `keys` lead to it from `parent`, as in "properties", "email".
+   */
   getChild(parent: Place, json: ExactJson, ...keys: (string | number)[]): Place {
     const known = json instanceof Map ? this.#places.get(json) : undefined;
     return known ?? { json, path: keys.reduce<string>(extendPath, parent.path), resource: parent.resource };
@@ -205,7 +210,7 @@ function splitFragment(reference: string): [address: string, fragment: string] {
   try {
     return [address, decodeURIComponent(fragment)];
   } catch {
-    // Generators often leave a "%" in a name unescaped.
+    // The fragment is not valid percent-encoding, and is used as it is. Schema generators often leave a "%" in a name unescaped.
     return [address, fragment];
   }
 }

@@ -46,7 +46,8 @@ const metaSchemas = new Map<Draft, ValidateFunction>();
 export function checkAgainstMetaSchema(schema: ExactJson, draft: Draft, path: string): void {
   const validate = metaSchemas.getOrInsertComputed(draft, () => compileMetaSchema(draft));
   if (validate(toPlain(schema))) return;
-  // Where the meta-schema has alternatives, the deepest error is that of the alternative which the author meant.
+  // Where the meta-schema allows several alternatives, each of them reports an error. The error with the longest path most likely belongs
+  // to the alternative that the author meant.
   const error = validate.errors!.reduce((best, next) => (next.instancePath.length > best.instancePath.length ? next : best));
   const allowed = error.keyword === "enum" ? ` (${error.params.allowedValues.join(", ")})` : "";
   const problem = error.message!.replace("object,boolean", "a schema (an object or a boolean)");

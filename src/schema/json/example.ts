@@ -8,7 +8,10 @@ export function makeExample(root: SchemaNode): ExactJson {
   const open = new Set<SchemaNode>();
   let valuesLeft = MAX_EXAMPLE_VALUES;
 
-  /** Returns undefined if the schema contains itself here or allows nothing, or if the example is large enough. */
+  /**
+   * Makes an example value for a subschema. Returns undefined if the subschema is nested inside itself or allows no value, or once the
+   * example has `MAX_EXAMPLE_VALUES` values.
+   */
   const tryMake = (node: SchemaNode): ExactJson | undefined => {
     if (open.has(node) || node.types === 0 || valuesLeft-- <= 0) return undefined;
     if (node.values !== undefined) return node.values.values().next().value;

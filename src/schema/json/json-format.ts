@@ -1,4 +1,4 @@
-/** JSON Schema. README.md says what is accepted and what is compatible. */
+/** The `SchemaFormat` for JSON Schema. README.md says which schemas are accepted, and which changes are compatible. */
 import { type ExactJson, parseExactJson, printExactJson, sortKeys } from "../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../limits.ts";
 import { SchemaError, type SchemaFormat } from "../schema.ts";
@@ -16,7 +16,10 @@ export interface ParsedJsonSchema {
   readonly graph: SchemaGraph;
 }
 
-/** A validator is compiled by the first `encode`, so that a registration does not pay for it. */
+/**
+ * The compiled validator of each JSON Schema. It is compiled when the first record is encoded, so that registering a schema does not pay
+ * for it.
+ */
 const validators = new WeakMap<SchemaGraph, RecordValidator>();
 const defaults = new WeakMap<SchemaGraph, PropertyDefaults>();
 
@@ -61,12 +64,14 @@ export const jsonFormat: SchemaFormat<ParsedJsonSchema> = {
       const validator = validators.get(graph)!;
       validator.check(record, json.length);
       const sent = printExactJson(record);
-      // From draft 2019-09 on, the REST Proxy has another validator, which adds no defaults.
+      // Missing properties get their defaults only where Confluent's REST Proxy adds them. It does not for schemas of draft 2019-09 or
+      // later, for which it uses a different validator library.
       if (dialect !== "rest-proxy" || findDraft(schema, "#") >= 2019) return sent;
       if (!defaults.has(graph)) defaults.set(graph, new PropertyDefaults(graph));
       if (!defaults.get(graph)!.addTo(record, Buffer.byteLength(sent))) return sent;
       const completed = printExactJson(record);
-      // Defaults can break a rule such as maxProperties. A topic that checks its values would then reject a record that was valid.
+      // The added defaults can violate a keyword such as `maxProperties`. In that case the record is encoded without them, because a topic
+      // that validates its values would otherwise reject a record that was valid as sent.
       return validator.accepts(record, completed.length) ? completed : sent;
     });
     return new TextEncoder().encode(text);

@@ -26,7 +26,7 @@ const SUBSCHEMA_KEYWORDS = ["items", "propertyNames", "not"] as const;
 const SUMMARY_KEYWORDS = new Set(["anyOf", "oneOf", "if", "propertyNames"]);
 const MAX_SHOWN_PROBLEMS = 3;
 
-/** One validation. ajv passes it to the keywords as `this`. */
+/** The state of validating one record. The library ajv passes it to Weir's custom keywords as `this`. */
 interface Run {
   readonly record: ExactJson;
   /**
@@ -47,7 +47,10 @@ export class RecordValidator {
   /** Whether the schema mentions a name such as "constructor", which ajv would find in every object that has a prototype. */
   readonly #hasInheritedNames: boolean;
   #skipsPatterns = false;
-  /** Whether a rounded number could change the result. */
+  /**
+   * Whether the schema has keywords that depend on a number's exact value, such as `minimum`. Rounding a record's numbers to doubles could
+   * then change whether it is valid.
+   */
   readonly comparesNumbers: boolean;
 
   constructor(graph: SchemaGraph) {
@@ -71,7 +74,10 @@ export class RecordValidator {
     return this.#findErrors(record, sizeBytes) === undefined;
   }
 
-  /** Validates a result of `JSON.parse`. True is final. After false, the caller must parse the record exactly and validate it again. */
+  /**
+   * A fast validation of a record that was parsed with `JSON.parse`. True means that the record is valid. False is not conclusive, so the
+   * caller must then parse the record with `parseExactJson` and validate it again.
+   */
   acceptsPlain(plain: unknown, sizeBytes: number): boolean {
     const run: Run = { record: null, originals: undefined, budget: makeBudget(sizeBytes) };
     return !this.#hasInheritedNames && this.#validate.call(run, plain);
@@ -137,7 +143,7 @@ export class RecordValidator {
     const allPatterns = [...(node.patternProperties?.values() ?? [])];
     const patterns = allPatterns.filter(({ pattern }) => this.#runs(pattern));
     const byPattern = patterns.map(({ pattern, schema }) => [`(?:${pattern.source})`, refer(schema)]);
-    // ajv ignores "__proto__" in "properties".
+    // The library ajv ignores a property named "__proto__" in "properties". So that property is matched with a pattern instead.
     if (node.properties?.has("__proto__")) byPattern.push(["^__proto__$", refer(node.properties.get("__proto__")!)]);
     if (byPattern.length > 0) schema.patternProperties = Object.fromEntries(byPattern);
     if (patterns.length < allPatterns.length) schema.additionalProperties = true;
@@ -189,7 +195,7 @@ function writeCondition(test: AnySchema, ifTrue: AnySchema, ifFalse: AnySchema):
 function createAjv(exactNodes: readonly SchemaNode[]): Ajv2020 {
   const compilePattern = (source: string) => {
     const pattern = new Pattern(source);
-    // ajv shares compiled patterns by this text.
+    // The library ajv caches compiled patterns by their `toString()`, so that must return the pattern's source.
     return { test: (text: string) => pattern.matches(text) ?? true, toString: () => source };
   };
   const ajv = new Ajv2020({
@@ -247,7 +253,10 @@ function findOriginal(run: Run, data: unknown, { parentData, parentDataProperty 
   return parent instanceof Map ? parent.get(String(parentDataProperty))! : run.record;
 }
 
-/** Among the errors in the branches of a union, the deepest ones are most likely those of the branch which the author meant. */
+/**
+ * Summarizes ajv's validation errors in one message. If a union fails, each branch reports errors. Only the most deeply nested ones are
+ * shown, because they most likely belong to the branch that the record's author meant.
+ */
 function describe(errors: readonly ErrorObject[]): string {
   const last = errors.at(-1)!;
   if (last.params.passingSchemas) return `#${clip(last.instancePath, 300)} matches more than one branch of "oneOf"`;

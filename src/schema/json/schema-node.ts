@@ -16,7 +16,7 @@ export interface PatternProperty {
 
 export interface Condition {
   readonly test: SchemaNode;
-  /** The negation of the test. */
+  /** A schema that matches exactly the values that fail the `if` schema in `test`. */
   readonly negated: SchemaNode;
   readonly ifTrue: SchemaNode;
   readonly ifFalse: SchemaNode;
@@ -31,7 +31,7 @@ export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
   readonly path: string;
   /** The bit mask of the allowed types. It is 0 for the schema `false`. */
   types: number;
-  /** The values of `enum` and `const`, by `toValueKey`. */
+  /** The values that the keywords `enum` and `const` allow. Each is stored under its canonical text from `toValueKey`. */
   values?: ReadonlyMap<string, ExactJson>;
   /** Whether the schema has a `default`. That is the only annotation that a compatibility rule reads. */
   hasDefault?: true;
@@ -74,7 +74,10 @@ export function countKeywords(node: SchemaNode): number {
   return Object.keys(node).length - (node.hasDefault ? 3 : 2);
 }
 
-/** Skips schemas that are only a reference. */
+/**
+ * If `node` consists only of a `$ref`, returns the schema that it refers to, following a chain of such references. Otherwise it returns
+ * `node`.
+ */
 export function followReferences(node: SchemaNode): SchemaNode {
   const isOnlyReference = node.references?.length === 1 && node.types === ALL_TYPES && countKeywords(node) === 1;
   return isOnlyReference ? followReferences(node.references![0]!) : node;

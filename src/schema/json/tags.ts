@@ -1,7 +1,8 @@
 /**
- * Finds the parts of a JSON Schema that can have tags. A path has a step for each level: `object.NAME` for a property, `array` for the
- * items, `definitions.NAME` or `$defs.NAME`, `allof.N`, `anyof.N`, `oneof.N`, `not`, and `conditional.if`, `conditional.then` or
- * `conditional.else`. The path of a record ends with `object`.
+ * Finds the objects and properties of a JSON Schema that can have tags, which are labels such as PII. The registry's API addresses them by
+ * a path with one step for each level: `object.NAME` for a property, `array` for the items, `definitions.NAME` or `$defs.NAME`, `allof.N`,
+ * `anyof.N`, `oneof.N`, `not`, and `conditional.if`, `conditional.then` or `conditional.else`. The path of an object itself ends with
+ * `object`.
  */
 import type { ExactJson, ExactObject } from "../exact-json.ts";
 import type { Taggable, TaggedSchema } from "../schema.ts";
@@ -15,7 +16,7 @@ const copy = (json: ExactJson): ExactJson => {
 export function openTags(parsed: ExactJson): TaggedSchema {
   const root = copy(parsed);
   const objects = new Map<Taggable, ExactObject>();
-  /** `prefix` is empty, or ends with a dot. */
+  /** Collects the parts of a subschema that can have tags. `prefix` is the subschema's path with a trailing dot, or empty for the root. */
   const visit = (json: ExactJson | undefined, prefix: string): void => {
     if (!(json instanceof Map)) return;
     const list = (keyword: string): [string | number, ExactJson][] => {

@@ -2,7 +2,10 @@
 import { type ExactJson, ExactNumber, printExactJson } from "../exact-json.ts";
 import { isInteger, parseDecimal } from "./decimal.ts";
 
-/** A set of types is a bit mask. "number" is two types, so that "integer" is a subset of it. */
+/**
+ * The JSON types as bits, so that a set of types is a bit mask. The type "number" has two bits, INTEGER and FRACTION, so that "integer" is
+ * a subset of it.
+ */
 export const NULL = 1;
 export const BOOLEAN = 2;
 export const INTEGER = 4;
@@ -50,7 +53,8 @@ export function toValueKey(value: ExactJson): string {
 }
 
 /**
- * Converts a value for ajv. Numbers are rounded, and objects have no prototype. `originals` receives the source of each array and object.
+ * Converts exactly parsed JSON to plain JavaScript values for the validator library ajv. Numbers are rounded to doubles, and objects have
+ * no prototype. `originals` is filled with a mapping from each new array and object to the one that it was converted from.
  */
 export function toPlain(value: ExactJson, originals?: Map<unknown, ExactJson>): unknown {
   if (value instanceof ExactNumber) return Number(value.text);
@@ -61,14 +65,14 @@ export function toPlain(value: ExactJson, originals?: Map<unknown, ExactJson>): 
   return plain;
 }
 
-/** Converts a result of `JSON.parse` in which no number was rounded. */
+/** Converts a result of `JSON.parse` to an `ExactJson` value. The caller must know that parsing has not rounded any number. */
 export function toExact(plain: unknown): ExactJson {
   if (typeof plain === "number") return new ExactNumber(String(plain));
   if (plain === null || typeof plain !== "object") return plain as ExactJson;
   return Array.isArray(plain) ? plain.map(toExact) : new Map(Object.entries(plain).map(([key, member]) => [key, toExact(member)]));
 }
 
-/** Returns one line of bounded length, whatever the user wrote. */
+/** Makes user-supplied text safe for an error message. It truncates the text, and escapes line breaks and other control characters. */
 export function clip(text: string, maxLength = 100): string {
   const line = text.slice(0, maxLength).replace(/[\p{Cc}\u2028\u2029]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
   return text.length > maxLength ? `${line.toWellFormed()}…` : line;

@@ -41,7 +41,8 @@ export function arrangeMembers(
       waiting.push(message);
       continue;
     }
-    // A record never names a map's entry as its message type. So it does not matter which map's entry gets this position.
+    // This message is the implicit entry type of a map field, or the type of a group. Any map field may supply the entry type at this
+    // position, because a record never names an entry type as its message type.
     const taken = group === undefined ? fieldQueue.takeNextMap(isShort) : (group.extendee ? extensionQueue : fieldQueue).takeThrough(group);
     if (taken.length === 0) continue;
     add([...taken.slice(0, -1), ...waiting, taken.at(-1)!]);
@@ -52,8 +53,8 @@ export function arrangeMembers(
 }
 
 /**
- * Lists the members in an order that is the same for all clients. Java prints oneofs after the other fields, and gathers the extensions of
- * one message.
+ * Lists the members of a Protobuf file or message in an order that does not depend on which client has printed the schema. Oneofs come
+ * after the other fields, and extensions are grouped by the message that they extend, because the Java client prints them that way.
  */
 export function listComparableMembers(scope: Scope, isSorted: boolean): Member[] {
   const declared = scope.kind === "message" ? scope.fields : [];

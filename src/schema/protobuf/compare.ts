@@ -168,7 +168,8 @@ class Comparison {
   }
 
   /**
-   * Reports the fields of a writer's oneof that the reader's oneof lacks. The reader cannot tell such a field from a oneof that is not set.
+   * Reports the fields that are in a oneof of the writer's schema, but not in the matching oneof of the reader's schema. If a record sets
+   * such a field, the reader wrongly sees the oneof as not set.
    */
   #findLostMembers(oneof: Oneof, readers: ReadonlyMap<number, Field>, pair: Pair): void {
     const heirs = oneof.fields.flatMap(({ proto }) => readers.get(proto.number)?.oneof ?? []);
@@ -237,7 +238,7 @@ function haveSameName(reader: MessageType, writer: MessageType): boolean {
   return reader.fullName === writer.fullName || getLocalName(reader) === getLocalName(writer);
 }
 
-/** On the wire, an extension is a field like any other. */
+/** Returns the fields of a Protobuf message by number. Extensions are included, because on the wire they are fields like any other. */
 function listFields(message: MessageType, { symbols }: LinkedSchema): ReadonlyMap<number, Field> {
   if (message.ranges.length === 0) return message.fieldsByNumber;
   const extensions = [...symbols.getExtensions(message)].map(([number, fields]) => [number, fields.at(-1)!] as const);

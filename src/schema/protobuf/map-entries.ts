@@ -11,8 +11,9 @@ import type { LinkedSchema } from "./link/link.ts";
 import { isMapEntry, listGroups, listMessages, type MessageType, type Scope } from "./model.ts";
 
 /**
- * Weir writes this comment into each stored .proto text in which a map entry comes before a nested message. It marks how positions are
- * counted. Earlier releases stored no such comment, and also counted the implicit entries of `map<K, V>`.
+ * Weir writes this comment into each stored .proto text in which a map field comes before a nested message. It marks that the implicit
+ * entry messages of `map<K, V>` do not count when records name a nested message by its position. Earlier releases of Weir wrote no such
+ * comment, and did count them.
  */
 export const INDEX_COMMENT = "// Message indexes count the message blocks of this text.";
 
@@ -28,8 +29,9 @@ export function hasLeadingEntries({ file }: LinkedSchema): boolean {
 }
 
 /**
- * Returns the nested messages that count for the message indexes of records. The implicit entries of `map<K, V>` normally do not. In a
- * message that has a group they do, because no .proto text can move an entry past a group.
+ * A record names its Protobuf message type by its position among the nested messages (its message indexes). This returns the messages of
+ * `scope` that take up a position. The implicit entry messages of `map<K, V>` normally do not. They do in a message that has a proto2
+ * group, because no .proto text can move an entry past a group.
  */
 export function listCounted({ countsShortMaps, shortMaps }: LinkedSchema, scope: Scope): readonly MessageType[] {
   if (countsShortMaps || scope.kind === "file" || listGroups(scope).size > 0) return scope.messages;
@@ -51,8 +53,9 @@ export function locateMaps(schema: LinkedSchema): MapPositions {
 }
 
 /**
- * Returns the file's descriptor, with the map entries that message indexes do not count moved to the end. A client then finds each nested
- * message at the position of its `message` block in the text.
+ * Returns the file's descriptor as clients must receive it. A record names a nested message by its position, and some map entry messages do
+ * not take up a position. Those are moved behind the other nested messages, so that a client that counts all messages of the descriptor
+ * gets the same positions.
  */
 export function toCountedDescriptor(schema: LinkedSchema): FileDescriptorProto {
   const { file } = schema;

@@ -24,13 +24,18 @@ export { Label, Type };
 
 export const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 export const MAX_INT32 = 2 ** 31 - 1;
-/** protoc's limit for messages within messages. It is below MAX_DEPTH. */
+/**
+ * The maximum nesting depth of message declarations, which is protoc's limit. It is lower than MAX_DEPTH, Weir's general limit for schemas.
+ */
 export const MAX_NESTING = 31;
 
 interface Declared<Kind, Proto, Parent> {
   readonly kind: Kind;
   readonly proto: Proto;
-  /** The full name, without a leading dot. An enum's values are named as its siblings. A file has the name of its package. */
+  /**
+   * The full name, without a leading dot. As in protoc, an enum value's name omits its enum: `pkg.RED`, not `pkg.Color.RED`. For a file it
+   * is the package name.
+   */
   readonly fullName: string;
   readonly file: ProtoFile;
   readonly parent: Parent;
@@ -51,7 +56,7 @@ export interface ProtoFile extends Declared<"file", FileDescriptorProto, undefin
   readonly exported: ReadonlySet<ProtoFile>;
   /** The files whose types this one may name. */
   readonly visible: ReadonlySet<ProtoFile>;
-  /** The files of `visible`, and those of `import option`. */
+  /** The files whose extensions this file may use as custom options: those in `visible`, and those imported with `import option`. */
   readonly visibleToOptions: ReadonlySet<ProtoFile>;
   readonly services: Service[];
   /** The file and all that it declares, parents first. */
@@ -122,7 +127,10 @@ type Feature =
   | "enforceNamingStyle"
   | "defaultSymbolVisibility";
 
-/** Returns the value that a declaration or its nearest parent sets. Undefined stands for the default of the edition. */
+/**
+ * Returns the value of a Protobuf editions feature, such as `field_presence`, as set on the declaration or on the nearest declaration
+ * around it. Undefined means that the edition's default applies.
+ */
 export function getFeature(declaration: Declaration, feature: Feature): number | undefined {
   let at: Declaration | undefined = declaration;
   while (at !== undefined) {
@@ -145,7 +153,10 @@ export function isRequired(field: Field): boolean {
   return field.proto.label === Label.REQUIRED || getFeature(field, "fieldPresence") === FeatureSet_FieldPresence.LEGACY_REQUIRED;
 }
 
-/** Whether a value of zero is the same as no value. */
+/**
+ * Whether the Protobuf field has implicit presence, as plain scalar fields of proto3 do. For such a field, a zero or empty value cannot be
+ * told from an unset one.
+ */
 export function hasImplicitPresence(field: Field): boolean {
   if (isRepeated(field) || field.message || field.extendee || isSet(field.proto, "oneofIndex")) return false;
   return field.file.edition === Edition.EDITION_PROTO3 || getFeature(field, "fieldPresence") === FeatureSet_FieldPresence.IMPLICIT;
@@ -163,7 +174,7 @@ export function isPacked(field: Field): boolean {
   return getFeature(field, "repeatedFieldEncoding") !== FeatureSet_RepeatedFieldEncoding.EXPANDED;
 }
 
-/** Whether the message is written between two tags, as a group is. */
+/** Whether a message field is encoded between a start tag and an end tag, like a proto2 group, instead of with a length prefix. */
 export function isDelimited(field: Field): boolean {
   if (field.message === undefined || isMapEntry(field.message) || isMapEntry(field.parent)) return false;
   return field.proto.type === Type.GROUP || getFeature(field, "messageEncoding") === FeatureSet_MessageEncoding.DELIMITED;
@@ -192,7 +203,7 @@ export function getLocalName(declaration: Declaration): string {
   return packageName === "" ? declaration.fullName : declaration.fullName.slice(packageName.length + 1);
 }
 
-/** Returns the messages that the groups of a scope declare, with their fields. */
+/** A proto2 group declares both a field and a message type. This maps the message type of each group in `scope` to its field. */
 export function listGroups(scope: Scope): Map<MessageType, Field> {
   const fields = [...(scope.kind === "message" ? scope.fields : []), ...scope.extensions];
   return new Map(fields.filter(({ proto }) => proto.type === Type.GROUP).map((field) => [field.message!, field]));

@@ -1,6 +1,6 @@
 /**
- * Prints a compiled .proto file. The registry looks up stored schemas by this text. So if the layout changed, a stored schema would no
- * longer match itself.
+ * Prints a compiled .proto file as text. Do not change the layout. The schema registry finds a registered schema by comparing this text
+ * with the stored one, so schemas that were stored with the old layout would no longer be found.
  */
 import { Edition, FieldOptions_OptionRetention as Retention, SymbolVisibility } from "@bufbuild/protobuf/wkt";
 import { arrangeMembers, listComparableMembers, type Member } from "./arrange.ts";
@@ -36,7 +36,7 @@ const KEYWORDS = new Set([
   ..."optional required repeated map message enum oneof option extend extensions reserved stream export local".split(" "),
 ]);
 
-/** Without any of these options, the text is the canonical one. */
+/** The options for printing a .proto file. With none of them set, the result is the canonical text, which the registry stores. */
 export interface Layout {
   readonly isSorted?: boolean;
   /**
@@ -45,8 +45,8 @@ export interface Layout {
    */
   readonly isComparable?: boolean;
   /**
-   * Prints map entries that were written as explicit messages as `map<K, V>`. With "short" they keep their positions, and with "last" they
-   * move behind the other messages.
+   * How to print a map whose entry type was written as an explicit message with `option map_entry = true`. Both values print it as `map<K,
+   * V>`. "short" keeps its position among the nested messages, and "last" moves it behind them.
    */
   readonly entries?: "short" | "last";
   readonly dropsExtensions?: boolean;
@@ -61,7 +61,10 @@ export function printText(schema: LinkedSchema, layout: Layout): string {
 class Printer {
   readonly #schema: LinkedSchema;
   readonly #layout: Layout;
-  /** The map entries that are printed as explicit messages and not as `map<K, V>`, because the message indexes of records count them. */
+  /**
+   * The map entry types that must be printed as explicit `message` blocks, and not as `map<K, V>`. Records name a nested message by its
+   * position, and these entries take up a position.
+   */
   readonly #blocks = new Set<MessageType | undefined>();
   readonly #lines: string[] = [];
   #size = 0;
@@ -107,8 +110,8 @@ class Printer {
   #listMembers(scope: Scope): Member[] {
     const { isSorted = false, isComparable, entries } = this.#layout;
     if (isComparable) {
-      // This line records the order of the nested messages, which the message indexes of records depend on. A group is printed with its
-      // field, so its position among the messages would otherwise not show.
+      // This prints a comment that lists the nested messages in order, because records name a message by its position. Without it, two
+      // schemas that differ only in the position of a proto2 group's message would compare as equal.
       this.#line(`// ${scope.messages.flatMap((message) => (isMapEntry(message) ? [] : message.proto.name)).join()}`);
       return listComparableMembers(scope, isSorted);
     }

@@ -32,7 +32,8 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
 
   print(schema, form) {
     if (form === "serialized") return Buffer.from(toBinary(FileDescriptorProtoSchema, toCountedDescriptor(schema))).toString("base64");
-    // A text with `INDEX_COMMENT` was printed by Weir and not by Java's serializer, so its map entries stay where they are.
+    // The form "maps-last" moves explicit map entry messages behind the other nested messages. A text that contains `INDEX_COMMENT` was
+    // printed by Weir and not by Java's serializer, so its entries are not moved.
     if (form === "maps-last") return printText(schema, schema.text.includes(INDEX_COMMENT) ? {} : { entries: "last" });
     return printText(schema, LAYOUTS[form] ?? {});
   },
@@ -47,8 +48,8 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
 };
 
 /**
- * Whether an earlier release has stored the schema. Those releases stored the canonical text with `map<K, V>` for every map, and without
- * `INDEX_COMMENT`.
+ * Whether the schema's text was stored by an earlier release of Weir, which counted the implicit entry messages of maps in a record's
+ * message indexes. Such a text is exactly the canonical text with `map<K, V>` for every map, and lacks `INDEX_COMMENT`.
  */
 function isOfEarlierRelease(schema: LinkedSchema): boolean {
   if (schema.text.includes(INDEX_COMMENT) || schema.text.includes("map_entry") || !hasLeadingEntries(schema)) return false;

@@ -1,4 +1,8 @@
-/** Tags are in the options `(confluent.message_meta)` and `(confluent.field_meta)`. A path may leave out the package, and the oneof of a field. */
+/**
+ * Gives access to the tags of a Protobuf schema, which are labels such as PII on messages and fields. They are stored in the options
+ * `(confluent.message_meta)` and `(confluent.field_meta)`. The path that addresses a message or a field may omit the package, and the name
+ * of the field's oneof.
+ */
 import type { Taggable, TaggedSchema } from "../schema.ts";
 import type { LinkedSchema } from "./link/link.ts";
 import { type Field, getLocalName, listMessages, type MessageType } from "./model.ts";

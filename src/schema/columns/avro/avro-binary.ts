@@ -5,7 +5,10 @@ import { BadRecord, type RowState } from "../buffers/column.ts";
 import type { Cursor } from "../cursor.ts";
 import { toNumber } from "../longs.ts";
 
-/** How many bytes a skipped value counts against the limit for the size of its row (`RowState.spend`). This bounds the work of skipping. */
+/**
+ * The cost in bytes that is charged for each skipped Avro value against the size limit of its table row (`RowState.spend`). A skipped value
+ * uses no memory, but the charge bounds the time that one record can take.
+ */
 const SKIPPED_VALUE_BYTES = 8;
 
 export function readInt(cursor: Cursor): number {
@@ -14,7 +17,10 @@ export function readInt(cursor: Cursor): number {
   return value;
 }
 
-/** Skips a length and its bytes. Returns where the bytes begin. */
+/**
+ * Skips an Avro string or bytes value, which is a length followed by that many bytes. Returns the offset of the first byte after the
+ * length.
+ */
 export function passBytes(cursor: Cursor): number {
   return cursor.advanceByLength(cursor.readZigzag());
 }

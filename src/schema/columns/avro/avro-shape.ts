@@ -48,9 +48,10 @@ const LOGICAL_INTEGERS: ReadonlyMap<unknown, times.IntegerMeaning> = new Map([
 const CONNECT_DEFAULT_PRECISION = 64;
 
 export function createAvroShape(root: AvroType, scope: ShapeScope): Shape {
-  // Serializers write a record of the type bytes as it is, without a length.
+  // If the whole schema is the type `bytes`, Kafka's Avro serializers write the payload without a length prefix.
   if (root.kind === "bytes") return shapeBytes(root, (cursor) => cursor.advance(cursor.end - cursor.at));
-  // Connect's converter puts an optional struct into a union with null.
+  // Kafka Connect's Avro converter writes an optional struct as a union of null and a record. So the record's name is also looked for
+  // inside such a union.
   const [only, ...others] = root.kind === "union" ? root.branches.filter(({ kind }) => kind !== "null") : [root];
   return { ...shapeField(root, scope), typeName: only?.kind === "record" && others.length === 0 ? only.fullName : undefined };
 }
@@ -115,7 +116,10 @@ function shapeInteger(type: Branch): Shape {
   return createShape("long", (cursor, column: FixedColumn, position) => column.addLong(position, cursor.readZigzag(), cursor.high));
 }
 
-/** `pass` moves the cursor past the bytes, and returns where they begin. */
+/**
+ * Chooses the Iceberg column type and the reader for an Avro `bytes` or `fixed` type. `pass` must move the cursor past one value, and
+ * return the offset at which the value's bytes begin.
+ */
 function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   const decimal = tryGetDecimal(type);
   if (decimal !== undefined) {
@@ -127,7 +131,7 @@ function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   if (notation === undefined || notation.shownAs === "object") {
     return createShape("binary", (cursor, column: BytesColumn, position) => column.addBytes(position, cursor, pass(cursor), cursor.at));
   }
-  // The value is a UUID, or a decimal with its own scale.
+  // The logical type is `uuid`, or `big-decimal`, in which each value has its own scale. Both are stored as strings.
   return createShape("string", (cursor, column: BytesColumn, position) => {
     const json = notation.tryShow(cursor.getView(pass(cursor)));
     if (json === undefined) column.state.countNulled();

@@ -1,15 +1,15 @@
 /**
- * A column buffer: the values of one field while the rows of an Iceberg table are built.
+ * A column buffer holds the values of one field in memory while Kafka records are converted to the rows of an Iceberg table.
  *
- * A *position* is a place for a value: the number of a row, or within a list the number of an element. A column notes only the positions
- * that have a value, in rising order. So a null costs nothing, the fields of a struct may arrive in any order, and a value is undone by its
- * position. `levels.ts` derives Parquet's levels from the positions.
+ * The *position* of a value is its row number, or inside a list its element number. A buffer stores only the non-null values, with their
+ * positions in ascending order. So a null costs nothing, the fields of a struct may arrive in any order, and a value can be removed again
+ * by its position. `levels.ts` derives Parquet's definition and repetition levels from the positions.
  */
 
 /** This is thrown if a record cannot become a row. It does not extend Error, because stack traces cost time. */
 export class BadRecord {
   readonly problem: string;
-  /** The names of the fields that lead to the value. */
+  /** The path of the invalid value inside the record, as field names from the outermost to the innermost. */
   readonly path: string[] = [];
 
   constructor(problem: string) {
@@ -29,18 +29,24 @@ const MAX_GROWTH_BYTES = 64 * 1024 ** 2;
 export class RowState {
   /** The approximate memory of all rows, including their Parquet definition and repetition levels. */
   sizeBytes = 0;
-  /** Whether the columns lack some part of the key or the value that is being read. */
+  /**
+   * Whether the columns have lost some part of the record key or value that is being converted, such as an unknown field. The table row
+   * then also stores the raw bytes.
+   */
   isPartial = false;
   /** How many values in the current key or value were stored as null, because their columns cannot hold them. */
   nulledCount = 0;
-  /** The number of keys and values that were read so far. It identifies the one that is being read. */
+  /** The number of record keys and values whose conversion has begun. It serves as a unique id of the one that is being converted. */
   serial = 0;
   #startBytes = 0;
   #growthBytes = 0;
   #limitBytes = Infinity;
   readonly #maps: { dropRepeatedKeys(): void }[] = [];
 
-  /** Resets the state, and sets the growth limit. Call it before a record's key or value of `inputBytes` bytes is read. */
+  /**
+   * Call this before converting a record's key or value of `inputBytes` bytes. It resets the state, and sets the limit for how many bytes
+   * that conversion may add to the column buffers.
+   */
   begin(inputBytes: number): void {
     this.isPartial = false;
     this.nulledCount = 0;
@@ -62,7 +68,10 @@ export class RowState {
     this.sizeBytes = this.#startBytes;
   }
 
-  /** Charges the row's limit for work that leaves nothing in the columns. */
+  /**
+   * Counts `bytes` against the size limit of the current row, for work that adds nothing to the columns, such as skipping a field. Throws a
+   * BadRecord if the limit is exceeded.
+   */
   spend(bytes: number): void {
     this.#limitBytes -= bytes;
     this.checkGrowth();
@@ -85,7 +94,7 @@ export class RowState {
 
 export const FIRST_CAPACITY = 16;
 const POSITION_BYTES = 4;
-/** Arrays up to this capacity are never shrunk. */
+/** The capacity, in items, up to which an array of a column buffer is never shrunk, even if it is mostly unused. */
 const KEPT_CAPACITY = 4096;
 
 export function isOversized(capacity: number, used: number): boolean {
@@ -117,7 +126,7 @@ export abstract class Column {
     return this.count > 0 && this.positions[this.count - 1] === position;
   }
 
-  /** Removes the values from this position on. */
+  /** Removes the values whose position (row or list element number) is `position` or higher. */
   truncate(position: number): void {
     const count = this.countBelow(position);
     if (count === this.count) return;
@@ -127,8 +136,8 @@ export abstract class Column {
   }
 
   /**
-   * Renumbers the values from `firstPosition` on. The value at `firstPosition + i` moves to the position `targets[i]`, or is removed if
-   * that is -1. The other targets must be ascending.
+   * Changes the positions (row or list element numbers) of the values from `firstPosition` on. The value at `firstPosition + i` moves to
+   * the position `targets[i]`, or is removed if that is -1. Apart from the -1 entries, `targets` must be ascending.
    */
   move(firstPosition: number, targets: Int32Array): void {
     const first = this.countBelow(firstPosition);
@@ -143,13 +152,16 @@ export abstract class Column {
     this.count = first + kept.length;
   }
 
-  /** Removes all values. Views of them stay valid until the next one is added. */
+  /** Removes all values. Typed arrays that callers have obtained from this buffer keep their content until the next value is added. */
   clear(): void {
     this.trim();
     this.count = 0;
   }
 
-  /** Allocates a slot for a value at `position`, and returns the slot's index. */
+  /**
+   * Appends an entry for a new value at `position` (a row or list element number). Returns the index at which the subclass must store the
+   * value.
+   */
   protected claim(position: number): number {
     if (this.count === this.positions.length) this.resize(2 * this.count);
     this.state.sizeBytes += this.#valueBytes;

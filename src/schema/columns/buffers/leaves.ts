@@ -12,7 +12,7 @@ const HIGH_BITS = 0x80808080 | 0;
 const product = { high: 0 };
 const encoder = new TextEncoder();
 
-/** Two views of the same bytes. */
+/** Bytes to copy into a column, both as a Uint8Array and as a DataView. The DataView lets short values be copied four bytes at a time. */
 export interface Source {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -69,7 +69,10 @@ export class FixedColumn extends Column {
     this.#words[at + 1] = high;
   }
 
-  /** Adds the long `value * factor + rest`, within the limits of `multiply`. */
+  /**
+   * Adds the 64-bit integer `value * factor + rest` without using a bigint. `value` must be a safe integer. `factor` and `rest` must be at
+   * most a million.
+   */
   addProduct(position: number, value: number, factor: number, rest: number): void {
     this.addLong(position, multiply(value, factor, rest, product), product.high);
   }
@@ -81,7 +84,7 @@ export class FixedColumn extends Column {
     else this.#floats[index] = value;
   }
 
-  /** Adds a decimal, given as the four quarters of its 128 bits. */
+  /** Adds a decimal. Its unscaled 128-bit value is given as four 32-bit words, the least significant first. */
   addWords(position: number, first: number, second: number, third: number, fourth: number): void {
     const at = 4 * this.claim(position);
     const words = this.#words;
@@ -166,7 +169,7 @@ export class BytesColumn extends Column {
     if (!this.tryAddUtf8(position, source, start, end)) throw new BadRecord("A string is not valid UTF-8.");
   }
 
-  /** A lone surrogate becomes U+FFFD. */
+  /** Adds a JavaScript string, encoded as UTF-8. A lone surrogate becomes U+FFFD. */
   addText(position: number, text: string): void {
     this.#reserve(Buffer.byteLength(text));
     this.#close(position, encoder.encodeInto(text, this.#bytes.subarray(this.#length)).written);
@@ -202,8 +205,8 @@ export class BytesColumn extends Column {
   }
 
   /**
-   * Copies the bytes to the end of the column's buffer. Returns the bitwise OR of the copied words, or `HIGH_BITS` for a long value. If the
-   * result has none of `HIGH_BITS`, the bytes are ASCII.
+   * Copies the bytes to the end of the column's buffer, and checks on the way whether they are ASCII. They are ASCII if the result has none
+   * of the bits of `HIGH_BITS`. A value longer than `SHORT_BYTES` is not checked, and returns `HIGH_BITS`.
    */
   #copy(source: Source, start: number, end: number): number {
     this.#reserve(end - start);

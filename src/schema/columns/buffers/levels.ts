@@ -13,7 +13,10 @@ import { ListColumn, MapColumn, StructColumn } from "./nested.ts";
 interface Levels {
   readonly definition: Int16Array;
   readonly repetition: Int16Array | undefined;
-  /** Maps a position to its index in the two arrays. It is undefined outside lists, where position and index are the same. */
+  /**
+   * Maps the number of a list element to its index in `definition` and `repetition`. It is undefined for columns outside lists, where the
+   * index is the row number.
+   */
   readonly entryIndexes: Int32Array | undefined;
   readonly maxDefinition: number;
   readonly maxRepetition: number;
@@ -54,7 +57,10 @@ function raiseLevels({ positions, count }: Column, { definition, entryIndexes, m
   return raised;
 }
 
-/** Expands the parent's levels. A non-empty list gets one entry for each element, and any other entry stays a single entry. */
+/**
+ * Computes the Parquet definition and repetition levels for the elements of a list column, from the levels of its parent. A non-empty list
+ * gets one entry for each element. An empty or null list keeps a single entry.
+ */
 function expandLists(column: ListColumn, parent: Levels): Levels {
   const { positions, count } = column;
   const maxDefinition = parent.maxDefinition + 2;

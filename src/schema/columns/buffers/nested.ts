@@ -6,7 +6,10 @@ import { Column, FIRST_CAPACITY, type RowState, resized } from "./column.ts";
 import { BytesColumn, FixedColumn } from "./leaves.ts";
 
 const LEVEL_BYTES = 2;
-/** The memory of an element's two levels and its position while `levels.ts` runs. */
+/**
+ * The bytes that one list element needs while Parquet's levels are computed (`levels.ts`): 2 for its definition level, 2 for its repetition
+ * level, and 4 for its index.
+ */
 const ELEMENT_BYTES = 8;
 /** The number of entries up to which repeated keys of a map are found by comparing each pair. Larger maps use a hash set. */
 const SMALL_MAP = 12;
@@ -28,7 +31,7 @@ export function createStruct(state: RowState, { fields }: StructType): StructCol
 
 export abstract class NestedColumn extends Column {
   readonly children: readonly Column[];
-  /** The memory that the levels of all descendants take for one position, whether or not it has a value. */
+  /** The bytes that the Parquet levels of all columns nested in this one take for each row or list element, even if it is null. */
   readonly levelBytes: number;
 
   constructor(state: RowState, valueBytes: number, children: readonly Column[]) {
@@ -84,13 +87,19 @@ export class ListColumn extends NestedColumn {
     this.#ends[index] = this.getStart(index);
   }
 
-  /** Adds a null to the newest list, and returns its position. */
+  /**
+   * Appends an element to the last list, and returns the element's position in the child columns. The element is null until a value is
+   * added there.
+   */
   addElement(): number {
     this.state.sizeBytes += ELEMENT_BYTES + this.levelBytes;
     return this.#ends[this.count - 1]!++;
   }
 
-  /** Adds an element and checks the growth limit. Use it where the record's size does not bound the number of elements. */
+  /**
+   * Like `addElement`, but throws a BadRecord if the row has exceeded its size limit. Use it where a small record can declare any number of
+   * elements.
+   */
   addCheckedElement(): number {
     this.state.checkGrowth();
     return this.addElement();

@@ -33,8 +33,8 @@ export class ConnectRecords {
   #lastSchemaBytes = Buffer.alloc(0);
 
   /**
-   * Returns the text of the schema, and narrows the cursor to the payload. If the record has another form, it returns undefined and leaves
-   * the cursor unchanged.
+   * Splits a record of Kafka Connect's JsonConverter, `{"schema": ..., "payload": ...}`. It returns the text of the schema, and limits the
+   * cursor to the payload. For any other record it returns undefined, and leaves the cursor unchanged.
    */
   trySplit(cursor: Cursor): string | undefined {
     const { at } = cursor;

@@ -25,8 +25,8 @@ function readValue(cursor: Cursor, shape: Shape, position: number): void {
 }
 
 /**
- * Creates the reader of a JSON object into a struct column. If a key occurs twice, the last value counts. An unknown key marks the row as
- * incomplete (`isPartial`), unless `skipsOthers` is set.
+ * Creates the reader of a JSON object into a struct column. If a key occurs twice, its last value wins. A key without a column sets
+ * `isPartial`, so that the row also stores the raw record. With `skipsOthers`, such keys are just ignored.
  */
 export function shapeObject(members: readonly Shape[], skipsOthers: boolean): Shape {
   const indexes = new Map(members.map(({ name }, index) => [name, index]));

@@ -1,4 +1,7 @@
-/** Reads one primitive JSON value into a column of an Iceberg table. The cursor is at its first byte, and it is not null. */
+/**
+ * Readers that each store one primitive JSON value in a column of an Iceberg table. They expect the cursor at the value's first byte. The
+ * caller handles JSON nulls.
+ */
 
 import type { ExactJson } from "../../exact-json.ts";
 import { compareDecimals, isInteger, parseDecimal } from "../../json/decimal.ts";
@@ -51,7 +54,10 @@ export function shapeString(): Shape {
   });
 }
 
-/** Returns false if the string has a lone surrogate, which UTF-8 cannot hold. */
+/**
+ * Adds the JSON string at the cursor to the column. Returns false, and adds nothing, if the string has a lone surrogate, which UTF-8 cannot
+ * encode.
+ */
 export function tryAddString(cursor: Cursor, column: BytesColumn, position: number): boolean {
   const start = cursor.at;
   if (!passString(cursor)) {
@@ -116,7 +122,8 @@ export function shapeDouble(): Shape {
     const start = passExpectedNumber(cursor, "a number");
     const { isNegative, digits, digitCount, exponent } = lastNumber;
     if (digitCount <= SAFE_DIGITS && Math.abs(exponent) < POWERS_OF_TEN.length) {
-      // Both operands are exact, so the result is rounded once.
+      // The digits and the power of ten are both exact doubles here. So this one operation gives the same correctly rounded result as
+      // parsing the text.
       const value = exponent < 0 ? digits / POWERS_OF_TEN[-exponent]! : digits * POWERS_OF_TEN[exponent]!;
       return column.addFloat(position, isNegative ? -value : value);
     }
@@ -156,7 +163,7 @@ function expectString(cursor: Cursor): void {
   if (peek(cursor) !== QUOTE) throw refuseType(cursor, "a string");
 }
 
-/** Returns where the number begins. */
+/** Skips the JSON number at the cursor, and returns the offset at which it begins. Throws a BadRecord if the value is not a number. */
 function passExpectedNumber(cursor: Cursor, expected: string): number {
   if (!isNumberStart(peek(cursor))) throw refuseType(cursor, expected);
   const start = cursor.at;
@@ -170,7 +177,10 @@ function readLastSixDigits({ bytes, at: end }: Cursor): number {
   return value;
 }
 
-/** For JSON Schema, 1.0 and 1e3 are integers. */
+/**
+ * Returns the text of a JSON number if it is an integer, and throws a BadRecord otherwise. As in JSON Schema, 1.0 and 1e3 count as
+ * integers.
+ */
 function checkInteger(text: string): string {
   if (!isInteger(parseDecimal(text))) throw new BadRecord("Expected an integer, but found a fraction.");
   return text;

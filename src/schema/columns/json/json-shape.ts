@@ -29,7 +29,10 @@ export function createJsonShape(graph: SchemaGraph, scope: ShapeScope): Shape {
   return shapeDocument(new Mapping(graph, scope).shapeField([graph.root]), graph.sources.get(graph.root)?.get("title"));
 }
 
-/** In this class, `nodes` are the schemas that declare one value. A value needs to match only one of them. */
+/**
+ * Maps the parts of a JSON Schema to Iceberg columns. Where a method takes `nodes`, those are alternative subschemas for the same JSON
+ * value, so the column must hold a value of any of them.
+ */
 class Mapping {
   readonly #graph: SchemaGraph;
   readonly #scope: ShapeScope;
@@ -61,7 +64,8 @@ class Mapping {
   }
 
   /**
-   * Maps the schemas to a column for one JSON type. `types` is a bit mask within that type, such as integers and fractions for a number.
+   * Creates the column type and the reader for the values of one JSON type, such as strings, that the subschemas `declaring` allow. `types`
+   * is that type as a bit mask. For numbers it also says whether fractions are allowed.
    */
   #shapeKind(types: number, declaring: readonly SchemaNode[]): Shape {
     const nodes = this.#listApplying(declaring, types);
@@ -111,7 +115,10 @@ class Mapping {
     return members.length === 0 ? scalars.shapeJson() : shapeObject(members, this.#scope.skipsOthers);
   }
 
-  /** A schema without `type` that declares properties or items is taken to mean an object or an array. */
+  /**
+   * Returns the JSON types that a subschema allows, as a bit mask. A subschema without `type` counts as an object if it declares
+   * properties, and as an array if it declares items.
+   */
   #getTypes(node: SchemaNode): number {
     return this.#types.getOrInsertComputed(node, () => {
       let { types } = node;
@@ -125,7 +132,10 @@ class Mapping {
     });
   }
 
-  /** Returns the schemas, with their parts and branches, that can apply to a value of these types. */
+  /**
+   * Lists the subschemas that can apply to a JSON value of these types. It starts at `nodes`, and follows `$ref`, `allOf`, `anyOf`, `oneOf`
+   * and conditional keywords.
+   */
   #listApplying(nodes: readonly SchemaNode[], types: number): SchemaNode[] {
     const found = new Set<SchemaNode>();
     const visit = (node: SchemaNode): void => {
@@ -162,7 +172,9 @@ function listValueSchemas({ additionalProperties, patternProperties }: SchemaNod
   return [...(additionalProperties ? [additionalProperties] : []), ...(patternProperties?.values().map(({ schema }) => schema) ?? [])];
 }
 
-/** An unsigned long is recognized by a maximum of 20 digits. */
+/**
+ * Whether a JSON Schema for integers describes an unsigned 64-bit integer. That is assumed if its `maximum` has 20 digits, as 2^64 - 1 has.
+ */
 function isUnsignedLong({ maximum }: SchemaNode): boolean {
   return maximum !== undefined && maximum.value.sign === 1 && maximum.value.digits.length + maximum.value.exponent === 20;
 }

@@ -5,7 +5,10 @@ import { readMessageIndexes } from "../../protobuf/records/message-indexes.ts";
 import { chooseMessage } from "../../protobuf/records/records.ts";
 import type { Cursor } from "../cursor.ts";
 
-/** The most bytes of message indexes that are packed into one small integer, which is the key of the cache. */
+/**
+ * A Protobuf record begins with message indexes, which name its message type. Indexes up to this length in bytes are packed into one
+ * integer, under which the type is cached.
+ */
 const MAX_SHORT_BYTES = 4;
 
 export class MessageChooser {
@@ -20,7 +23,10 @@ export class MessageChooser {
     this.#schema = schema;
   }
 
-  /** Moves the cursor past the indexes. Throws a SchemaError. */
+  /**
+   * Reads the message indexes at the start of a Protobuf record, and returns the message type that they name. Throws a SchemaError if they
+   * are invalid.
+   */
   choose(cursor: Cursor): MessageType {
     const { bytes, at, end } = cursor;
     // The first byte is the number of message indexes as a zigzag varint, so it is twice that number.

@@ -12,14 +12,16 @@ import { addToPath, NulledMark, type Shape } from "../shape.ts";
 import { enterBytes, readTag, skipField, toTag } from "./protobuf-wire.ts";
 
 /**
- * Where a Protobuf message ends. "root" is at the end of the record, and "length" is after its length prefix. A number is the tag that ends
- * a group.
+ * How the end of a Protobuf message is found:
+ * - "root": the message ends where the Kafka record's key or value ends.
+ * - "length": the message has a length prefix.
+ * - a number: the message is a Protobuf group, and ends at the end-group tag with this value.
  */
 export type Framing = "root" | "length" | number;
 
 interface Handler {
   readonly shape: Shape;
-  /** For a repeated field, the shape that reads one element. */
+  /** For a repeated Protobuf field, the column and the reader of one element. It is undefined for other fields. */
   readonly element: Shape | undefined;
   readonly isPacked: boolean;
   readonly merges: boolean;
@@ -28,7 +30,10 @@ interface Handler {
   readonly nulled: NulledMark;
 }
 
-/** Tags below this number are looked up in an array. */
+/**
+ * The handlers of Protobuf tags (field number and wire type) below this value are kept in an array, for speed. Those of higher tags are
+ * kept in a Map.
+ */
 const DENSE_TAGS = 1024;
 /** Zero bytes decode as the default value of any Protobuf type, so absent fields are read from this array. */
 const ZEROS = new Uint8Array(8);
@@ -44,13 +49,19 @@ export class FieldReader {
   readonly #framing: Framing;
   readonly #skipsOthers: boolean;
 
-  /** With `skipsOthers`, unknown fields are skipped without marking the row as incomplete (`RowState.isPartial`). */
+  /**
+   * An unknown Protobuf field normally makes the table row also store the raw record (`RowState.isPartial`). With `skipsOthers`, unknown
+   * fields are just ignored.
+   */
   constructor(framing: Framing, skipsOthers = false) {
     this.#framing = framing;
     this.#skipsOthers = skipsOthers;
   }
 
-  /** Registers the reader of a field. For a repeated field, `shape` is its list or map, and `element` reads one element. */
+  /**
+   * Registers a field of the Protobuf message. `shape` has the field's Iceberg column and its reader. For a repeated field that column is a
+   * list or a map, and `element` reads one element.
+   */
   add(field: Field, shape: Shape, element?: Shape): void {
     const { number, type } = field.proto;
     const rivals = field.oneof && this.#oneofs.getOrInsert(field.oneof, []);
@@ -133,7 +144,7 @@ function readElements(cursor: Cursor, handler: Handler, position: number): void 
   const element = handler.element!;
   if (!list.has(position)) list.open(position);
   if (!handler.isPacked) {
-    // A map entry has no column of its own.
+    // An entry of a Protobuf map has no column of its own, unlike its key and value. So its reader gets the map's column.
     element.read(cursor, element.column ?? list, list.addCheckedElement());
     return;
   }

@@ -10,8 +10,8 @@ import type { Framing } from "./protobuf-fields.ts";
 import { passBytes, passGroup } from "./protobuf-wire.ts";
 
 /**
- * A message field that occurs again is merged by decoding all its occurrences again. Each of their bytes then counts as this many bytes
- * against the limit for the size of the row.
+ * Protobuf merges a message field that occurs several times in a record. For a JSON column, each new occurrence decodes all earlier ones
+ * again. To bound that work, each byte that is decoded again counts as this many bytes against the size limit of the row.
  */
 const MERGE_COST = 16;
 
@@ -21,7 +21,7 @@ export function shapeJson(schema: LinkedSchema, message: MessageType, framing: F
   return createShape("string", (cursor, column: BytesColumn, position) => {
     const { state } = column;
     const part = readMessageBytes(cursor, framing);
-    // Merging two messages is the same as joining their bytes.
+    // The field may have occurred earlier in this record. In Protobuf, concatenating the bytes of two messages merges them.
     bytes = column.has(position) ? Buffer.concat([bytes, part]) : part;
     if (column.has(position)) state.spend(MERGE_COST * bytes.length);
     column.truncate(position);

@@ -88,8 +88,8 @@ function shapeInteger(type: Type, connectName: string | undefined): Shape {
 }
 
 /**
- * Reads an enum value into a string column, as its name. A number without a name is written in digits. In a closed enum such a number
- * counts as an unknown field, so the row also keeps the raw record.
+ * Reads a Protobuf enum value into a string column, as its name. A number that the enum does not define is stored as digits. In a closed
+ * enum, as in proto2, Protobuf treats such a number as an unknown field. The table row then also stores the raw record.
  */
 function shapeEnum(type: EnumType): Shape {
   const names = new Map<number, Source>();

@@ -1,4 +1,7 @@
-/** Maps a Protobuf message to Iceberg columns. Members of a oneof are ordinary fields, so a field keeps its column if it joins one. */
+/**
+ * Maps a Protobuf message to Iceberg columns. The members of a oneof get ordinary columns, so a field keeps its column if a later schema
+ * version moves it into a oneof.
+ */
 import { WireType } from "@bufbuild/protobuf/wire";
 import type { LinkedSchema } from "../../protobuf/link/link.ts";
 import { type Field, isDelimited, isMapEntry, isRepeated, type MessageType } from "../../protobuf/model.ts";

@@ -14,12 +14,18 @@ export function readTag(cursor: Cursor): number {
   return tag;
 }
 
-/** Skips a length and its bytes. Returns where the bytes begin. */
+/**
+ * Skips a length-delimited Protobuf value, which is a length followed by that many bytes. Returns the offset of the first byte after the
+ * length.
+ */
 export function passBytes(cursor: Cursor): number {
   return cursor.advanceByLength(cursor.readVarint());
 }
 
-/** Narrows the cursor to the bytes after a length. Returns the end that the caller must restore. */
+/**
+ * Reads the length prefix of a Protobuf value, and limits the cursor to that value's bytes. Returns the previous `cursor.end`, which the
+ * caller must restore afterwards.
+ */
 export function enterBytes(cursor: Cursor): number {
   const { end } = cursor;
   const start = passBytes(cursor);
@@ -38,7 +44,10 @@ export function skipField(cursor: Cursor, tag: number, depth = 0): void {
   else throw new BadRecord("A tag is damaged.");
 }
 
-/** Moves past the tag that ends a group. Returns where that tag begins. */
+/**
+ * Skips the rest of a Protobuf group (proto2's delimited form of a nested message), including its end tag. Returns the offset of that end
+ * tag.
+ */
 export function passGroup(cursor: Cursor, endTag: number, depth = 0): number {
   if (depth > MAX_DEPTH) throw new BadRecord(`The values of the record are nested more than ${MAX_DEPTH} levels deep.`);
   for (;;) {

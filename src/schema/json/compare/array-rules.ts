@@ -91,7 +91,10 @@ function meetsContains(checker: Checker, writer: Writer, reader: SchemaNode, max
   return hasEnough && hasFewEnough;
 }
 
-/** Whether each item that the reader leaves unevaluated is unevaluated in the writer too, and restricted enough there. */
+/**
+ * Whether `unevaluatedItems` in the writer's schema is at least as strict as in the reader's schema. It must apply to every array item that
+ * the reader's keyword applies to, and allow only values that the reader's accepts.
+ */
 function leavesSameItems(checker: Checker, writer: Writer, reader: SchemaNode, closed: SchemaNode): boolean {
   const { budget } = checker;
   return writer.nodes.some((node) => {

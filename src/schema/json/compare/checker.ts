@@ -7,14 +7,17 @@ import type { Writer } from "./writer.ts";
 export interface Checker {
   readonly budget: Budget;
   /**
-   * A checker that does not apply two lenient rules of Confluent's registry. Those rules accept a reader that rejects some of the writer's
-   * values, in the case of a required property with a default and of a `oneOf` whose branches overlap. Use this checker where its result is
-   * negated, as under `not`.
+   * A stricter variant of this compatibility checker. Like Confluent's registry, the normal one passes two changes although the reader's
+   * schema then rejects some of the writer's values: a new required property with a default, and a `oneOf` whose branches overlap. The
+   * strict one passes neither. Use it where the result is negated, as under `not`.
    */
   readonly strict: Checker;
   /** Whether the writer's records are assumed to lack any property that only the reader declares. That is so under the policy LENIENT. */
   readonly allowsNewProperties: boolean;
-  /** The result is empty if the reader accepts every value of the writer. */
+  /**
+   * Returns the incompatibilities between two subschemas. The result is empty if the reader's schema accepts every value that the writer's
+   * schema allows.
+   */
   check(writer: Writer, reader: SchemaNode): readonly Finding[];
   fits(writer: Writer, reader: SchemaNode): boolean;
   /** Returns true if no value matches the writer's schemas. False only means that this was not proved. */

@@ -55,8 +55,8 @@ function needsExclusiveBranches(checker: Checker, writer: Writer, branches: read
 }
 
 /**
- * Returns the branch of the reader's union that corresponds to the writer's schema, if that is clear. The mismatches with that branch make
- * a more helpful message than "no branch fits".
+ * Returns the branch of the reader's `anyOf` or `oneOf` that corresponds to the writer's schema, or undefined if no single branch clearly
+ * does. Reporting the mismatches with that branch is more helpful than the message "no branch fits".
  */
 function findMeantBranch(checker: Checker, writer: Writer, branches: readonly SchemaNode[]): SchemaNode | undefined {
   const sameTarget = branches.find((branch) => branch.references && followReferences(branch).path === writer.path);

@@ -21,8 +21,8 @@ import { Writer, WriterContext } from "./writer.ts";
 
 const MAX_STEPS = 3_000_000;
 /**
- * The maximum number of nested checks. It exceeds MAX_DEPTH, because a walk through definitions that refer to each other can be longer than
- * any record is deep.
+ * The maximum recursion depth of one compatibility check. It is higher than MAX_DEPTH, the nesting limit of a record, because a chain of
+ * definitions that refer to each other can be longer than that.
  */
 const MAX_OPEN_CHECKS = 1000;
 /** How many levels of properties and unions `excludes` searches for a contradiction, such as two different constants for one property. */
@@ -37,12 +37,12 @@ export function compareSchemas(newer: SchemaNode, older: SchemaNode, direction: 
   return [...new Map(found.map((item) => [`${item.path} ${item.reason}`, item])).values()];
 }
 
-/** What the lenient and the strict comparison share. */
+/** The state that the two checkers of one compatibility check share: the normal one and its stricter variant (`Checker.strict`). */
 interface Shared {
   readonly context: WriterContext;
   readonly sameness: Sameness;
   readonly policy: Policy;
-  /** The checks that have passed, in the order in which they passed. */
+  /** The cached results of the subschema comparisons that found no incompatibility, in the order in which they finished. */
   readonly passed: Answer[];
   openChecks: number;
 }
@@ -50,8 +50,11 @@ interface Shared {
 interface Answer {
   findings: readonly Finding[];
   /**
-   * "open" means that the check is in progress. If recursion leads back to it, it is taken to pass, and becomes "assumed". If an assumed
-   * check then fails, the checks that passed meanwhile become "revoked", and must be repeated.
+   * The state of one comparison of two subschemas:
+   * - "open": it is in progress.
+   * - "assumed": it is in progress, and a recursive schema has led back to it. The inner use has assumed that it will pass.
+   * - "done": `findings` is its result.
+   * - "revoked": it passed while another comparison was "assumed", and that one then failed. It must be repeated.
    */
   state: "open" | "assumed" | "done" | "revoked";
 }
@@ -147,8 +150,8 @@ class Comparison implements Checker {
   }
 
   /**
-   * Checks one requirement of the reader. It is met if the writer's whole schema meets it, or if every branch of one of the writer's unions
-   * does.
+   * Checks one requirement of the reader's schema, such as an `anyOf`, and returns the mismatches. The requirement is met if the writer's
+   * schema meets it as a whole. It is also met if the writer's schema has a union whose branches each meet it.
    */
   #meet(writer: Writer, demand: Demand, blamesAlternative: boolean): readonly Finding[] {
     this.budget.spend(5);

@@ -9,7 +9,10 @@ interface Located {
 }
 
 interface Wording {
-  /** The rule's name. If the name says what was added or removed, this is a pair for backward and forward. */
+  /**
+   * The name of the violated compatibility rule. A name such as ITEM_ADDED_TO_OPEN_CONTENT_MODEL depends on the direction of the check. It
+   * is then a pair: the name for backward and the name for forward compatibility.
+   */
   readonly rule: string | readonly [string, string];
   readonly reason: string;
   /** The remedy if the reader is the new schema. */
@@ -44,7 +47,10 @@ export function prefixWriterPath(finding: Finding, prefix: string): Finding {
   };
 }
 
-/** Reports a keyword of the reader that the writer is not known to meet. */
+/**
+ * Reports an incompatibility for a keyword of the reader's schema, such as `not`, when it cannot be proved that all values of the writer's
+ * schema satisfy it.
+ */
 export function reportKeyword(writer: Located, reader: Located, keyword: string): Finding {
   return report(writer, reader, (w, r) => ({
     rule: nameRule(keyword),
@@ -54,7 +60,7 @@ export function reportKeyword(writer: Located, reader: Located, keyword: string)
   }));
 }
 
-/** "maxLength" gives MAX_LENGTH_MISMATCH. */
+/** Returns the name of the compatibility rule for a JSON Schema keyword. For example, "maxLength" gives MAX_LENGTH_MISMATCH. */
 export function nameRule(keyword: string): string {
   return `${keyword.replace(/[A-Z]/g, "_$&").toUpperCase()}_MISMATCH`;
 }

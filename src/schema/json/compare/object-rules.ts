@@ -53,8 +53,8 @@ function* checkContent(checker: Checker, writer: Writer, reader: SchemaNode, dec
 function* checkProperty(checker: Checker, writer: Writer, reader: SchemaNode, name: string, isDeclared: boolean): Generator<Finding> {
   const property = writer.getProperty(name);
   const { certain, possible } = findPropertySchemas(reader, name, checker.budget);
-  // RE2 cannot tell whether some patterns match this name. If the writer has the same pattern, `checkPattern` already compares the two
-  // schemas for it, so it is skipped here.
+  // `possible` has the reader's schemas whose pattern RE2 cannot run, so that it is unknown whether they apply to this property. Such a
+  // schema is skipped here if the writer's schema has the same pattern, because `checkPattern` then compares the two.
   const isCovered = (schema: SchemaNode) =>
     [...(reader.patternProperties ?? [])].some(([source, own]) => own.schema === schema && collectForPattern(writer, source).length > 0);
   for (const schema of [...certain, ...possible.filter((schema) => !isCovered(schema))]) {
@@ -227,7 +227,10 @@ function* checkDependencies(checker: Checker, writer: Writer, reader: SchemaNode
   }
 }
 
-/** Whether each property that the reader leaves unevaluated is unevaluated in the writer too, and restricted enough there. */
+/**
+ * Whether `unevaluatedProperties` in the writer's schema is at least as strict as in the reader's schema. It must apply to every property
+ * that the reader's keyword applies to, and allow only values that the reader's accepts.
+ */
 function leavesSameProperties(checker: Checker, writer: Writer, reader: SchemaNode, closed: SchemaNode): boolean {
   const { budget } = checker;
   return writer.nodes.some((node) => {

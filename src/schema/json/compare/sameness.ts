@@ -31,7 +31,8 @@ export class Sameness {
   isSame(first: SchemaNode, second: SchemaNode): boolean {
     const start = { a: followReferences(first), b: followReferences(second) };
     if (this.#getOutline(start.a).label !== this.#getOutline(start.b).label) return false;
-    // Pairs count as the same while they are examined. That ends the walk through a recursive schema.
+    // A pair of subschemas is assumed to be equal while it is being compared. So the comparison of recursive schemas ends when it reaches a
+    // pair again.
     const assumed: Pair[] = [];
     const queue: Pair[] = [start];
     for (const pair of queue) {

@@ -48,7 +48,7 @@ function reportEnum(writer: Writer, reader: SchemaNode): Finding {
   }));
 }
 
-/** Reports values that the writer lists and that the reader rejects. */
+/** Reports the `enum` or `const` values of the writer's schema that the reader's schema rejects. */
 export function reportValues(writer: Writer, reader: SchemaNode, refused: readonly ExactJson[]): Finding {
   return report(writer, reader, (w, r) => {
     const values = showValues(refused);

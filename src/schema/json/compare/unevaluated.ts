@@ -1,8 +1,10 @@
 /**
- * For compatibility checks of JSON Schema: expresses `unevaluatedProperties` as `additionalProperties`, and `unevaluatedItems` as `items`.
+ * For compatibility checks of JSON Schema: approximates `unevaluatedProperties` by `additionalProperties`, and `unevaluatedItems` by
+ * `items`.
  *
- * Which properties the branches of a union evaluate depends on the value. So for the writer's schema all branches count as evaluating, and
- * for the reader's schema none does. Both choices can only make a compatible change look incompatible.
+ * Those keywords apply to the properties or items that no matching subschema covers. Which branches of an `anyOf` or `oneOf` match depends
+ * on the value. So the writer's schema is treated as if all branches matched, and the reader's schema as if none did. This can reject a
+ * compatible change, but never accepts an incompatible one.
  */
 import type { Budget } from "../../budget.ts";
 import { ANYTHING, listBranches, listParts, type PatternProperty, type SchemaNode } from "../schema-node.ts";
@@ -38,8 +40,8 @@ export function closeTuple(node: SchemaNode, role: Role, budget: Budget): Schema
 }
 
 /**
- * Extracts the keywords that evaluate different properties or items for different values, such as `anyOf`. If the writer and the reader
- * have the same such keywords, they can be ignored on both sides.
+ * Returns a schema with only those keywords of `node` whose effect on `unevaluatedProperties` or `unevaluatedItems` depends on the value,
+ * such as `anyOf`. If these are equal in the writer's and the reader's schema, the compatibility check can ignore them on both sides.
  */
 export function extractBranches(node: SchemaNode, budget: Budget): SchemaNode {
   const allOf: SchemaNode[] = [];

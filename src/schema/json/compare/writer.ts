@@ -57,9 +57,15 @@ export class WriterContext {
 
 export class Writer {
   readonly path: string;
-  /** The schemas, including the parts of `allOf` and the targets of references. */
+  /**
+   * The subschemas that a value at this place in a record must all match. They include the parts of each `allOf` and the targets of
+   * references.
+   */
   readonly nodes: readonly SchemaNode[];
-  /** The unions in these schemas. A check that fails for the whole writer may be retried for each alternative of one union. */
+  /**
+   * The unions (`anyOf`, `oneOf` and `if`) in `nodes`. If a compatibility check fails for the writer's schema as a whole, it is retried for
+   * each alternative of one union.
+   */
   readonly choices: readonly Choice[];
   readonly types: number;
   readonly #context: WriterContext;
@@ -143,7 +149,9 @@ export class Writer {
     return this.collect(keyword).reduce((a, b) => (isMin ? Math.max(a, b) : Math.min(a, b)), isMin ? 0 : Infinity);
   }
 
-  /** The values of one property. Its `types` are 0 if the property cannot occur. */
+  /**
+   * Returns the set of values that the writer's schema allows for the property `name`. Its `types` mask is 0 if the property cannot occur.
+   */
   getProperty(name: string): Writer {
     const { budget } = this.#context;
     const path = extendPath(`${this.path}/properties`, name);

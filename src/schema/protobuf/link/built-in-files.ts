@@ -83,7 +83,7 @@ const CONFLUENT_FILES = {
     extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`,
   "type/decimal": `package confluent.type; ${message("Decimal", "bytes value, uint32 precision, int32 scale")}`,
   "type/variant": `package confluent.type; ${message("Variant", "bytes metadata, bytes value")}`,
-  // The JavaScript client and older Python clients have Decimal under this path.
+  // The JavaScript client and older Python clients import Confluent's Decimal message as "confluent/types/decimal.proto".
   "types/decimal": 'import public "confluent/type/decimal.proto";',
 };
 

@@ -1,4 +1,4 @@
-/** protoc's rules for the features of editions. */
+/** Enforces protoc's rules for the `features` options of Protobuf editions, which are the successor of `syntax = "proto3"`. */
 import { create } from "@bufbuild/protobuf";
 import {
   Edition,
@@ -108,7 +108,7 @@ function checkField(field: Field): void {
     if (field.enum && isClosed(field.enum)) throw refuse(field, "A field with implicit presence cannot have a closed enum.");
   }
   const features = options?.features;
-  // The key and the value of a map have copies of the map's features.
+  // The key and value fields of a map are not checked further. Their `features` options are only copies of those of the map field.
   if (features === undefined || isMapEntry(field.parent)) return;
   if (isSet(features, "fieldPresence")) {
     if (field.oneof || field.extendee || isRepeated(field)) {

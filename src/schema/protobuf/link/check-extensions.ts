@@ -1,4 +1,7 @@
-/** protoc's rules for extensions, and for the ranges that declare them in advance. */
+/**
+ * Enforces protoc's rules for Protobuf extension fields, and for the `declaration` option, with which an extension range lists its allowed
+ * extensions in advance.
+ */
 import {
   Edition,
   type ExtensionRangeOptions_Declaration,

@@ -1,4 +1,6 @@
-/** protoc's rules for messages, fields and enums. They apply to texts and to descriptors alike. */
+/**
+ * Enforces protoc's rules for messages, fields and enums. They apply whether the schema was sent as .proto text or as a binary descriptor.
+ */
 import { Edition, FeatureSet_JsonFormat } from "@bufbuild/protobuf/wkt";
 import {
   type EnumType,

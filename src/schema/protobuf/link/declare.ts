@@ -1,4 +1,7 @@
-/** Wraps each part of a Protobuf descriptor in a declaration, and enters its name in the symbol table. */
+/**
+ * The first step of compiling a .proto file. It creates a `Declaration` object for each message, field, enum and service in the file's
+ * descriptor, and adds its name to the symbol table.
+ */
 import { type DescriptorProto, Edition, type EnumDescriptorProto, type FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import {
   type Declaration,

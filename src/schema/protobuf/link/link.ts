@@ -1,4 +1,7 @@
-/** Compiles a .proto file and the files that it imports. An import is a reference or a built-in file, and nothing else. */
+/**
+ * Compiles a .proto file and the files that it imports. An import must name one of the schema's references in the registry, or a built-in
+ * file such as google/protobuf/timestamp.proto.
+ */
 import { type DescriptorProto, Edition, type FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../../limits.ts";
 import { type ReferencedSchema, SchemaError } from "../../schema.ts";
@@ -29,7 +32,10 @@ export interface LinkedSchema {
    * a descriptor.
    */
   readonly shortMaps: ReadonlySet<DescriptorProto>;
-  /** Whether the entries in `shortMaps` count when a record's message indexes are resolved. `../map-entries.ts` explains this. */
+  /**
+   * A record names its message type by its position among the nested messages. This says whether the implicit entry messages of `map<K, V>`
+   * fields (`shortMaps`) take up such positions. See `../map-entries.ts`.
+   */
   readonly countsShortMaps: boolean;
   /**
    * The options that are undefined or invalid, by the part of the descriptor that they belong to. The descriptor does not contain them, so
@@ -98,14 +104,14 @@ class Linker {
   }
 
   /**
-   * Whether an import of confluent/meta.proto must be added. Kafka Connect's converter writes options such as (confluent.field_meta)
-   * without importing that file.
+   * Whether an import of confluent/meta.proto must be added to the file. Kafka Connect's Protobuf converter writes options such as
+   * (confluent.field_meta) without importing the file that defines them.
    */
   #lacksMetaImport(proto: FileDescriptorProto, options: ReadonlyMap<object, readonly WrittenOption[]>): boolean {
     const isUsed = options.values().some((list) => list.some(({ name }) => META_OPTION.test(name[0]!.text)));
     const imports = [...proto.dependency, ...proto.optionDependency];
     if (!isUsed || proto.package === "confluent" || imports.includes(META_FILE)) return false;
-    // A reference may define these options under another file name.
+    // One of the schema's other imports may already define Confluent's options under a different file name. The import is not added then.
     for (const name of imports) if (!this.#files.has(name)) this.#tryLoad(name);
     const defined = this.symbols.get("confluent.Meta");
     return defined === undefined || (defined.kind === "message" && defined.file.proto.name === META_FILE);

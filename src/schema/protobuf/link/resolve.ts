@@ -31,7 +31,8 @@ export function resolveFile(file: ProtoFile, symbols: Symbols): void {
 
 function resolveField(field: Field, symbols: Symbols): void {
   const { proto } = field;
-  // The number is checked this early because options are encoded with these numbers. An extension is checked against its range later.
+  // The field number is checked this early, because the next step uses the numbers of fields to encode options. The upper limit for an
+  // extension is checked later, against its extension range.
   if (proto.number < 1 || (proto.number > MAX_FIELD_NUMBER && proto.extendee === "")) {
     throw refuse(field, `The field number ${proto.number} is not between 1 and ${MAX_FIELD_NUMBER}.`);
   }
@@ -101,8 +102,9 @@ function suggest(name: string, user: Declaration, symbols: Symbols): string {
 }
 
 /**
- * Whether a type may be used only in its own file. In edition 2024 nested types are local by default. That default is applied only if the
- * file states it, because generated code drops the option that would change it.
+ * Whether a Protobuf type has the visibility `local`, so that other files cannot use it. Edition 2024 makes nested types local by default.
+ * Weir applies a default only if the file sets `features.default_symbol_visibility` explicitly. Descriptors from generated code lack that
+ * option, even if their source used it to export the types.
  */
 function isLocal(type: MessageType | EnumType): boolean {
   if (type.proto.visibility !== SymbolVisibility.VISIBILITY_UNSET) return type.proto.visibility === SymbolVisibility.VISIBILITY_LOCAL;

@@ -1,11 +1,11 @@
-/** Full names, and protoc's rules for finding a name from within a scope. */
+/** The symbol table of a Protobuf schema. It maps full names to declarations, and resolves relative names by protoc's scoping rules. */
 import type { Declaration, Field, MessageType, ProtoFile } from "../model.ts";
 import { refuse } from "../model.ts";
 import { show } from "../origin.ts";
 
 interface Package {
   readonly kind: "package";
-  /** The files in the package or below it. */
+  /** The .proto files that belong to this package or to one of its subpackages. */
   readonly files: Set<ProtoFile>;
 }
 
@@ -62,7 +62,7 @@ export class Symbols {
     this.#extensions.set(extendee.fullName, byNumber.set(number, [...others, extension]));
   }
 
-  /** Finds a name in any file, imported or not. */
+  /** Looks up a full name in all files of the schema, without checking which file imports which. */
   get(fullName: string): Named | undefined {
     return this.#named.get(fullName);
   }

@@ -99,7 +99,8 @@ class Interpreter {
     if (found?.kind !== "field" || (found.extendee ?? found.parent).fullName !== type.fullName) {
       throw this.#refuse(`${show(text)} is not an option or a field of ${show(type.fullName)}.`, offset);
     }
-    // The lookup may have found the field in an imported copy of descriptor.proto. The field of the same name in `type` is used instead.
+    // The lookup may have found the field in an imported copy of descriptor.proto, while `type` comes from Weir's built-in copy. So the
+    // field with the same name in `type` is returned.
     return found.extendee ? found : (type.fieldsByName.get(found.proto.name) ?? found);
   }
 
@@ -156,8 +157,8 @@ class Interpreter {
   }
 
   #refuse(problem: string, offset: number): SchemaError {
-    // If flawed options are tolerated, the error gets no line number. Finding the line takes time linear in the text, and a stored text may
-    // have thousands of flawed options.
+    // In lenient mode, invalid options are only collected, so their errors get no line number. Finding a line takes time in proportion to
+    // the text's length, and a stored schema may have thousands of invalid options.
     return this.#isTolerant ? new SchemaError(problem) : this.owner.file.origin.error(problem, offset, this.owner.fullName);
   }
 }

@@ -36,7 +36,10 @@ export function getOptionsType(declaration: Declaration): MessageType {
   return STANDARD.get(SCHEMAS[declaration.kind].typeName) as MessageType;
 }
 
-/** Returns the scope for `Symbols.find`. The options of a file are looked up in its package. */
+/**
+ * Returns the scope from which the names of a declaration's custom options are resolved (`Symbols.find`). For the options of a file, that
+ * is its package.
+ */
 export function getOptionsScope(declaration: Declaration): string {
   return declaration.kind === "file" ? `${declaration.fullName}.` : declaration.fullName;
 }

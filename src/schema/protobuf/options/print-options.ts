@@ -12,7 +12,10 @@ import { listValues, type Value, type Values } from "./values.ts";
 /** The maximum length of a value on one line. A longer value is spread over several lines. */
 const MAX_LINE_VALUE_LENGTH = 80;
 
-/** The canonical text is stored and parsed again, so the limit of a schema applies to it. */
+/**
+ * Throws if a printed .proto text exceeds the size limit for schemas. That limit applies because the printed text is stored, and parsed
+ * again later.
+ */
 export function checkPrintedSize(size: number): void {
   if (size > MAX_SCHEMA_BYTES) throw new SchemaError(`The schema has more than ${MAX_SCHEMA_BYTES} bytes as formatted .proto text.`);
 }
@@ -36,7 +39,10 @@ function drop(values: Values, isDropped: (field: Field) => boolean): void {
   }
 }
 
-/** Prints an option that has no definition. */
+/**
+ * Prints a Protobuf option as it was written in the schema. This is for options that are undefined or invalid, and so are not in the
+ * descriptor.
+ */
 export function printWrittenOption({ name, value }: WrittenOption): string {
   return `${name.map(({ text, isExtension }) => (isExtension ? `(${text})` : text)).join(".")} = ${printLiteral(value)}`;
 }
@@ -109,7 +115,10 @@ class OptionPrinter {
     return enclose("{", entries, "}");
   }
 
-  /** Returns the full name, or a shorter one if an inner scope hides it. */
+  /**
+   * Returns the longest suffix of an extension's full name that resolves to it from the scope `from`. That is normally the full name,
+   * unless a name in an inner scope shadows its first part.
+   */
   #nameExtension(field: Field, from: string): string | undefined {
     const parts = field.fullName.split(".");
     return parts
@@ -117,7 +126,10 @@ class OptionPrinter {
       .find((name) => this.#symbols.find(name, from, this.#owner.file, "option") === field);
   }
 
-  /** Counts a name against the size limit, because one byte of a descriptor can stand for a long name. */
+  /**
+   * Adds the length of a printed name to the output size, and throws if that exceeds the limit for schemas. The check is needed because one
+   * byte of a descriptor can expand to a long name.
+   */
   #count(name: string): string {
     this.#size += name.length;
     checkPrintedSize(this.#size);

@@ -15,7 +15,10 @@ import {
 } from "../model.ts";
 import { getWireType } from "../wire-types.ts";
 
-/** An integer, a bool or an enum is a bigint, a float is a number, and a string is its bytes. */
+/**
+ * The value of a Protobuf option. An integer, a bool or an enum is a bigint. A float is a number. A string is a Uint8Array. A message is a
+ * `Values` map.
+ */
 export type Value = bigint | number | Uint8Array | Values;
 /** The value of a message: the list of values of each field. The list of a field that is not repeated has one item. */
 export type Values = Map<Field, Value[]>;
@@ -26,7 +29,10 @@ export function isZero(value: Value): boolean {
   return value === 0n || Object.is(value, 0) || (value instanceof Uint8Array && value.length === 0);
 }
 
-/** Adds to a repeated field, and replaces any other value. */
+/**
+ * Sets a field in the value of a Protobuf option. For a repeated field it appends the value, and for any other field it replaces the old
+ * one.
+ */
 export function setValue(values: Values, field: Field, value: Value): void {
   if (field.oneof !== undefined) for (const other of values.keys()) if (other.oneof === field.oneof) values.delete(other);
   if (isRepeated(field) && values.has(field)) values.get(field)!.push(value);
@@ -40,8 +46,8 @@ export function enterMessage(values: Values, field: Field): Values {
 }
 
 /**
- * Lists the values that are written and printed. Equal messages give equal lists, in whatever order their fields and the keys of their maps
- * were set.
+ * Lists the fields of an option's message value in the order in which they are encoded and printed. Fields are sorted by number, and map
+ * entries by key. So equal messages give equal lists.
  */
 export function listValues(values: Values): [Field, Value[]][] {
   const listed: [Field, Value[]][] = [];

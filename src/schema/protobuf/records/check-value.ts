@@ -38,7 +38,8 @@ export function makeProtobufCheck(schema: LinkedSchema): ValueCheck {
       walks = messages.map((message) => useLibrary(schema, message, (type, registry) => new Walk(type, registry)));
       indexes = Buffer.from(bytes.subarray(start, end - rest.length));
     }
-    // Clients count the entries of maps differently, so the indexes may stand for several messages.
+    // A value's message indexes give the position of its message type in the schema. Clients disagree on whether map entry types take up
+    // positions, so there can be several candidate types. The value is valid if it matches any of them.
     let first: SchemaError | undefined;
     for (const walk of walks) {
       try {
@@ -92,7 +93,10 @@ class Walk {
     }
   }
 
-  /** `group` is the field number if the fields end with an end-group tag, and otherwise 0. */
+  /**
+   * Validates the fields of one Protobuf message. For a message that is encoded as a group, `group` is the field number of the tag that
+   * ends it. Otherwise `group` is 0, and the message ends at `end`.
+   */
   #checkFields({ name, byNumber, required, message }: Fields, end: number, depth: number, group: number): void {
     if (depth > MAX_DEPTH) throw invalid(name, `The value is nested more than ${MAX_DEPTH} levels deep.`);
     const missing = required.length === 0 ? undefined : new Set(required);
@@ -121,7 +125,7 @@ class Walk {
     return extension && toWireField(extension);
   }
 
-  /** `field` is undefined for an unknown field. */
+  /** Validates and skips one value of a Protobuf field. `field` is undefined if the schema does not declare the field. */
   #checkValue(field: WireField | undefined, name: string, wireType: WireType, number: number, end: number, depth: number): void {
     if (wireType === WireType.Varint) this.#readVarint(name, end, 10);
     else if (wireType === WireType.StartGroup) this.#checkFields(listInner(field, name), end, depth + 1, number);

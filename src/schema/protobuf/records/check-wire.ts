@@ -22,9 +22,12 @@ export interface WireField {
   /** Whether the field is a string that parsers validate as UTF-8. Strings of proto2 may hold any bytes. */
   readonly isUtf8?: boolean;
   readonly message?: DescMessage | undefined;
-  /** The key and the value of a map. */
+  /** For a Protobuf map field, the two fields of its entries by number: the key is 1, and the value is 2. */
   readonly entry?: ReadonlyMap<number, WireField>;
-  /** The minimum length of the JSON text that the field adds apart from its values. */
+  /**
+   * The length of the field's key in the JSON output. It counts towards the estimate with which an oversized record is rejected before
+   * decoding.
+   */
   readonly keyLength: number;
   readonly enum?: DescEnum | undefined;
 }
@@ -149,7 +152,7 @@ export function getWireFields(message: DescMessage): ReadonlyMap<number, WireFie
 
 export function toWireField(field: DescField | DescExtension): WireField {
   const name = field.kind === "field" ? `${field.parent.typeName}.${field.name}` : field.typeName;
-  // Well-known types have JSON forms without keys.
+  // Google's well-known types, such as Timestamp, are written in JSON without their field names. So their fields add no key to the output.
   const keyLength = name.startsWith("google.protobuf.") ? 0 : (field.kind === "field" ? field.name : name).length;
   const type = field.message ? Type.MESSAGE : ((field.scalar as Type | undefined) ?? Type.ENUM);
   const isUtf8 = type === Type.STRING && field.utf8Validation;

@@ -10,7 +10,10 @@ export function makeExample(root: DescMessage): ExactJson {
   const open = new Set<DescMessage>();
   let valuesLeft = MAX_EXAMPLE_VALUES;
 
-  /** Returns undefined if the example should omit the field, as for a message that contains itself. */
+  /**
+   * Makes the example value of a Protobuf message. Returns undefined if the field should be left out of the example, for instance because
+   * the message is nested inside itself.
+   */
   const tryMakeMessage = (message: DescMessage): ExactJson | undefined => {
     if (isWrapperDesc(message)) return tryMakeItem(message.fields[0]);
     if (hasCustomJsonRepresentation(message)) return WELL_KNOWN[message.name];

@@ -1,4 +1,7 @@
-/** Converts between exact JSON and the Protobuf library's JSON, which has doubles for all numbers. The schema guides the conversion. */
+/**
+ * Converts between Weir's `ExactJson`, in which numbers keep their text, and the JSON values of the library @bufbuild/protobuf, in which
+ * all numbers are doubles. The Protobuf type of each field decides how its number is converted.
+ */
 import { type DescExtension, type DescField, type DescMessage, type JsonValue, type Registry, ScalarType } from "@bufbuild/protobuf";
 import { hasCustomJsonRepresentation, isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { type ExactJson, ExactNumber } from "../../exact-json.ts";

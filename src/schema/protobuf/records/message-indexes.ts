@@ -13,8 +13,9 @@ import { listCounted } from "../map-entries.ts";
 import { isMapEntry, MAX_NESTING, type MessageType, type ProtoFile, type Scope } from "../model.ts";
 
 /**
- * Reads the message indexes, and returns the message types that they may mean and the bytes after them. The first type is the one at that
- * position by Weir's count. Any others are meant by clients that count map entries differently.
+ * Reads the message indexes at the start of a Protobuf payload, which give the position of its message type in the schema. Returns the
+ * candidate types, and the bytes after the indexes. The first candidate is the type by Weir's own way of counting positions. There can be
+ * others, because clients disagree on whether map entry types take up a position.
  */
 export function readMessageIndexes(schema: LinkedSchema, payload: Uint8Array): { messages: MessageType[]; rest: Uint8Array } {
   const reader = new BinaryReader(payload);
@@ -24,7 +25,8 @@ export function readMessageIndexes(schema: LinkedSchema, payload: Uint8Array): {
 }
 
 export function followIndexes(schema: LinkedSchema, indexes: readonly number[]): MessageType[] {
-  // Go's serializers count the entry of every map, and JavaScript's counts none.
+  // These are the three ways of numbering nested messages. The first is Weir's. Go's serializers also count the implicit entry message of
+  // every map. JavaScript's serializers count no map entries.
   const ways: ((scope: Scope) => readonly MessageType[])[] = [
     (scope) => listCounted(schema, scope),
     ({ messages }) => messages,

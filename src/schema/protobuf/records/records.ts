@@ -1,4 +1,7 @@
-/** Converts between a payload and Protobuf's JSON mapping, with the field names of the .proto file. */
+/**
+ * Converts between Protobuf record payloads and JSON text in Protobuf's standard JSON mapping. The JSON has the field names of the .proto
+ * file, not their camelCase forms.
+ */
 
 import { isUtf8 } from "node:buffer";
 import {
@@ -26,7 +29,7 @@ import { makeExample } from "./example.ts";
 import { fromLibrary, toLibrary } from "./json-numbers.ts";
 import { followIndexes, readMessageIndexes, writeMessageIndexes } from "./message-indexes.ts";
 
-/** An Any may hold these types without an import. */
+/** Google's well-known types, which a google.protobuf.Any in a record may contain even if the schema does not import them. */
 const WELL_KNOWN = createRegistry(
   wkt.file_google_protobuf_any,
   wkt.file_google_protobuf_duration,
@@ -74,7 +77,7 @@ export function decodeMessage(schema: LinkedSchema, message: MessageType, bytes:
 export function encodeRecord(schema: LinkedSchema, text: string, messageName: string | undefined, dialect?: Dialect): Uint8Array {
   const message = findMessage(schema, messageName);
   if (Buffer.byteLength(text) > MAX_DECODED_BYTES) throw refuseSize();
-  // A repeated message takes two levels of JSON.
+  // The JSON may be twice as deep as the record, because a repeated message field takes two levels: an array and an object.
   const json = parseExactJson(text, "The record", 2 * MAX_DEPTH);
   return useLibrary(schema, message, (type, registry) => {
     const bytes = toBinary(type, fromJson(type, toLibrary(type, json, registry, dialect), { registry, recursionLimit: 2 * MAX_DEPTH }));
@@ -87,7 +90,10 @@ export function printExample(schema: LinkedSchema, messageName: string | undefin
   return useLibrary(schema, findMessage(schema, messageName), (type) => printExactJson(makeExample(type)));
 }
 
-/** Throws a SchemaError if the bytes are no such message. */
+/**
+ * Counts the fields in `bytes` that the message type does not declare. Throws a SchemaError if the bytes are not a valid encoding of that
+ * type.
+ */
 export function countUnknownFields(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): number {
   return useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry).unknownFields);
 }

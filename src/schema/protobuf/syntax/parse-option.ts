@@ -7,7 +7,10 @@ import type { Tokens } from "./tokens.ts";
 
 export interface NamePart {
   readonly text: string;
-  /** Whether the name is in parentheses, or in square brackets within a value. */
+  /**
+   * Whether this part of an option's name refers to a Protobuf extension. It is then written in parentheses, or in square brackets inside a
+   * message value.
+   */
   readonly isExtension: boolean;
 }
 
@@ -17,7 +20,7 @@ export type Literal = { readonly offset: number } & (
   | { readonly kind: "message"; readonly entries: readonly Entry[] }
 );
 
-/** A field of a value in braces. */
+/** One `name: value` field of an option whose value is a message in braces. */
 export interface Entry {
   readonly offset: number;
   readonly name: NamePart;

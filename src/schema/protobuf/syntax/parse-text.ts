@@ -43,7 +43,10 @@ export const TYPES_BY_KEYWORD: ReadonlyMap<string, Type> = new Map(
 
 const LABELS = new Map(Object.entries({ optional: Label.OPTIONAL, required: Label.REQUIRED, repeated: Label.REPEATED }));
 const EDITIONS = new Map(Object.entries({ 2023: Edition.EDITION_2023, 2024: Edition.EDITION_2024 }));
-/** Stands for the end of `N to max` until the options of the message are known. */
+/**
+ * A placeholder for the end of a range `N to max`. The real maximum depends on the option `message_set_wire_format`, which is known only
+ * after the whole message is parsed.
+ */
 const OPEN_END = -1;
 
 /** The lists that receive the declarations of a file or a message. */

@@ -73,7 +73,7 @@ export class Tokens {
     return Number(value);
   }
 
-  /** Adjacent strings are joined. */
+  /** Reads a string literal, and returns its bytes with escapes resolved. As in protoc, adjacent literals such as "a" "b" are joined. */
   readBytes(what: string): Uint8Array {
     if (this.kind !== "string") throw this.expected(what);
     const parts: Uint8Array[] = [];
