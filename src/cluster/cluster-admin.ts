@@ -17,8 +17,8 @@ export interface MoveRequest extends StreamId {
 }
 
 /**
- * "idle" means that there was nothing to cancel. "unreachable" means that the partition's leader does not respond, so the outcome is
- * unknown.
+ * The result of a request to move a partition. "idle" means that the request cancels a move, but none was in progress. "unreachable" means
+ * that the partition's leader does not respond, so the outcome is unknown.
  */
 export type MoveOutcome = "accepted" | "idle" | "unreachable";
 
@@ -42,7 +42,10 @@ export interface BrokerReport {
   readonly walId: string;
   /** The WAL's location as in the setting `wal`, without options. It is "" if the broker's registration does not have it. */
   readonly walPlace: string;
-  /** The newest cluster format that the broker's release reads, or undefined if its registration does not have it. */
+  /**
+   * The newest version of the cluster's metadata format that the broker's release can read. It is undefined if the broker's registration
+   * does not include it.
+   */
   readonly formatLevel?: number | undefined;
   /** The broker's configured remote WAL replica, or undefined if it has none or does not respond. */
   readonly walRemote?: WalRemoteConfig | undefined;
@@ -52,7 +55,7 @@ export interface BrokerReport {
   readonly sideObstacle?: string | undefined;
   /** The wall-clock time at which the broker began to serve, or undefined if it does not respond. */
   readonly startedAtMs: number | undefined;
-  /** The slot up to which the broker has read the metadata log, or undefined if it does not respond. */
+  /** The number of the last metadata log entry (slot) that the broker has read, or undefined if it does not respond. */
   readonly slot: number | undefined;
   /** The feature levels that the broker's release supports, or undefined if it does not respond. */
   readonly features: readonly SupportedFeature[] | undefined;
@@ -61,8 +64,8 @@ export interface BrokerReport {
   /** The share of time in which the broker's event loop is busy. It is undefined if the broker does not respond, or does not know it. */
   readonly busyShare?: number | undefined;
   /**
-   * The state of this broker's work on the WALs of failed brokers. It is undefined if the broker does not respond, or runs an earlier
-   * release.
+   * What the broker knows of the failovers of other brokers: for each WAL that awaits recovery, what the recovery is waiting for. It is
+   * undefined if the broker does not respond, or runs an earlier release.
    */
   readonly waits?: readonly KnownWait[] | undefined;
   /**
@@ -92,17 +95,21 @@ export interface ClusterAdmin {
   describeBrokers(deadlineMs: number): Promise<readonly BrokerReport[]>;
   /** Describes the WALs of brokers that `describeBrokers` has returned, by node id. */
   describeWals(brokers: readonly BrokerReport[]): Promise<ReadonlyMap<number, WalReport>>;
-  /** Resolves with undefined if there is no balancer (`cluster.brokers=one`). Rejects with a Trouble if the planner does not respond. */
+  /**
+   * Returns the partition balancer's report of the brokers' load. Resolves with undefined if there is no balancer (`cluster.brokers=one`).
+   * Rejects with a Trouble if the broker that runs the balancer does not respond.
+   */
   describeBalance(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
   /** Makes every leader upload the records of these topics that are only in its WAL. Rejects with a Trouble. */
   uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /**
-   * Sets or removes the operator's cordon (mark), or returns why that is refused. Rejects with a Trouble if the metadata log cannot be
-   * written in time.
+   * Cordons a broker on behalf of an operator if `isKeptEmpty` is true, and otherwise uncordons it. Returns the reason if that is refused.
+   * Rejects with a Trouble if the metadata log cannot be written in time.
    */
   keepEmpty(nodeId: number, isKeptEmpty: boolean, deadlineMs: number): Promise<string | undefined>;
   /**
-   * Removes a broker that has left, or returns why that is refused. Rejects with a Trouble if the metadata log cannot be written in time.
+   * Removes the registration of a broker that has left the cluster. Returns the reason if that is refused. Rejects with a Trouble if the
+   * metadata log cannot be written in time.
    */
   removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined>;
 }

@@ -1,11 +1,11 @@
 /**
- * The lease of a broker whose WAL has a remote replica. After a failover that the broker has not noticed, it limits how long the broker
- * keeps serving requests that are too frequent to confirm, such as empty fetches and heartbeats. No record depends on it, and no takeover
- * waits for it.
+ * The lease of a broker whose WAL has a remote replica. A broker may be failed over without noticing it. Most responses therefore wait for
+ * a proof that this has not happened. Empty fetches and heartbeats are too frequent for that, so they are served while the lease is valid.
+ * The safety of records does not depend on the lease, and a failover does not wait for it to expire.
  *
- * A read of the metadata log renews it, and so does a proof that the replica is not sealed. Each counts from when it began, because the
- * process may have been frozen before it saw the result. The holder of a peer side gives that proof with every response. A replica in a
- * bucket is checked once a second, and only while the log is overdue.
+ * Two things renew the lease: a read of the metadata log, and a proof that the WAL's replica is not fenced (sealed). Each counts from the
+ * start of its request, because the process may have been frozen before it saw the result. A broker that stores the replica gives that
+ * proof with every response. A replica in a bucket is checked once a second, but only while the metadata log has not been read for 5 s.
  */
 import type { Clock } from "../base/clock.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
@@ -15,8 +15,8 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 export const LEASE_MS = 10_000;
 const CHECK_INTERVAL_MS = 1_000;
 /**
- * The time without a read of the metadata log after which the replica is checked. A broker that is alone reads the log every 4 s, so a
- * healthy broker never pays for that check.
+ * If the metadata log has not been read for this long, the lease is renewed instead by checking that the WAL's remote replica is not
+ * fenced. Even a broker that is alone reads the log every 4 s, so a healthy broker never makes that check.
  */
 const CHECK_REPLICA_AFTER_MS = 5_000;
 
@@ -24,8 +24,8 @@ export const NO_LEASE = `this broker has reached neither the metadata log nor it
 
 export interface LeaseOptions {
   /**
-   * Returns the monotonic start time of the newest request that the broker with this WAL's replica has confirmed, or -Infinity if there is
-   * none. Only the broker that the metadata log lists for the replica counts.
+   * Returns when this broker sent the newest request that was confirmed by the broker that stores its WAL replica. The time is by the
+   * monotonic clock, and -Infinity if there is no such request. Only the broker that the metadata log lists for the replica counts.
    */
   readonly getHolderConfirmedMs: () => number;
   readonly clock: Clock;
@@ -95,8 +95,9 @@ export class Lease {
   }
 
   /**
-   * Starts a check of the replica. Checks overlap, because sequential checks of 6 s each would leave 12 s between one check's start and the
-   * next result.
+   * Starts a check that the WAL's remote replica is not fenced, and renews the lease if it succeeds. A check does not wait for the previous
+   * one. If each took 6 s, sequential checks would leave 12 s between one's start and the next one's result, and the lease of 10 s would
+   * expire.
    */
   #renewByReplica(): void {
     const { clock, onBug } = this.#options;

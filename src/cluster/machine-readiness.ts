@@ -8,7 +8,7 @@ import { listNeighbours } from "../metadata/machines.ts";
 import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 
-/** The reply lists why the receiver itself fails `/readyz?strict`. */
+/** The request that asks another broker why it fails its own check `/readyz?strict`. An empty reply means that it is ready. */
 export const READINESS = peerCall<null, readonly string[]>("readiness");
 
 export interface MachineReadinessOptions {

@@ -29,7 +29,8 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
       if (id !== nodeId && !endedBefore.has(id))
         logger.info("broker.ended", `broker ${id} has left the cluster; other brokers lead its partitions`, { peer: id });
     }
-    // When this broker has left, the others disconnect from it, so it expects no peers.
+    // Once this broker has left the cluster, the others disconnect from it. So it clears its list of peers, after it has announced the
+    // newest metadata log entry if it is the controller.
     const isCutOff = ended.has(nodeId);
     if (!isCutOff) peers.setPeers(listPeers(image, nodeId));
     if (image.controllerNodeId === nodeId) tellNewSlot({ metadata, peers, nodeId });
@@ -49,7 +50,10 @@ interface SlotNews {
   readonly nodeId: number;
 }
 
-/** Sends the newest slot to the other brokers, so that they have it at once, mostly without reading it from the object store. */
+/**
+ * Sends the newest entry (slot) of the metadata log to the other brokers, so that they need not wait for their next poll. If this broker
+ * does not have the entry's bytes, it sends only the number, and they read the entry from the object store.
+ */
 export function tellNewSlot({ metadata, peers, nodeId }: SlotNews): void {
   const { image, newestSlot } = metadata;
   const news = newestSlot ?? { slot: image.slot };
@@ -66,8 +70,8 @@ function listEnded(image: ClusterImage): ReadonlySet<number> {
 }
 
 /**
- * Returns whether a WAL may be lost. That is so if another broker is unreachable, or if partitions depend on a WAL that its broker does not
- * have.
+ * Returns whether the WAL of some broker may be lost. That is so if another running broker is not connected. It is also so if partitions
+ * are assigned to a WAL that their broker is no longer registered with.
  */
 export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, nodeId: number): boolean {
   if (listPeers(image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected !== true)) return true;

@@ -42,9 +42,12 @@ export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance
   readonly peers: PeerNetwork;
   readonly moves: MoveQueue;
   readonly offline: Pick<OfflinePartitions, "isDown">;
-  /** Returns the state of this broker's work on the WALs of failed brokers. */
+  /** Lists the WALs of failed brokers whose failover this broker knows about, each with what the failover is waiting for. */
   readonly listWaits: () => readonly KnownWait[];
-  /** Reads from the bucket why a starting broker waits to recover this WAL, if it has left a note (`takeover/start-notes.ts`). */
+  /**
+   * Reads the note that a starting broker leaves in the bucket while it cannot recover this WAL yet (`takeover/start-notes.ts`). The note
+   * says what that broker is waiting for. Resolves with undefined if there is none.
+   */
   readonly readStartNote: (walId: string) => Promise<WalWait | undefined>;
   readonly nodeId: number;
   readonly clock: Clock;
@@ -70,25 +73,32 @@ interface Status {
   /** The broker's authorizer mode. Older releases do not send it. */
   readonly stance?: string;
   /**
-   * The configured remote replica of the broker's WAL. It is never `express:` or `auto:`, which older releases cannot read. Those are sent
-   * in `isExpress` and `auto`. Older releases see `auto:` as `express:`, or as `peer:` if there are no zone buckets.
+   * The broker's configured remote WAL replica. The kinds `express:` and `auto:` are never sent here, because older releases cannot read
+   * them. They are sent in `isExpress` and `auto` instead. For `auto:`, the sender also sets a field that older releases understand:
+   * `isExpress` if it uses zone buckets, and otherwise this field with the kind `peer`.
    */
   readonly walRemote?: Exclude<WalRemoteConfig, SideBucket> | Omit<Extract<WalRemoteConfig, SideBucket>, "headerOptions">;
   readonly isExpress?: true;
   readonly auto?: { readonly reason?: string | undefined };
   /** Why the WAL's remote replica stays on a slow or cordoned broker. Missing before version 0.4.0. */
   readonly sideObstacle?: string | undefined;
-  /** Missing before version 0.2.0. */
+  /** The version and git commit of Weir that the broker runs. Missing before version 0.2.0. */
   readonly build?: Build;
   /** The share of time in which the broker's event loop is busy. Missing before version 0.4.0. */
   readonly busyShare?: number | undefined;
-  /** The state of the broker's work on the WALs of failed brokers. Missing before version 0.4.0. */
+  /**
+   * The WALs of failed brokers whose failover the broker knows about, each with what the failover is waiting for. Missing before version
+   * 0.4.0.
+   */
   readonly waits?: readonly KnownWait[];
   /** Which of the broker's storage paths are on a file system in memory. Missing before version 0.5.0. */
   readonly inMemory?: MemoryStorage | undefined;
 }
 
-/** "elsewhere" means that the partition has another leader by now. */
+/**
+ * A leader's reply to a request to start or cancel a partition's move. "idle" means that there was no move to cancel. "elsewhere" means
+ * that another broker leads the partition by now.
+ */
 type OwnerAnswer = "accepted" | "idle" | "elsewhere";
 
 /** Asks the owner of partitions to start or cancel their moves. The reply is in the order of the request. */
@@ -97,13 +107,13 @@ export const REASSIGN = peerCall<readonly MoveRequest[], readonly OwnerAnswer[]>
 export const STATUS = peerCall<null, Status>("status");
 
 /**
- * The maximum number of attempts to find a partition's leader. A broker that replies "elsewhere" has read further in the metadata log. The
- * sender then does so too, and finds the new leader.
+ * The maximum number of attempts to send a reassignment request to a partition's leader. A broker that no longer leads the partition
+ * replies "elsewhere". The sender then catches up with the metadata log, and tries the new leader.
  */
 const MAX_ROUNDS = 3;
 /** The maximum wait for a broker's status, whatever the client's deadline is. */
 const STATUS_WITHIN_MS = 2_000;
-/** The time without a ping response after which a report no longer waits for a broker. */
+/** When `describeBrokers` collects the brokers' status, it skips a broker that has not responded to pings for this long. */
 const KNOWN_SILENT_MS = 1_000;
 
 export class PeerClusterAdmin implements ClusterAdmin {
@@ -118,8 +128,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /**
-   * The broker that clients are told is the controller. The metadata log names the broker that wrote to it last. That can be a dead broker,
-   * in whose name a failover moved its partitions. So this broker names itself if that one does not respond.
+   * The broker that clients are told is the controller. Normally that is the broker that last wrote to the metadata log. But that broker
+   * may be dead, because a failover writes to the log in the failed broker's name. So if it does not respond, this broker names itself.
    */
   get controllerNodeId(): number {
     const { metadata, peers, nodeId } = this.#options;
@@ -155,7 +165,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       if (round > 0) await metadata.reach(metadata.image.slot + 1);
       const ownerOf = ({ topicId, partition }: MoveRequest): number => metadata.image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
       const work = [...Map.groupBy(left, ownerOf)].map(async ([owner, asked]) => {
-        // The response for a partition that is being handed over waits until that has ended.
+        // The deadline also applies if this broker is the leader, because `#takeMoves` waits while one of the partitions is being moved.
         const answers = await (owner === nodeId
           ? withDeadline(this.#options.clock, deadlineMs, this.#takeMoves(asked))
           : this.#ask(owner, REASSIGN, asked, deadlineMs));
@@ -243,7 +253,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
     const broker = metadata.image.getBroker(nodeId);
     if (broker === undefined || !isRunning(broker)) return `broker ${nodeId} is not running`;
     if (isKeptEmpty) return metadata.mark(broker, "operator", deadlineMs);
-    // The operator is assumed to have fixed the cause of any fault. If not, the broker is cordoned again.
+    // Uncordoning also removes the cordons that were set for faults, because the operator is assumed to have fixed the cause. If not, the
+    // broker is cordoned again.
     const marks = ["operator" as const, ...FAULT_MARKS.filter((mark) => hasMark(metadata.image, broker, mark))];
     return (await Promise.all(marks.map((mark) => metadata.unmark(broker, mark, deadlineMs)))).find((refusal) => refusal !== undefined);
   }
@@ -309,7 +320,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     return statuses;
   }
 
-  /** Resolves with undefined if there is no response. */
+  /** Sends a request to another broker. Resolves with undefined if the request fails or times out. */
   async #ask<Request, Reply>(
     toNodeId: number,
     call: PeerCall<Request, Reply>,

@@ -1,7 +1,9 @@
 /**
- * Weir's published releases and their cluster formats. docs/upgrade.md has the same table.
+ * Lists Weir's published releases, each with the newest version of the cluster's metadata format that it reads (its format level).
+ * docs/upgrade.md has the same table.
  *
- * A release adds at most one cluster format. So all features that the next release stores share the level after the last one here.
+ * A release raises the format level by at most one. So all features of the next release that store something new share one level, which is
+ * the last one here plus 1.
  */
 
 export interface Release {

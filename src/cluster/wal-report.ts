@@ -1,4 +1,7 @@
-/** What an operator needs to know of a broker's WAL: where its records are, which loss they survive now, and what waits for it. */
+/**
+ * Describes each broker's WAL for operators: where its records are stored, and which failures they would survive now. It also lists the
+ * partitions that are offline until a WAL is recovered.
+ */
 import type { WalRemoteConfig, ZoneBucket } from "../config/config.ts";
 import { findSideStore, parseObjectStore } from "../config/storage-urls.ts";
 import { tryWalKindAt } from "../config/wal-kinds.ts";
@@ -27,7 +30,9 @@ interface Evidence {
 type Protection = Pick<WalReport, "survives" | "caveat" | "degraded" | "degradation">;
 type FindWait = (nodeId: number, walId: string) => WalWait;
 
-/** The caveat for a WAL that is only on a disk. A broker cannot tell whether that disk is local, or is stored elsewhere. */
+/**
+ * The note that is shown for a WAL without a remote replica. A broker cannot tell whether its disk is local or attached over the network.
+ */
 const MOVABLE_DISK = "a network disk also survives its machine, and a regional disk its zone";
 const NO_RECORDS: Protection = { survives: null, caveat: null, degraded: null };
 
@@ -45,8 +50,8 @@ export function reportWals(
 }
 
 /**
- * Returns the location of a broker's WAL as the setting `wal` names it, without options. A broker with `wal=bucket:` registers no device,
- * so its bucket is named.
+ * Returns the location of a broker's WAL in the form of the setting `wal`, without options. That is normally its device. A broker whose WAL
+ * is only in a bucket has no device, so the result names the bucket.
  */
 export function nameWal(image: ReportedImage, { nodeId, walId }: BrokerState, { walName }: Vendor, isExpress = false): string {
   const registered = image.getMember(nodeId)?.walPlace ?? "";
@@ -129,7 +134,10 @@ function judgeBucket({ image, objectStore, zoneBuckets }: Evidence, report: Brok
   return { survives: "all-machines", caveat, degraded };
 }
 
-/** Returns null if the WAL is in the bucket that its broker is configured for, or if the broker has not reported its configuration. */
+/**
+ * Returns a message if the WAL's replica has fallen back to the cluster's bucket. Returns null if `store` is a bucket that the broker is
+ * configured for, or if the broker has not reported its configuration.
+ */
 function describeFallback(configured: WalRemoteConfig | undefined, store: string, objectStore: StorePlace): string | null {
   if (configured === undefined || (configured.kind === "bucket" && configured.store === store)) return null;
   if (configured.kind === "auto")

@@ -33,14 +33,17 @@ export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
   readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "ask">;
-  /** Moves the partitions of brokers that run earlier releases. */
+  /** Used to move partitions away from brokers of earlier releases, which do not support the balancer's own move request (`GIVE`). */
   readonly admin: Pick<ClusterAdmin, "move" | "listMoves">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
 }
 
-/** The time without a change of members before the balancer plans. Brokers in a rolling restart mostly come back within it. */
+/**
+ * The balancer plans moves only after this long without a change of the cluster's brokers or their cordons. Brokers in a rolling restart
+ * mostly come back within this time.
+ */
 const STABLE_MS = 5_000;
 const BETWEEN_ROUNDS_MS = 4_000;
 /**
@@ -53,8 +56,8 @@ const AFTER_FAILURES: Backoff = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
 const ASK_WITHIN_MS = 2_000;
 const GIVE_WITHIN_MS = 20_000;
 /**
- * The maximum time, after brokers have joined or left, during which the balancer moves partitions to a new broker because it is new. After
- * it, that broker counts as having its fair share, even if other brokers still exchange partitions.
+ * The maximum time for which the balancer moves partitions to a new broker just because it is new. The time counts from the last change of
+ * the cluster's brokers. Afterwards the new broker is treated like any other, even if the balancer is still moving partitions.
  */
 const FILL_LIMIT_MS = 120_000;
 const REPEAT_HOLD_MS = 600_000;
@@ -69,11 +72,12 @@ export class Balancer {
   readonly #stability: Stability;
   /** The last time at which each overloaded broker had no partition that the balancer could move, by node id. */
   readonly #stuckMs = new Map<number, number>();
-  /** The time at which each reason for waiting was last logged, by rule and broker. */
+  /** The time at which each reason why the balancer moves no partitions was last logged. The key is the reason's `rule` and the node id. */
   readonly #loggedMs = new Map<string, number>();
   /**
-   * The new brokers that can get their share of partitions only from brokers that do not report their load. The balancer does not treat
-   * them as new until the list of reporting brokers (`reporting`) changes.
+   * `nodeIds` has the new brokers that still lack partitions, but could get them only from brokers that do not report their load. The
+   * balancer cannot plan such moves, so it stops treating those brokers as new. `reporting` has the node ids of the brokers that do report
+   * their load. When it changes, `nodeIds` is cleared.
    */
   #parked = { reporting: "", nodeIds: new Set<number>() };
   #pausedUntilMs = 0;
@@ -107,7 +111,10 @@ export class Balancer {
     return { patienceMs: this.#moveDelay.patienceMs };
   }
 
-  /** Called when this broker has become the planner. A round of the former planner may still be running. */
+  /**
+   * Pauses the balancer briefly when this broker has become the planner, the one broker that plans partition moves. Moves that the former
+   * planner ordered may still be running.
+   */
   begin(): void {
     this.#pausedUntilMs = this.#options.clock.monotonicMs() + BETWEEN_ROUNDS_MS;
     this.#moveDelay.reset();
@@ -186,8 +193,8 @@ export class Balancer {
   }
 
   /**
-   * Returns the delay before partitions move back to `zone`, which their topic's `weir.zone` names. There is no delay if the zone has a new
-   * broker. Otherwise that broker would first receive other partitions, and then have too many.
+   * Returns the remaining delay before the partitions of topics with `weir.zone=<zone>` are moved back into that zone. There is no delay if
+   * the zone has a new broker. Otherwise the new broker would first be filled with other partitions, and have too many once these arrive.
    */
   #getHomeWaitMs(situation: Situation, zone: string): number {
     return hasNewcomer(situation, zone) ? 0 : this.#exiles.getWaitMs(zone, this.#options.clock.monotonicMs());
@@ -202,9 +209,9 @@ export class Balancer {
   }
 
   /**
-   * Returns a function that tells whether partitions should move between two brokers now. Normally their difference in load must have
-   * lasted for the move delay. While a new broker is receiving its share of partitions, that delay does not apply to the other brokers
-   * either.
+   * Returns a function that tells whether partitions should move from one broker (`giver`) to another (`taker`) now. Normally their
+   * difference in load must have lasted for some time (`MoveDelay`). While a new broker is receiving its share of partitions, no pair of
+   * brokers has to wait.
    */
   #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
@@ -300,7 +307,10 @@ export class Balancer {
     await Promise.all(situation.usages.filter(isNewcomer).map(tell));
   }
 
-  /** Asks a broker to move these batches. Returns `fromNodeId` if partitions have moved. */
+  /**
+   * Asks the broker `fromNodeId` to move the partitions in `batches` to their target brokers. Returns `fromNodeId` if any partition has
+   * moved, or if a broker of an earlier release has accepted a move.
+   */
   async #give(fromNodeId: number, batches: readonly Batch[]): Promise<number | undefined> {
     const { metadata, brokers, admin } = this.#options;
     if (knowsBalancer(metadata.image, fromNodeId)) {
@@ -340,7 +350,7 @@ function hasNewcomer({ usages }: Situation, zone: string): boolean {
   return usages.some((usage) => usage.zone === zone && isNewcomer(usage));
 }
 
-/** Lists the zones with a broker that has enough spare capacity to receive partitions of topics that have too few in that zone. */
+/** Lists the zones that have a broker with spare capacity. The balancer may move partitions there to spread a topic over all zones. */
 function listOpenZones({ usages }: Situation): readonly string[] {
   return [...new Set(usages.filter(hasRoomForGaps).flatMap(({ zone }) => zone ?? []))];
 }

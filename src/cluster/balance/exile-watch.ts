@@ -2,8 +2,9 @@
 import type { Exile } from "./home-zones.ts";
 
 /**
- * The delay before partitions return to their home zone. Without it, they would return to a zone's only broker while `weir cluster drain`
- * still waits for them to arrive elsewhere.
+ * The delay before the balancer moves partitions back into the zone that their topic's `weir.zone` names. It matters when a zone's only
+ * broker is drained. Without the delay, partitions would return to that broker while `weir cluster drain` still waits for them to arrive
+ * elsewhere.
  */
 export const RETURN_AFTER_MS = 30_000;
 const REPEAT_WARNING_MS = 600_000;

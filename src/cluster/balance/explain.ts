@@ -66,7 +66,10 @@ export function explainEmptyZone(image: ClusterImage, { zone, partitions }: Exil
   return { rule: "zone-empty", partition: toId(partitions[0]!), message: `${describeExile(zone, partitions.length)}: ${why}` };
 }
 
-/** Explains each home zone whose partitions do not return now. `planned` is the next round as it would be without delays. */
+/**
+ * Explains why partitions are not moved back now into the zone that their topic's `weir.zone` names, with one reason for each zone.
+ * `planned` has the moves that the balancer would make next if it had no delays.
+ */
 export function explainExiles(
   image: ClusterImage,
   { exiles, usages }: Situation,
@@ -88,7 +91,8 @@ export function explainExiles(
 }
 
 /**
- * Explains each zone in which topics lack partitions and do not get them now. `planned` is the next round as it would be without delays.
+ * Explains why the balancer moves no partitions now into a zone in which some topics have too few, with one reason for each zone. `planned`
+ * has the moves that the balancer would make next if it had no delays.
  */
 export function explainGaps(situation: Situation, planned: readonly Batch[], getWaitMs: (zone: string) => number): readonly Hold[] {
   return [...situation.listGaps()].flatMap(([zone, { length }]): Hold[] => {
@@ -110,7 +114,7 @@ function toId({ topicId, partition }: StreamId): StreamId {
   return { topicId, partition };
 }
 
-/** Explains each overloaded broker whose imbalance has not yet lasted for the move delay. */
+/** Returns a message for each overloaded broker whose partitions do not move yet, because the imbalance has not lasted long enough. */
 export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay, nowMs: number): readonly Hold[] {
   const takers = usages.filter(mayTake);
   return usages.flatMap((giver) => {
@@ -124,7 +128,7 @@ export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay,
   });
 }
 
-/** Lists the reasons why the balancer moves no partitions that waiting does not remove, such as disabled balancing or a cordoned broker. */
+/** Lists the lasting reasons why the balancer does not move partitions. For example, balancing is disabled, or a broker is cordoned. */
 export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
   if (!surveyed.some(({ isBalanced }) => isBalanced))
     return [{ rule: "off", message: "auto.leader.rebalance.enable is false on every broker" }];

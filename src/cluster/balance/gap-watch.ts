@@ -1,15 +1,18 @@
-/** Tracks how long topics have had too few partitions in each zone, and decides when the balancer may fill those gaps. */
+/**
+ * Tracks how long each zone has had a gap, which means that a topic has too few of its partitions in that zone. The balancer moves
+ * partitions into the zone only after the gap has lasted for `RETURN_AFTER_MS`.
+ */
 import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
 const CHECK_INTERVAL_MS = 10_000;
 /**
- * The polling interval for each topic of the cluster. A poll reads every topic, which takes about a millisecond per thousand topics. So a
- * cluster with very many topics is polled less often than `CHECK_INTERVAL_MS`.
+ * The interval between two checks for topics with too few partitions in a zone is at least this much per topic of the cluster. For example,
+ * 10,000 topics are checked every 30 s. A check reads every topic, which takes about 1 ms per 1,000 topics.
  */
 const PAUSE_PER_TOPIC_MS = 3;
 
 export class GapWatch {
-  /** The time since which each zone has had gaps. */
+  /** The time since which at least one topic has had too few partitions in a zone, by zone. */
   #sinceMs = new Map<string, number>();
   #checkedMs = Number.NEGATIVE_INFINITY;
 
@@ -18,7 +21,7 @@ export class GapWatch {
     this.#checkedMs = nowMs;
     const before = this.#sinceMs;
     const zones = await listZonesWithGaps();
-    // The result of this poll is dropped if `postpone` was called meanwhile.
+    // `postpone` replaces the map. If it was called during the `await`, an operator is moving partitions, so `zones` is discarded.
     if (this.#sinceMs !== before) return;
     this.#sinceMs = new Map(Array.from(zones, (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
   }
@@ -28,7 +31,9 @@ export class GapWatch {
     for (const zone of zones) this.#sinceMs.delete(zone);
   }
 
-  /** Restarts all waits. It is called while an operator moves partitions. */
+  /**
+   * Restarts, for all zones, the delay before the balancer moves partitions into the zone. It is called while an operator moves partitions.
+   */
   postpone(): void {
     this.#sinceMs = new Map();
   }

@@ -28,9 +28,12 @@ interface Shelf {
 export class Holdings {
   readonly #image: ClusterImage;
   readonly #wallMs: number;
-  /** The partitions of each broker, by node id. A partition is left out if it belongs to another WAL than the broker's current one. */
+  /**
+   * The partitions that each broker leads, by node id. The metadata assigns a partition to a node id and a WAL id. A partition is left out
+   * if that WAL is not the one that the broker is registered with now.
+   */
   readonly #shelves = new Map<number, { readonly walId: string; readonly ordinary: Shelf; readonly internal: Shelf }>();
-  /** The home zone of each topic, by topic id. It lacks topics whose zone has no broker that can lead partitions. */
+  /** Maps a topic id to the zone that the topic's `weir.zone` names. A topic is left out if no broker of that zone can lead partitions. */
   readonly #homeZones = new Map<string, string>();
   readonly #heldZones: ReadonlySet<string>;
   readonly #hasPins: boolean;
@@ -62,7 +65,7 @@ export class Holdings {
     return this.#homeZones.get(topicId);
   }
 
-  /** False if the move would take a partition out of its home zone. */
+  /** Returns false if a move from `fromZone` to `toZone` would take a partition out of the zone that its topic's `weir.zone` names. */
   mayCross(topicId: string, fromZone: string | undefined, toZone: string | undefined): boolean {
     return fromZone === undefined || fromZone === toZone || this.#homeZones.get(topicId) !== fromZone;
   }
@@ -78,12 +81,18 @@ export class Holdings {
     return shelf.counts.get(topicId) ?? 0;
   }
 
-  /** Lists the partitions that are neither pinned nor assigned to a serving broker. Those of one topic are adjacent. */
+  /**
+   * Lists the partitions of this broker that the balancer may move. It leaves out pinned partitions, and those that a client has explicitly
+   * assigned to a serving broker. The partitions of one topic are adjacent.
+   */
   listMovable(nodeId: number, isInternal: boolean): Held[] {
     return this.#canGive(nodeId) ? this.#listUnpinned(this.#getShelf(nodeId, isInternal), (assignee) => assignee === undefined) : [];
   }
 
-  /** The partitions of `nodeId` that a client has assigned to another serving broker, by that broker. */
+  /**
+   * Lists the partitions that `nodeId` leads although a client has explicitly assigned them to another serving broker. The key is the node
+   * id of that other broker.
+   */
   listStrayed(nodeId: number): ReadonlyMap<number | undefined, readonly Held[]> {
     const shelves =
       this.#hasAssignments && this.#canGive(nodeId) ? [false, true].map((isInternal) => this.#getShelf(nodeId, isInternal)) : [];

@@ -1,4 +1,7 @@
-/** The balancer's part of `weir.zone`: which partitions are outside their topic's home zone, and the moves that bring them home. Pure. */
+/**
+ * Implements the topic config `weir.zone` for the balancer. The config names the topic's home zone, whose brokers should lead all its
+ * partitions. This file finds the partitions that are led in other zones, and plans the moves back. The code does no I/O.
+ */
 import { getHomeZone, listHeldZones } from "../../metadata/balance/home-zone.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -13,7 +16,7 @@ import { mayTake, type Usage, useOf } from "./usage.ts";
  */
 const TAKERS_PER_ZONE = 4;
 
-/** The partitions that are outside one home zone. */
+/** The partitions whose topics have `weir.zone` set to `zone`, but whose leaders are in other zones. */
 export interface Exile {
   readonly zone: string;
   /** Whether the zone has a broker that can lead partitions. */
@@ -22,7 +25,7 @@ export interface Exile {
   readonly partitions: readonly Held[];
 }
 
-/** Lists the partitions outside their home zones. It reads only topics that have a home zone. */
+/** Lists the partitions whose leader is outside the zone that their topic's `weir.zone` names, grouped by that zone. */
 export function listExiles(image: ClusterImage, topics: Iterable<TopicState>): readonly Exile[] {
   const zoned = [...topics].filter((topic) => getHomeZone(topic) !== undefined);
   if (zoned.length === 0) return [];
@@ -41,7 +44,8 @@ function listOutside(image: ClusterImage, { topicId, partitions }: TopicState, z
 }
 
 /**
- * Plans the moves back to the home zones. Each topic is spread by partition count over its zone's brokers. Balancing by load follows later.
+ * Plans the moves of partitions back into the zone that their topic's `weir.zone` names. Each broker of the zone gets about equally many
+ * partitions of a topic. Load is not considered here, because later rounds of the balancer even it out.
  */
 export function planHomecomings(holdings: Holdings, usages: readonly Usage[], zones: readonly string[]): readonly Batch[] {
   const receivers = usages.filter((usage) => mayTake(usage) && zones.some((zone) => zone === usage.zone));

@@ -12,18 +12,22 @@ import { INFLOW, type TopicInflow } from "../load/load-report.ts";
 import type { Usage } from "./usage.ts";
 
 /**
- * For a topic to count as local, this share of the bytes that each zone receives must come from producers in that zone. Producers that
- * ignore zones reach a half with two zones, and less with more.
+ * A topic counts as local (its producers write only to leaders in their own zone) if at least this share of its bytes in each zone comes
+ * from producers in that zone. Producers that ignore zones reach 0.5 with two zones, and less with more zones.
  */
 const LOCAL_SHARE = 0.7;
 /**
  * A zone that receives less than this share of a topic's bytes is ignored in deciding whether the topic's producers stay in their zones.
  */
 const LEAST_ZONE_SHARE = 0.05;
-/** The lowest produce rate, in bytes a second, at which a topic can count as local. A few records may be local by chance. */
+/**
+ * The lowest produce rate, in bytes a second, at which the balancer concludes that a topic's producers stay in their own zones. A few
+ * records may stay in their zone by chance.
+ */
 const LEAST_INFLOW = 1_000;
 /**
- * The time for which the list of local topics is reused before the brokers are polled again. It is shorter than the shortest move delay.
+ * The time for which the result of a poll of the brokers (`ids`) is reused. It is shorter than the shortest time for which the balancer
+ * waits before it acts on an imbalance (`move-delay.ts`).
  */
 const FRESH_MS = 8_000;
 const ASK_WITHIN_MS = 1_000;
@@ -39,7 +43,7 @@ export class LocalTopics {
     this.#clock = clock;
   }
 
-  /** The ids of the local topics, as of the last `refresh`. */
+  /** The ids of the topics whose producers write only to leaders in their own zone, as of the last `refresh`. */
   get ids(): ReadonlySet<string> {
     return this.#ids;
   }

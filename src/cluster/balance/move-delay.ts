@@ -20,8 +20,8 @@ export class MoveDelay {
   #lowSinceMs = new Map<number, number>();
   #episodeBeganMs: number | undefined;
   /**
-   * The source brokers whose utilization was above `URGENT.use` in the current series of moves. They keep the shorter delay of `URGENT`
-   * after their first moves have lowered their utilization.
+   * The node ids of the brokers that were above the utilization `URGENT.use` when the balancer moved partitions away from them. Until the
+   * current series of moves ends, they wait only `URGENT.patienceMs` for further moves, even if their utilization has dropped.
    */
   readonly #urgentIds = new Set<number>();
   #movedMs = Number.NEGATIVE_INFINITY;
@@ -30,13 +30,19 @@ export class MoveDelay {
     return this.#delayMs;
   }
 
-  /** Resets the delay to its first value. It is called when a broker has joined, left, or been cordoned or uncordoned. */
+  /**
+   * Resets the time for which an imbalance must last before partitions move to its initial value, `FIRST_MS`. It is called when a broker
+   * has joined, left, or been cordoned or uncordoned.
+   */
   reset(): void {
     this.#delayMs = FIRST_MS;
     this.#forgetPairs();
   }
 
-  /** Restarts the wait while an operator moves partitions. An imbalance that remains counts from the end of those moves. */
+  /**
+   * Forgets since when the brokers' load has been uneven. It is called while an operator moves partitions. So the balancer's delay for an
+   * imbalance that remains starts at the end of those moves.
+   */
   postpone(): void {
     this.#forgetPairs();
   }
@@ -63,7 +69,10 @@ export class MoveDelay {
     this.#forgetPairs();
   }
 
-  /** Returns how much longer the imbalance must last, or undefined if the two brokers do not count as uneven. */
+  /**
+   * Returns how much longer `giver` must have more load than `taker` before partitions move between them. Returns undefined if `giver` is
+   * not overloaded or `taker` is not underloaded.
+   */
   getWaitMs(giver: Usage, taker: Usage, nowMs: number): number | undefined {
     const [highSinceMs, lowSinceMs] = [this.#highSinceMs.get(giver.nodeId), this.#lowSinceMs.get(taker.nodeId)];
     if (highSinceMs === undefined || lowSinceMs === undefined) return undefined;

@@ -1,4 +1,7 @@
-/** Every broker's part in partition balancing: it makes the planned moves, and knows whether it still waits for its own share. */
+/**
+ * The part of the partition balancer that runs on every broker. It carries out the moves that the planning broker orders. It also tracks
+ * whether this broker, after joining the cluster, has received its fair share of the partitions.
+ */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isFaulty } from "../../metadata/balance/marks.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -46,7 +49,8 @@ export class Participant {
 
   describe(): Pick<LoadReport, "isBalanced" | "share" | "isMoving"> {
     const { metadata, moves, nodeId } = this.#options;
-    // A faulty broker reports that balancing is off, because a planner of an earlier release does not know the cordons for faults.
+    // A broker that is cordoned for a fault also reports that balancing is off. The broker that plans the moves may run an earlier release,
+    // which does not know such cordons and would move partitions here.
     const isBalanced = this.#options.isBalanced && !isFaulty(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch });
     return { isBalanced, share: this.#share, isMoving: moves.isBusy };
   }

@@ -23,15 +23,18 @@ export interface LoadPlanInputs {
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
-  /** The busy partitions of each source broker (giver), by node id. */
+  /** The partitions that have traffic, with their load, by the node id of the broker that may give partitions away. */
   readonly busy: ReadonlyMap<number, readonly PartitionWork[]>;
   readonly isDue: (giver: Usage, taker: Usage) => boolean;
 }
 
 /**
- * The reason why an overloaded broker gives no partitions. With "hot", `partition` alone keeps it above the mean. With "pinned", too little
- * of its load may be moved. The other rules say why too little may leave its zone: home zones ("zone"), local producers ("local") or the
- * partitions that the zone needs ("spread").
+ * The reason why the balancer moves no partitions away from an overloaded broker:
+ * - "hot": `partition` alone keeps the broker above the cluster's mean load.
+ * - "pinned": too much of its load is in partitions that may not move at all.
+ * - "zone", "local", "spread": too much of its load must stay in its zone. The cause is, in this order, `weir.zone`, producers that write
+ *   only within their zone, or the rule that a topic has partitions in every zone.
+ * - "no-fit": each partition is too large or too small for a useful move.
  */
 export interface Obstacle {
   readonly nodeId: number;
@@ -50,9 +53,9 @@ const FIT = 0.75;
  * hand-over pauses its partitions.
  */
 export const TAKERS_PER_GIVER = 4;
-/** The share of the mean load by which the last moved partition may take a broker beyond its goal. */
+/** The amount by which a partition move may take a broker past its target utilization, as a fraction of the cluster's mean utilization. */
 const OVERSHOOT = FINE_TOLERANCE / 2;
-/** The smallest share of the source broker's load that is worth a hand-over, which pauses the partitions that move. */
+/** Partitions move only if together they carry at least this fraction of the source broker's load, because a move pauses them. */
 const LEAST_SHARE = 0.005;
 /**
  * A new broker's code and caches are cold, so it receives load in steps. In one round its utilization rises by a third of the cluster's
@@ -62,7 +65,7 @@ const LEAST_STEP_USE = 0.05;
 
 export interface Candidate extends Held, Averages {}
 
-/** A broker with the load that it will have after the partition moves of this round. */
+/** A broker during the planning of one round of the balancer. `work` is its load after the partition moves that are planned so far. */
 interface Party {
   readonly usage: Usage;
   readonly capacity: number;
@@ -199,8 +202,9 @@ function order(holdings: Holdings, giver: Party, taker: Party, bySize: readonly 
 }
 
 /**
- * Puts every `stride`-th partition first. A new broker that got only the largest ones would have nothing small enough to give when the next
- * broker joins.
+ * Reorders a list of partitions that is sorted by load, so that every `stride`-th comes first. With a stride of 3, positions 2, 5, 8 and so
+ * on (counted from 1) lead. A new broker then receives partitions of all sizes. If it got only the largest, it would have none small enough
+ * to give when the next broker joins.
  */
 function mix(bySize: readonly Candidate[], stride: number): readonly Candidate[] {
   const isSampled = (index: number): boolean => Math.round((index + 1) / stride) > Math.round(index / stride);
@@ -240,8 +244,8 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   }
   const leastWork = LEAST_SHARE * giver.work.short;
   if (chosen.length === room || to.work.short - taker.work.short >= leastWork) return chosen;
-  // Every partition with a significant load would take one of the brokers past its target utilization. The smallest of them still
-  // reduces the difference between the two.
+  // The chosen partitions carry too little load to be worth a move. Every larger one would take one of the two brokers past its target
+  // utilization. Move the smallest of those anyway, because that still reduces the difference between the brokers.
   const large = ordered.filter(
     (candidate) => candidate.short >= leastWork && fits(candidate, giver, taker) && !isNeeded(candidate, useOf(giver), 0),
   );

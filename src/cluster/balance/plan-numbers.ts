@@ -1,6 +1,8 @@
 /**
- * Plans the balancer's moves that ignore load: of partitions that a client has assigned to a broker, of the internal partitions of
- * coordinators, and away from a broker that an operator has cordoned. The code does no I/O.
+ * Plans the three kinds of balancer moves that do not depend on load. The code does no I/O.
+ * - A partition returns to the broker to which a client has explicitly assigned it.
+ * - The partitions of internal topics, whose leaders are the group and transaction coordinators, are spread evenly by count.
+ * - Partitions leave a broker that an operator has cordoned.
  */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -34,8 +36,8 @@ export function planReturns(holdings: Holdings, usages: readonly Usage[], newcom
 }
 
 /**
- * Plans the moves away from brokers that an operator has cordoned. Such a broker has partitions if it once was the only one that could lead
- * them. Balancing by load follows in later rounds.
+ * Plans the moves of partitions away from brokers that an operator has cordoned. A cordoned broker can have partitions if it once was the
+ * only broker that could lead them. Later rounds of the balancer even out the load of the brokers that receive them.
  */
 export function planEmptying(holdings: Holdings, usages: readonly Usage[]): readonly Batch[] {
   const byUse = usages.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
@@ -43,7 +45,7 @@ export function planEmptying(holdings: Holdings, usages: readonly Usage[]): read
     const { nodeId: fromNodeId, zone } = giver;
     const movable = [false, true].flatMap((isInternal) => holdings.listMovable(fromNodeId, isInternal));
     const free = movable.filter(({ topicId }) => holdings.mayCross(topicId, zone, undefined));
-    // Partitions that must stay in the zone go in a round of their own.
+    // `free` has the partitions that may leave the zone. They move first. Those that `weir.zone` keeps in the zone move in a later round.
     const held = (free.length > 0 ? free : movable).slice(0, BATCH_PARTITIONS);
     const near = byUse.filter((taker) => taker.zone === zone);
     const takers = (free.length === 0 || (zone !== undefined && canCarry(near, giver)) ? near : byUse).slice(0, EMPTYING_TAKERS);
@@ -65,7 +67,7 @@ interface Coordinator {
   readonly nodeId: number;
   readonly evenWithin: number;
   count: number;
-  /** The movable partitions, with records and without. */
+  /** The broker's movable partitions of internal topics. Those in `used` have records, and those in `empty` have none. */
   readonly used: Held[];
   readonly empty: Held[];
   usedCount: number;

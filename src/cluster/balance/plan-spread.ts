@@ -1,6 +1,7 @@
 /**
- * Plans the balancer's moves into a zone in which topics have too few partitions (`zone-spread.ts`). The partitions come from zones that
- * have more than their quota, so no other zone ends up with too few. Balancing by load follows in later rounds.
+ * Plans the balancer's moves into a zone in which topics have too few partitions (`zone-spread.ts`). A partition is taken only from a zone
+ * that has more than its fair share of the topic's partitions, so no other zone ends up with too few. Later rounds of the balancer even out
+ * the load.
  */
 import { FULL_USE } from "../../controller/placement/room.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
@@ -12,8 +13,8 @@ import { countGivers, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts"
 import type { ZoneSpread } from "./zone-spread.ts";
 
 /**
- * The highest utilization to which a broker is loaded with partitions that its zone lacks. A broker above `FULL_USE` may move such
- * partitions out of the zone again, so the distance to `FULL_USE` prevents a cycle.
+ * The balancer moves partitions to a broker in order to spread their topic over the zones only up to this utilization of the broker. Above
+ * `FULL_USE`, a broker may move such partitions out of its zone again. The margin of 0.1 keeps them from moving back and forth.
  */
 export const SPREAD_USE = FULL_USE - 0.1;
 
@@ -24,9 +25,9 @@ export interface SpreadInputs {
   readonly spread: ZoneSpread;
   /** For each zone, the ids of the topics that have too few partitions there. */
   readonly gaps: ReadonlyMap<string, readonly string[]>;
-  /** The zones that may now receive the partitions that topics lack there. */
+  /** The zones into which partitions may be moved in this round of the balancer. */
   readonly zones: readonly string[];
-  /** Asks a broker for its busy partitions. Resolves with undefined if it does not respond. */
+  /** Asks a broker for the load of its partitions that have traffic. Resolves with undefined if it does not respond. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
 }
 
@@ -74,7 +75,7 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
 /** The partitions that one source broker could move into zones that lack them, and those that are chosen in this round. */
 class Offer {
   readonly giver: Usage;
-  /** The remaining candidates by topic id, the smallest last. */
+  /** The source broker's partitions that may move and are not chosen yet, by topic id. The one with the least load is last. */
   readonly left: ReadonlyMap<string, Candidate[]>;
   readonly #given = new Map<Usage, Candidate[]>();
   #givenCount = 0;

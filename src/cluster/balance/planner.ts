@@ -71,7 +71,7 @@ export class Planner {
 
   start(): void {
     const { balancer, clock } = this.#options;
-    // Wake up early if a pause of the balancer ends between two surveys.
+    // The brokers' load is polled every `SURVEY_EVERY_MS`. Poll earlier if the balancer may start its next round of moves before that.
     const getPauseMs = (): number => {
       const leftMs = Math.ceil(balancer.notBeforeMs - clock.monotonicMs());
       return leftMs > 0 ? Math.min(leftMs, SURVEY_EVERY_MS) : SURVEY_EVERY_MS;

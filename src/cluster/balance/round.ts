@@ -5,7 +5,7 @@ import type { Held } from "./holdings.ts";
 export const MOVE_REASONS = ["join", "load", "coordinators", "assigned", "kept-empty", "zone", "spread"] as const;
 export type MoveReason = (typeof MOVE_REASONS)[number];
 
-/** Partitions that pause and move together. */
+/** A set of partitions that move together from one broker to another. All of them are paused during the move. */
 export interface Batch {
   readonly fromNodeId: number;
   readonly toNodeId: number;
@@ -16,11 +16,14 @@ export interface Batch {
 }
 
 /**
- * The planner's request that a source broker move these groups of partitions. The response comes when each group has moved or was given up.
- * It has the number of moved partitions for each group.
+ * The request by which the planning broker tells another broker to move sets of its partitions (`Batch`) to other brokers. The response
+ * comes when every set has moved or was given up. It has the number of moved partitions for each set.
  */
 export const GIVE = peerCall<readonly Batch[], readonly number[]>("give");
-/** The planner tells a new broker how many partitions it has requested for it. 0 means that the broker has its share. */
+/**
+ * The request by which the planning broker tells a new broker how many partitions are to move to it in this round. 0 means that the new
+ * broker has its fair share of the partitions.
+ */
 export const SHARE = peerCall<{ readonly asked: number }, void>("share");
 
 export function formatUse(use: number): string {

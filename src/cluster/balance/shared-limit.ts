@@ -5,7 +5,9 @@
  */
 import type { LoadReport } from "../load/load-report.ts";
 
-/** The highest utilization that is assumed for the busiest broker without a measured capacity. */
+/**
+ * When the balancer lowers the capacity of brokers whose real limit is unknown, it leaves the busiest of them at this utilization at most.
+ */
 const ASSUMED_USE = 0.8;
 
 export function assumeSharedLimit<Broker extends Pick<LoadReport, "capacity" | "work" | "measuredShare">>(

@@ -1,4 +1,7 @@
-/** Makes one plan of the partition balancer. It asks the overloaded brokers for their busy partitions, and changes nothing. */
+/**
+ * Plans one round of partition moves for the balancer, from the cluster metadata and the load that the brokers have reported. It asks the
+ * overloaded brokers for the load of their partitions. It moves nothing itself.
+ */
 
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -30,27 +33,30 @@ export type IsDue = (giver: Usage, taker: Usage) => boolean;
 export type IsHomeDue = (zone: string) => boolean;
 
 export interface PlanRequest {
-  /** Returns whether a move between two brokers is due. It is not asked if the target is a new broker. */
+  /**
+   * Returns whether the difference in load between two brokers has lasted long enough for partitions to move. It is not called if the
+   * target is a new broker.
+   */
   readonly isDue: IsDue;
   readonly isHomeDue: IsHomeDue;
-  /** The zones that may receive the partitions that topics lack there. */
+  /** The zones into which partitions may be moved in this round, if a topic has too few partitions there. */
   readonly gapZones: readonly string[];
   /**
-   * Returns when the broker last had no partition that could move. Such brokers are considered last, because the number of source brokers
-   * in a round is limited.
+   * Returns the last time at which the balancer found no movable partition on this overloaded broker, or 0 if that has never happened. Such
+   * brokers are considered last, because only a few brokers may give partitions away in one round.
    */
   readonly getStuckMs: (nodeId: number) => number;
-  /** Asks a broker for its busy partitions. Resolves with undefined if it does not respond. */
+  /** Asks a broker for the load of its partitions that have traffic. Resolves with undefined if it does not respond. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
 }
 
-/** The capacity of every broker when the balancer goes only by partition counts. */
+/** The capacity, in bytes a second, that is assumed for every broker when the balancer evens out partition counts instead of load. */
 const NOMINAL_CAPACITY = 250_000_000;
 
 export class Situation {
   /**
-   * False if the cluster's format version is too old for cordons and pinned partitions. New brokers then receive partitions by count, and
-   * nothing else moves.
+   * Whether the balancer moves partitions by their load. It is false if the cluster's metadata format is too old for cordons and pinned
+   * partitions. New brokers then receive partitions by count, and nothing else moves.
    */
   readonly isByLoad: boolean;
   readonly usages: readonly Usage[];
@@ -105,13 +111,19 @@ export class Situation {
     return this.#gaps.keys();
   }
 
-  /** Reads the partitions over several event-loop iterations, so that `plan` and `listGaps` need not read them all at once. */
+  /**
+   * Builds the index of partition leaders, and finds the topics that have too few partitions in a zone. Both read every partition, so the
+   * work is spread over several event-loop iterations. `plan` and `listGaps` then use the results without blocking the event loop.
+   */
   async prepare(slices: TimeSlices): Promise<void> {
     this.#holdings ??= await Holdings.makeInSlices(this.#image, this.#wallMs, slices);
     await this.findGapZones(slices);
   }
 
-  /** A quick test before the expensive `plan`. Returns whether a cordon, a home zone, a new broker or uneven load may call for a move. */
+  /**
+   * Returns whether the expensive `plan` might find a partition to move. That is so if a cordoned broker has partitions, partitions are
+   * outside their topic's `weir.zone`, a broker has just joined, or the load is uneven.
+   */
   mayMove(isDue: IsDue, isHomeDue: IsHomeDue): boolean {
     const hasPartitions = ({ nodeId }: Usage): boolean => this.#image.hasPartitionsOf(this.#image.getBroker(nodeId)?.walId ?? "");
     if (this.usages.some((usage) => isKeptEmpty(usage) && hasPartitions(usage))) return true;
@@ -164,7 +176,12 @@ export class Situation {
     return { batches: [...batches, ...planCoordinators(this.#image, holdings, usages, filled)], obstacles };
   }
 
-  /** Plans the moves that take precedence over those by load. A round has only one kind of them. */
+  /**
+   * Plans the partition moves that take precedence over balancing by load. It returns the first of these three kinds that has any moves:
+   * - to the broker to which a client has assigned the partition
+   * - into the zone that the topic's `weir.zone` names
+   * - away from a broker that an operator has cordoned
+   */
   #planByRules(isHomeDue: IsHomeDue): readonly Batch[] {
     const { holdings, usages, exiles } = this;
     const returns = planReturns(holdings, usages, usages.filter(isNewcomer));

@@ -8,7 +8,10 @@
  */
 import type { Health, LoadReport } from "../load/load-report.ts";
 
-/** The thresholds for a slow WAL. A p99 covers 10 s, so a hiccup of 60 s shows for 70 s, which is below `forMs`. */
+/**
+ * A broker's WAL is slow if its p99 write latency stays above both `aboveMs` and `timesMedian` times the brokers' median for `forMs`. Each
+ * p99 value covers the last 10 s. So a slowdown of 60 s shows for 70 s, and does not count.
+ */
 const SLOW = { aboveMs: 20, timesMedian: 3, forMs: 75_000 };
 /**
  * A broker with more than this multiple of the median load is not judged by its WAL latency, because larger writes take longer. Ordinary
@@ -42,9 +45,12 @@ export function isStoreTroubled(healths: readonly Health[]): boolean {
 
 export class SlowBrokers {
   #sinceMs = new Map<number, number>();
-  /** By node id: when the broker was last slow or had no report. */
+  /**
+   * The last time at which each broker was found slow, by node id. If a broker is new or its load reports were missing, the entry starts
+   * with the time of its next report.
+   */
   #doubtedMs = new Map<number, number>();
-  /** The time at which this planner last uncordoned each slow broker, by node id. */
+  /** The time at which this broker, as the planner of partition moves, last uncordoned each slow broker. The key is the node id. */
   readonly #unmarkedMs = new Map<number, number>();
   #markedMs = Number.NEGATIVE_INFINITY;
 
@@ -66,7 +72,10 @@ export class SlowBrokers {
     return lasting.sort((left, right) => (right.times?.commitP99Ms ?? Number.MAX_VALUE) - (left.times?.commitP99Ms ?? Number.MAX_VALUE));
   }
 
-  /** Returns whether the cordon (mark) of a slow broker may end, as of the last `observe`. */
+  /**
+   * Returns whether a broker that was cordoned as slow may be uncordoned. It must not have been slow for `RECOVERED_MS`. The result is
+   * false if it was already uncordoned within `RELAPSE_WITHIN_MS`, and has become slow again.
+   */
   hasRecovered(nodeId: number, nowMs: number): boolean {
     return nowMs - (this.#doubtedMs.get(nodeId) ?? nowMs) >= RECOVERED_MS && !this.#unmarkedMs.has(nodeId);
   }

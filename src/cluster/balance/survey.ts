@@ -1,4 +1,7 @@
-/** The balancer's request for the load of all brokers. It carries the previous stats, so that every broker can export them. */
+/**
+ * Polls all brokers for their load, on behalf of the partition balancer. Each request carries the cluster-wide stats that were computed
+ * from the previous poll, so that every broker can export them as metrics.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
@@ -16,7 +19,7 @@ import type { Usage } from "./usage.ts";
 export interface SurveyOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly brokers: Pick<AnyBroker, "ask">;
-  /** `scaling.window.ms` */
+  /** The setting `scaling.window.ms`. The metric `weir_cluster_brokers_wanted` reports the highest number within this window. */
   readonly windowMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -32,7 +35,7 @@ export class Survey {
   readonly #reports = new Map<number, { readonly report: LoadReport; readonly brokerEpoch: number; readonly atMs: number }>();
   #stats: ClusterStats;
 
-  /** `inherited`: the last stats of the former planner. */
+  /** `inherited` has the last cluster-wide load stats that this broker received from the previous planner of partition moves, if any. */
   constructor(options: SurveyOptions, inherited: ClusterStats | undefined) {
     this.#options = options;
     this.#scaling = new Scaling(options.windowMs, inherited?.scaling);
@@ -85,8 +88,9 @@ export class Survey {
     const isMissing = ({ nodeId, walId }: BrokerState): boolean =>
       image.hasPartitionsOf(walId) && image.getSuspicion(nodeId) === undefined && !surveyed.some((each) => each.nodeId === nodeId);
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);
-    // For autoscaling, a measured capacity applies to all brokers only if at least half have measured one. Otherwise one broker with a
-    // bad network could multiply the number of brokers wanted.
+    // A broker that reaches the limit of its network or volume measures its real capacity. Autoscaling assumes that limit for the other
+    // brokers only if at least half of all brokers have measured one. Otherwise one broker with a bad network could multiply the number of
+    // brokers wanted.
     const isShared = 2 * surveyed.filter(({ measuredShare }) => measuredShare !== undefined).length >= surveyed.length;
     const counted = isShared ? surveyed : this.#listReported();
     const meanCapacity = counted.reduce((sum, { capacity }) => sum + capacity, 0) / counted.length;
@@ -100,12 +104,13 @@ export class Survey {
 }
 
 /**
- * Autoscalers also count the load that belongs to no partition. Every broker has one event loop, whatever its capacity. So an overhead of 0.3
- * counts as 30 % of an average broker.
+ * Converts a broker's load report into the input for autoscaling, which also counts load that belongs to no partition. That is the traffic
+ * that the broker forwards to other zones (`relayedWork`), and the share of its event loop for requests without records (`overhead`). Every
+ * broker has one event loop, whatever its capacity. So an overhead of 0.3 counts as 30 % of the mean capacity.
  */
 function toScaled({ work, divisibleWork, relayedWork = 0, overhead = 0, marks, ...rest }: Surveyed, meanCapacity: number): ScaledBroker {
-  // The overhead is capped at the broker's unused capacity. If the broker is saturated, its lowered capacity already reflects the
-  // overhead.
+  // `overhead` (the event loop's share for requests without records) counts only up to the broker's unused capacity. A broker that is
+  // overloaded for long reports a lower capacity, which already includes that cost.
   const room = Math.max(0, 1 - (work.short + relayedWork) / rest.capacity);
   const added = relayedWork + Math.min(room, overhead) * meanCapacity;
   return { ...rest, work: work.short + added, divisibleWork: divisibleWork + added, isMarked: marks.length > 0 };

@@ -13,16 +13,22 @@ export interface Usage extends Pick<LoadReport, "work" | "hottest" | "share" | "
 
 type Loaded = Pick<Usage, "work" | "capacity">;
 
-/** Two brokers are uneven if their utilizations differ by more than this share of the mean. */
+/** The balancer treats two brokers as unevenly loaded if their utilizations differ by more than this fraction of the cluster's mean. */
 export const TOLERANCE = 0.1;
-/** The tolerance once balancing has begun. It is smaller, so that noise does not start the balancing again. */
+/**
+ * Once partitions are moving between two brokers, the balancer continues until their utilizations differ by at most this fraction of the
+ * mean. It is below `TOLERANCE`, at which balancing starts, so that noise does not start it again.
+ */
 export const FINE_TOLERANCE = TOLERANCE / 2;
 
 export function useOf({ work, capacity }: Loaded, average: keyof Averages = "short"): number {
   return work[average] / capacity;
 }
 
-/** Returns the load by which the source broker exceeds the target, measured against the smaller capacity. */
+/**
+ * Returns the difference in utilization between two brokers, converted to bytes a second with the smaller of their capacities. For example,
+ * 80 % against 50 % with a capacity of 100 MB/s gives 30 MB/s.
+ */
 export function gapOf(giver: Loaded, taker: Loaded, average: keyof Averages): number {
   return (useOf(giver, average) - useOf(taker, average)) * Math.min(giver.capacity, taker.capacity);
 }
@@ -31,7 +37,10 @@ export function isAhead(giver: Loaded, taker: Loaded, mean: Averages, tolerance:
   return useOf(giver, average) - useOf(taker, average) > tolerance * mean[average];
 }
 
-/** Returns whether the source broker exceeds the target in both the short and the long average. */
+/**
+ * Returns whether the utilization of `giver` exceeds that of `taker` by more than `tolerance` times the cluster's mean. This must hold for
+ * both the short-term and the long-term average of the load.
+ */
 export function areUneven(giver: Loaded, taker: Loaded, mean: Averages, tolerance: number): boolean {
   return isAhead(giver, taker, mean, tolerance, "short") && isAhead(giver, taker, mean, tolerance, "long");
 }

@@ -1,10 +1,13 @@
 /**
- * How many partitions of each topic every zone has, and how many it needs. It is made for one plan, and follows that plan's moves.
+ * Counts the partitions that each topic has in each zone, and computes how many the zone needs. An instance serves one plan of the
+ * balancer, which updates the counts with each planned move.
  *
- * A zone's **quota** is one partition, plus a part of the others in proportion to its brokers. It needs a third of that, and at least one.
- * The rest is the room in which keyed load is balanced. A topic with local producers (`local-topics.ts`) needs its whole quota.
+ * A zone's **quota** of a topic is one partition, plus a part of the remaining partitions in proportion to the zone's brokers. The zone
+ * needs a third of its quota, and at least one partition. For example, with 18 partitions and three equal zones, the quota is 6 and each
+ * zone needs 2. The other partitions may move between zones to even out the load. If the topic's producers write only within their own
+ * zones (`local-topics.ts`), each zone needs its whole quota.
  *
- * No rule applies to internal topics, to those with a home zone or `weir.balance=false`, or to those with fewer partitions than zones.
+ * This does not apply to internal topics, topics with `weir.zone` or `weir.balance=false`, or topics with fewer partitions than zones.
  */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
@@ -24,7 +27,10 @@ export class ZoneSpread {
   readonly #weights: readonly number[];
   /** The index of each broker's zone in `zones`, by node id. */
   readonly #indexes = new Map<number, number>();
-  /** The partition counts of each topic, in the order of `zones`. They are undefined if no rule applies to the topic. */
+  /**
+   * The number of partitions in each zone, by topic id and in the order of `zones`. The value is undefined for a topic that need not be
+   * spread over the zones, such as an internal one.
+   */
   readonly #counts = new Map<string, number[] | undefined>();
 
   constructor(image: ClusterImage, localIds: ReadonlySet<string>) {
@@ -42,14 +48,17 @@ export class ZoneSpread {
     return this.#localIds.has(topicId) && this.#indexOf(zone) >= 0 && this.#getCounts(topicId) !== undefined;
   }
 
-  /** Returns how many partitions the zone has beyond those that it needs. The result is negative if it lacks some. */
+  /** Returns how many more partitions of the topic the zone has than its required minimum. The result is negative if it has too few. */
   countSpare(topicId: string, zone: string | undefined): number {
     const index = this.#indexOf(zone);
     const counts = index < 0 ? undefined : this.#getCounts(topicId);
     return counts === undefined ? Number.POSITIVE_INFINITY : counts[index]! - this.#countNeeded(this.#image.getTopicById(topicId)!, index);
   }
 
-  /** Returns whether the zone has more than its quota. Such a zone gives partitions to zones that lack some. */
+  /**
+   * Returns whether the zone has more than its fair share (quota) of the topic's partitions. Only such a zone gives partitions to zones
+   * that have too few.
+   */
   isAboveQuota(topicId: string, zone: string | undefined): boolean {
     const index = this.#indexOf(zone);
     const counts = this.#getCounts(topicId);
@@ -64,7 +73,10 @@ export class ZoneSpread {
     if (to >= 0) counts[to]!++;
   }
 
-  /** Returns, for each zone, the topics that lack partitions there in the image. It reads every partition. */
+  /**
+   * Returns, for each zone, the ids of the topics that have too few partitions there. It reads every partition in the cluster metadata, and
+   * ignores the moves that are only planned.
+   */
   listGaps(): ReadonlyMap<string, readonly string[]> {
     const gaps = new Map<string, string[]>();
     if (this.zones.length > 0) for (const topic of this.#image.topics()) this.#addGaps(topic, gaps);
@@ -90,7 +102,10 @@ export class ZoneSpread {
     return zone === undefined ? -1 : this.zones.indexOf(zone);
   }
 
-  /** The quota is rounded, so that a whole number is not missed by a floating-point error. */
+  /**
+   * Returns the fair share of a topic's partitions for the zone `zones[index]`. That is one partition, plus a part of the rest in
+   * proportion to the zone's brokers. The result is rounded to three decimals, so that a floating-point error cannot turn 6 into 5.999.
+   */
   #getQuota({ partitionCount }: Counted, index: number): number {
     return Math.round((1 + (partitionCount - this.zones.length) * this.#weights[index]!) * 1000) / 1000;
   }

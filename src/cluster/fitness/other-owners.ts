@@ -1,4 +1,7 @@
-/** Queries the client activity on other brokers. It is all that a broker can learn of clients that cannot reach it. */
+/**
+ * Asks other brokers whether clients are using their partitions. A broker cannot see clients that fail to reach it, so it compares its own
+ * traffic with that of the others to find out whether it is unreachable.
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -14,13 +17,13 @@ export interface OtherOwnersOptions {
 
 const ASK_WITHIN_MS = 1_000;
 /**
- * Client activity counts as recent within this number of the work meter's samples. A broker waits longer than that for clients to follow a
- * moved partition, so activity from before the move does not count.
+ * A partition counts as in use if it had client traffic within this many of the latest load samples (`WorkMeter`). A broker waits longer
+ * than that for clients to follow a moved partition, so traffic from before the move does not count.
  */
 const RECENT_SAMPLES = 3;
 const COMPARED_BROKERS = 3;
 
-/** Returns those of `partitions` that clients use at their current leaders. */
+/** Asks the other brokers that now lead `partitions`, and returns those partitions that have had recent client traffic there. */
 export async function findResumed(options: OtherOwnersOptions, partitions: readonly StreamId[]): Promise<readonly PartitionWork[]> {
   const owners = partitions.flatMap((id) => options.metadata.image.getPartition(id.topicId, id.partition)?.ownerNodeId ?? []);
   const keys = new Set(partitions.map(streamKey));

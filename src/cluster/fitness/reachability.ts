@@ -32,7 +32,10 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly shedding: Pick<Shedding, "isPossible" | "shed">;
   /** Lists the listeners that clients have used since `sinceMs`, or by default within the last few seconds. */
   readonly listReached: (sinceMs?: number) => readonly string[];
-  /** Returns true if clients that connected now might not be served. */
+  /**
+   * Returns true while this broker's object store requests are stalled, or its storage is not serving. The absence of clients then does not
+   * count as a sign that the broker is unreachable.
+   */
   readonly isHindered: () => boolean;
   /** The setting `auto.leader.rebalance.enable`. */
   readonly isBalanced: boolean;
@@ -52,17 +55,17 @@ interface Missed {
 }
 
 /**
- * Partitions that have moved to this broker, and whose clients are expected to follow. The wait is counted in samples of the work meter, so
- * a pause of this process does not count.
+ * Partitions that have just moved to this broker, and whose clients should connect here soon. `samples` is the time waited so far, counted
+ * in load samples (`WorkMeter`) so that a pause of this process does not count.
  */
 interface Awaited extends Missed {
   readonly arrivedMs: number;
   /**
-   * True if clients used these listeners shortly before the partitions arrived. If they are silent now, a listener has broken or the load
-   * has ended.
+   * True if clients were using this broker's `listeners` shortly before the partitions moved here. If those listeners get no requests now,
+   * either a listener has broken or the clients have stopped.
    */
   readonly wasReached: boolean;
-  /** The longest pause between requests that the clients of these partitions made before the move, in samples of the work meter. */
+  /** The longest gap in the client traffic of these partitions before they moved here, as a number of load samples (`WorkMeter`). */
   readonly pause: number;
   samples: number;
 }
@@ -70,14 +73,17 @@ interface Awaited extends Missed {
 interface Returned extends Missed {
   /** The time until which this broker polls the partitions' new leaders, to see whether clients resume there. */
   watchedUntilMs: number;
-  /** The time until which this broker wants no partitions. */
+  /** The time until which this broker accepts no partitions, because it has handed back some whose clients did not connect. */
   readonly untilMs: number;
   hasOtherCause: boolean;
 }
 
 const WAIT = { leastSamples: 5, pauses: 4 };
 const DESERTED_SAMPLES = 10;
-/** The time within which clients must resume at the next leader. librdkafka gives a connection 30 s before it looks for another leader. */
+/**
+ * After this broker has handed back partitions whose clients did not connect, it watches for this long whether they resume at the new
+ * leader. librdkafka tries a connection for 30 s before it looks for another leader.
+ */
 const RESUME_WITHIN_MS = 35_000;
 /**
  * For this long after partitions have moved here, this broker does not compare its client activity with that of other brokers. The clients
@@ -85,14 +91,14 @@ const RESUME_WITHIN_MS = 35_000;
  */
 const AFTER_ARRIVAL_MS = 90_000;
 /**
- * The backoff before an unreachable broker is tried again. Each attempt stalls the clients of one step of the balancer, so the pauses are
- * 10 s, 40 s, 160 s and so on.
+ * The backoff before a broker that clients could not reach is given partitions again. Each failed attempt stalls the clients of the
+ * partitions that were moved to it. So the caller uses only every second step of this backoff: 10 s, 40 s, 160 s and so on.
  */
 const HOLD = { firstPauseMs: 10_000, maxPauseMs: 1_800_000 };
 const WITHOUT_PROOF = { firstPauseMs: RESUME_WITHIN_MS, maxPauseMs: HOLD.maxPauseMs };
 /**
- * The backoff before this broker again compares its client activity with that of other brokers. It may be idle for a harmless reason,
- * because record keys may send all records to the partitions of other brokers.
+ * The backoff before a broker without clients checks again whether its topics are busy on other brokers, which would suggest that it is
+ * unreachable. The broker may be idle for a harmless reason. For example, the record keys may map only to partitions of other brokers.
  */
 const AFTER_DESERTED = { firstPauseMs: 1_800_000, maxPauseMs: 86_400_000 };
 const RETURNED =
@@ -106,8 +112,10 @@ export class Reachability {
   #awaited: Awaited[] = [];
   #returned: Returned | undefined;
   /**
-   * The attempt counts for the three backoffs: how often this broker has handed partitions back, was cordoned as unreachable, and had no
-   * clients while others were busy. They are reset whenever clients follow partitions to this broker.
+   * The attempt counts for this file's three backoffs. They are reset whenever clients follow moved partitions to this broker.
+   * - `returns`: how often this broker has handed back partitions whose clients did not connect.
+   * - `verdicts`: how often it was cordoned as unreachable.
+   * - `desertions`: how often it had no clients while its topics were busy on other brokers.
    */
   #counts = { returns: 0, verdicts: 0, desertions: 0 };
   #desertedSamples = 0;
@@ -152,7 +160,8 @@ export class Reachability {
    */
   async step(): Promise<void> {
     const { shedding, ownership } = this.#options;
-    // A cordoned broker still receives partitions while no other broker can, and from controllers of earlier releases.
+    // Hand over partitions that have arrived although this broker is cordoned as unreachable. That happens while no other broker can take
+    // them, or if the controller runs an earlier release.
     if (this.#isMarked)
       await shedding.shed(
         [...ownership.list()].filter((id) => !this.#isReached([]) || this.#isInternal(id)),
@@ -192,8 +201,8 @@ export class Reachability {
       awaited.samples += Number(!isHindered());
       const { listeners, arrivedMs, partitions } = awaited;
       awaited.listeners = listeners.filter((name) => !this.#isReached([name], arrivedMs));
-      // Activity on a partition counts as proof too, because clients that come through a relay (a zone proxy) use no listener of this
-      // broker.
+      // Traffic on a moved partition also proves that clients reach this broker. Clients that are forwarded by a broker in their own zone
+      // (a relay) use none of this broker's client listeners.
       if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
       this.#count("proven");
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };
@@ -215,8 +224,9 @@ export class Reachability {
   }
 
   /**
-   * Finds partitions that get no clients here although their topics are busy at other brokers. This covers the cases without a planned
-   * move: new topics, a failover, or a listener that breaks later. A pinned partition counts only if it has had clients.
+   * Finds this broker's partitions that get no clients although their topics are busy on other brokers. This detects an unreachable broker
+   * even if no busy partition was moved to it, as with new topics, a failover, or a listener that breaks later. A pinned partition counts
+   * only if it has had clients.
    */
   async #findDeserted(): Promise<Missed | undefined> {
     const { metadata, meter, ownership, isBalanced, clock, nodeId } = this.#options;
@@ -257,8 +267,8 @@ export class Reachability {
     if (clock.monotonicMs() >= returned.watchedUntilMs) return;
     const resumed = await findResumed(this.#options, returned.partitions);
     if (resumed.length === 0 || this.#isReached(returned.listeners)) return;
-    // Move the coordinators' partitions away too, because consumer groups may be waiting for a coordinator here. Unlike producers,
-    // consumers give no proof that they have waited.
+    // If no client reaches this broker, also hand over the partitions of internal topics, because consumer groups may be waiting for their
+    // coordinator here. There is no evidence to wait for first, because only producers reveal that they were blocked.
     if (!this.#isReached([]))
       await shedding.shed(
         [...ownership.list()].filter((id) => this.#isInternal(id)),
@@ -281,7 +291,10 @@ export class Reachability {
     });
   }
 
-  /** Returns whether another leader is failing. A producer that waits for one broker soon stops sending to all. */
+  /**
+   * Returns whether another broker with partitions is suspected of having failed, is not running, or cannot write. Delayed records then do
+   * not prove that this broker is unreachable, because a producer that waits for one broker soon stops sending to all.
+   */
   #isOtherInTrouble(): boolean {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;

@@ -1,4 +1,7 @@
-/** Moves away partitions that this broker cannot serve. The controller chooses the new leaders, and ignores pins, as in a drain. */
+/**
+ * Moves away the partitions that this broker cannot serve. The controller chooses their new leaders. As in a drain, even partitions that
+ * are pinned to this broker move.
+ */
 
 import { isLeaving, isProvenFaulty } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -31,7 +34,10 @@ export interface SheddingOptions extends Surroundings {
   readonly ownership: Pick<Ownership, "leaderEpochOf">;
   readonly handOver: Pick<HandOver, "handOver">;
   readonly getWork: (id: StreamId) => number;
-  /** Returns true while uploads are stalled. A hand-over would then only pause the partitions. */
+  /**
+   * Returns true while this broker's uploads to the object store are stalled. A partition can move only after its records are uploaded, so
+   * an attempt to move it would only pause it.
+   */
   readonly isUploadStalled: () => boolean;
 }
 

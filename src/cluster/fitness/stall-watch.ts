@@ -1,4 +1,7 @@
-/** Logs and exports how long each kind of object store request has been stalled, without the time this process was paused. */
+/**
+ * Logs and exports as a metric how long each kind of object store request has gone without a success. Time in which this process was paused
+ * does not count.
+ */
 
 import type { Clock } from "../../base/clock.ts";
 import type { Condition } from "../../protocol/causes/conditions.ts";
@@ -18,9 +21,15 @@ export interface StallWatchOptions {
 }
 
 export const CHECK_INTERVAL_MS = 1_000;
-/** The time without success from which requests count as stalled. Retries and changes of the WAL replica fix most failures sooner. */
+/**
+ * Object store requests of one kind count as stalled after this long without a success. Most failures are fixed sooner, by a retry or by
+ * moving the WAL's remote replica.
+ */
 const STALLED_MS = 2_000;
-/** A stall is logged once it has lasted this long. A single failed request counts as a stall for a shorter time, so it is not logged. */
+/**
+ * Object store requests must have gone without a success for this long before a warning is logged. One failed request alone does not count
+ * as a stall for this long, so it is never logged.
+ */
 const LOG_AFTER_MS = 15_000;
 
 const NAMES: Readonly<Record<Work, string>> = {
@@ -44,14 +53,17 @@ export class StallWatch {
       options.metrics.observedGauge("weir_work_stalled_seconds", help, () => (this.find(work)?.forMs ?? 0) / 1000, { work });
   }
 
-  /** Returns the current stall, or undefined as soon as these requests succeed again. */
+  /**
+   * Returns how long object store requests of the kind `work` have been failing or hanging, and why. Returns undefined if that has lasted
+   * for less than `STALLED_MS`, or if they succeed again.
+   */
   find(work: Work): Stall | undefined {
     const stall = this.#measure(work);
     const forMs = Math.min(stall?.forMs ?? 0, this.#countedMs.get(work) ?? 0);
     return stall !== undefined && forMs >= STALLED_MS ? { ...stall, forMs } : undefined;
   }
 
-  /** Describes the stall, or returns undefined if there is none that has lasted for `leastMs`. */
+  /** Returns a message and a cause if object store requests of the kind `work` have been stalled for at least `leastMs`. */
   describe(work: Work, leastMs = 0): Condition | undefined {
     const stall = this.find(work);
     if (stall === undefined || stall.forMs < leastMs) return undefined;

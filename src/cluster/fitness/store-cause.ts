@@ -1,4 +1,4 @@
-/** Says whether a trouble comes from the object store, for the problems and warnings of a broker. */
+/** Classifies an error by whether the object store caused it. A broker reports the result as the cause of its problems and warnings. */
 import { Trouble } from "../../base/trouble.ts";
 
 /**

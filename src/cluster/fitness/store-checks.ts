@@ -1,7 +1,7 @@
 /**
- * Asks another broker to try the object store requests that fail here, because a broker cannot tell its own failure from an outage for all
- * brokers. The other broker also writes this broker's cordon to the metadata log. If the controller cannot write, the other broker replaces
- * it in doing so.
+ * Asks another broker to try the object store requests that fail on this broker. A broker alone cannot tell a fault of its own from an
+ * outage for all brokers. If the fault is its own, the other broker also cordons it, by a write to the metadata log. If the controller
+ * cannot make that write, the other broker becomes the controller.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -23,7 +23,7 @@ export type StoreMark = "unwritable" | "unreadable";
 export interface Check {
   readonly mark: StoreMark;
   readonly bytes: number;
-  /** For a write check, the bucket of the sender's WAL, as in `SidePlace`. */
+  /** For a write check, the bucket that holds the remote replica of the sender's WAL, in the format of `SidePlace.store`. */
   readonly side?: string | undefined;
   /** For a read check, the key of the object to read. */
   readonly key?: string | undefined;
@@ -41,7 +41,7 @@ export interface StoreChecksOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "mark" | "alterConfigs">;
   readonly peers: Pick<PeerNetwork, "handle" | "request" | "getState">;
   readonly probe: Pick<StoreProbe, "write" | "read">;
-  /** Returns whether this broker's own requests of the same kind are failing. */
+  /** Returns whether this broker's own writes (for "unwritable") or reads (for "unreadable") of the object store are failing. */
   readonly isTroubled: (mark: StoreMark) => boolean;
   /** Called when a write probe on behalf of another broker has failed. */
   readonly onWriteFailed: () => void;
@@ -50,13 +50,18 @@ export interface StoreChecksOptions {
 
 const ASKED_AT_MOST = 3;
 const WAY_MS = 1_000;
-/** The timeout for writing a cordon to the metadata log. It includes the wait for a controller that cannot write. */
+/**
+ * The timeout for writing a cordon to the metadata log. It includes the time for replacing a controller that cannot write to the bucket.
+ */
 const MARK_WITHIN_MS = 8_000;
 
 export class StoreChecks {
   readonly #options: StoreChecksOptions;
   #lastAbleId: number | undefined;
-  /** A rotation offset. It rises with each round in which no broker succeeded, so that all brokers are eventually asked. */
+  /**
+   * The position in the list of other brokers at which the search for one that can use the object store starts. It advances after each
+   * search that found none, so that all brokers are eventually asked.
+   */
   #turn = 0;
 
   constructor(options: StoreChecksOptions) {
@@ -64,7 +69,7 @@ export class StoreChecks {
     options.peers.handle(CHECK, (from, check) => (check.verdict === undefined ? this.#try(check) : this.#mark(from, check, check.verdict)));
   }
 
-  /** Returns the node id of a broker whose probe has just succeeded. `firstId` is asked first. */
+  /** Asks other brokers in turn to probe the object store, starting with `firstId`. Returns the node id of the first one that succeeds. */
   async findAble(check: Check, firstId: number | undefined): Promise<number | undefined> {
     for (const nodeId of this.#listAsked(firstId)) {
       if (!(await this.#ask(nodeId, check, getProbeLimitMs(check.bytes)))) continue;
@@ -76,7 +81,10 @@ export class StoreChecks {
     return undefined;
   }
 
-  /** Returns whether that broker's probe succeeds `count` times, with at most `maxFailures` failures in between. */
+  /**
+   * Has the broker `nodeId` probe the object store repeatedly. Returns whether it succeeds `count` times with at most `maxFailures`
+   * failures.
+   */
   async isAble(nodeId: number, check: Check, count: number, maxFailures = 0): Promise<boolean> {
     for (let successes = 0, failures = 0; successes < count; ) {
       if (await this.#ask(nodeId, check, getProbeLimitMs(check.bytes))) successes++;
@@ -121,8 +129,8 @@ export class StoreChecks {
   }
 
   /**
-   * Cordons the broker `from`. After a write failure, the same entry of the metadata log also records its `Quarantine`, which outlasts a
-   * restart.
+   * Cordons the broker `from`, which cannot use the object store. If it cannot write, the same entry of the metadata log also stores a
+   * `Quarantine`, a record of the fault that outlasts a restart of that broker.
    */
   async #mark(from: number, { mark, bytes }: Check, verdict: NonNullable<Check["verdict"]>): Promise<boolean> {
     const { metadata } = this.#options;
@@ -135,9 +143,9 @@ export class StoreChecks {
 }
 
 /**
- * Returns whether the key may be that of a segment object in use. The cluster metadata in memory does not list the objects that have moved
- * to pages (index objects in the bucket). So any object that is safe from the cleanup of abandoned uploads (`isSettled`) may be one of
- * those.
+ * Returns whether `key` may name a segment object that the cluster still uses. The metadata in memory lists only some of them. Older ones
+ * are listed in index objects in the bucket (pages), which this function does not read. So it also accepts any key that the cleanup of
+ * abandoned uploads may no longer delete (`isSettled`).
  */
 function mayBeLive(image: ClusterImage, key: string): boolean {
   return image.getObject(key) !== undefined || (allows(image, "pages") && writerEpochOf(key) !== undefined && isSettled(image, key));

@@ -22,9 +22,9 @@ import type { ProbeFailure } from "./store-probe.ts";
 export interface StoreFaultOptions {
   readonly mark: StoreMark;
   readonly aloneMs: number;
-  /** How many probes of one other broker must succeed in a row. */
+  /** The number of object store probes that one other broker must pass in a row before a failure counts as this broker's own fault. */
   readonly successes: number;
-  /** The number of cordons in a row, as inherited from the previous process. */
+  /** How many times in a row this broker was cordoned for this fault before its last restart. */
   readonly count: number;
   readonly isStalled: () => boolean;
   /** Describes the probe that this broker and the others must run. */
@@ -44,17 +44,20 @@ export interface StoreFaultOptions {
 }
 
 /**
- * If this broker's own probes succeed, a stall counts as its own fault only after this time. After an outage for all brokers, a hung
- * request is given up and retried within this time.
+ * This broker's object store requests may hang although its probes succeed. That counts as its own fault only after this long. A request
+ * that hangs because of an outage for all brokers is abandoned and retried within this time.
  */
 const EXCUSED_MS = 70_000;
 /**
- * The grace period after another broker's last success. Within it, a failed check does not undo the proof that the fault is this broker's
- * own, because the wait for a takeover would begin again. The period is shorter than that wait, so an outage for all brokers does undo the
- * proof.
+ * Once another broker's probes have shown that only this broker cannot use the object store, that finding survives failed probes for this
+ * long after the last successful one. Otherwise one failure would restart the wait for this broker's failover. The period is shorter than
+ * that wait, so an outage for all brokers does cancel the failover.
  */
 const GRACE_MS = 7_500;
-/** `count` probes of this broker must fail in a row. `slowCount` are enough if they have taken `slowMs` together. */
+/**
+ * The number of object store probes that must fail in a row on this broker before the fault can count as its own. It is `count`, or only
+ * `slowCount` if the failed probes have taken `slowMs` together.
+ */
 const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
 /**
  * After this many failed probes of this broker in a row, some of the other broker's probes may fail too (`WITH_FAILURES`). That is weaker
@@ -62,7 +65,10 @@ const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
  */
 const LASTING_FAILURES = { count: 24, slowCount: 6, slowMs: 18_000 };
 const WITH_FAILURES = { successes: 24, failures: 12 };
-/** The number of probes in one step. A proof is spread over several steps, so that one good or bad second does not decide. */
+/**
+ * The maximum number of object store probes in one call of `step`. The probes that decide whether this broker is at fault are spread over
+ * several calls, so that one good or bad second does not decide.
+ */
 const PROBES_PER_STEP = 4;
 const PROBE_WHILE_MARKED_MS = 5_000;
 const HOLD = { firstHoldMs: 5_000, relapse: { withinMs: 600_000, firstPauseMs: 60_000, maxPauseMs: 1_800_000 } };
@@ -86,7 +92,7 @@ export class StoreFault {
   #failuresInARow = { count: 0, tookMs: 0 };
   #probeDueMs: number | undefined;
   #alone: Alone | undefined;
-  /** The time since which a cordoned broker's requests have succeeded. */
+  /** The time since which this broker's object store requests succeed again, while it is still cordoned. */
   #soundSinceMs: number | undefined;
   readonly #holdDown: HoldDown;
   #wasMarked: boolean;
@@ -110,20 +116,26 @@ export class StoreFault {
     return this.#failure;
   }
 
-  /** The broker whose probe has last succeeded. It is set only while the fault is proven to be this broker's own. */
+  /**
+   * The node id of the other broker whose probe of the object store has last succeeded. It is undefined unless the probes have shown that
+   * only this broker is failing.
+   */
   get ableId(): number | undefined {
     const alone = this.#alone;
     if (alone?.isProven !== true) return undefined;
     return alone.hasMissed && this.#options.clock.monotonicMs() - alone.ableMs > GRACE_MS ? undefined : alone.ableId;
   }
 
-  /** The time until the cordon can end, or undefined while requests do not succeed yet. */
+  /**
+   * The remaining time for which object store requests must keep succeeding before this broker is uncordoned. It is undefined while they do
+   * not succeed yet.
+   */
   get holdLeftMs(): number | undefined {
     const { holdMs } = this.#holdDown;
     return this.#soundSinceMs === undefined ? undefined : Math.max(0, this.#soundSinceMs + holdMs - this.#options.clock.monotonicMs());
   }
 
-  /** Schedules a probe, for a broker that may have no requests of its own that could stall. */
+  /** Schedules a probe of the object store. Without it, a broker that makes no requests of its own would not notice a fault. */
   probeSoon(): void {
     this.#probeDueMs ??= 0;
   }
@@ -166,8 +178,8 @@ export class StoreFault {
       if (this.ableId === undefined) this.#alone = undefined;
       return;
     }
-    // Start the proof again if a different broker has succeeded this time. The best of several brokers would succeed by chance more
-    // often than a single one.
+    // Count the other broker's successful probes from zero if a different broker has succeeded this time. If the store fails at random, one
+    // of several brokers would succeed by chance more often than a single one.
     if (this.#alone?.isProven === false && this.#alone.ableId !== ableId) this.#alone = undefined;
     this.#alone ??= { sinceMs: clock.monotonicMs(), ableId, successes: 0, isProven: false, ableMs: 0, hasMissed: false };
     const alone = this.#alone;
@@ -190,7 +202,8 @@ export class StoreFault {
     const { checks, makeCheck, aloneMs, successes, clock } = this.#options;
     const forMs = clock.monotonicMs() - alone.sinceMs;
     const missing = Math.max(0, successes - alone.successes - 1);
-    // Probes that hang make each step long. So once `aloneMs` has passed, the other broker runs all its remaining probes in one step.
+    // While this broker's probes hang, each call of `step` takes long. So once it has been failing alone for the required time (`aloneMs`),
+    // the other broker runs all the probes that it still has to pass at once.
     const count = forMs >= aloneMs && this.#keepsFailing ? missing : Math.min(missing, PROBES_PER_STEP - 1);
     const [isAble] = await Promise.all([checks.isAble(alone.ableId, makeCheck(), count), this.#probeAgain()]);
     if (!isAble) {
@@ -211,8 +224,8 @@ export class StoreFault {
   }
 
   /**
-   * Runs this broker's remaining probes of the current step. After a failure, `step` has already run the first one. Further probes follow
-   * only while they fail quickly.
+   * Runs up to `PROBES_PER_STEP` probes of the object store on this broker, counting the one that `step` has already run if the last probe
+   * failed. It stops early if a probe succeeds, if the probes fail slowly, or if enough have failed to show a fault.
    */
   async #probeAgain(): Promise<void> {
     if (this.#failure === undefined) await this.#probe();

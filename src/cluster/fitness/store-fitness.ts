@@ -50,15 +50,18 @@ export interface StoreFitnessOptions {
 const WRITES: readonly Work[] = ["wal", "uploads", "log"];
 const STEP_MS = { calm: 1_000, troubled: 2_000 };
 /**
- * The minimum time for which this broker must fail while another succeeds, before it is cordoned. A broker that cannot read hands over all
- * its partitions at once, so it waits longer.
+ * The minimum time for which this broker's object store requests must fail while another broker's succeed, before this broker is cordoned.
+ * The time is longer for reads, because a broker that cannot read then hands over all its partitions at once.
  */
 const ALONE_MS = { writes: 4_000, reads: 10_000 };
-/** The number of probes that another broker must pass in a row. Both amount to 24 requests, because a write probe has at least two. */
+/**
+ * The number of object store probes that another broker must pass in a row before a failure counts as this broker's own fault. Both values
+ * amount to at least 24 requests, because a write probe makes at least two.
+ */
 const SUCCESSES = { writes: 12, reads: 24 };
 /**
- * The duration of an upload stall after which the broker allows a takeover. No client waits for uploads while the WAL has room, but the
- * takeover takes longer with each record.
+ * After its uploads have been stalled for this long, a broker lets other brokers take over its partitions. No client waits for uploads
+ * while the WAL has room. But each record that is not uploaded makes the failover take longer.
  */
 const YIELD_FOR_UPLOADS_MS = 30_000;
 const CHANGE_WITHIN_MS = 5_000;
@@ -69,10 +72,15 @@ export class StoreFitness {
   readonly #tasks: PeriodicTasks;
   readonly #writes: StoreFault;
   readonly #reads: StoreFault;
-  /** The sizes and the key of the last stalled requests. Probes keep using them after that work has moved to other brokers. */
+  /**
+   * The size of the last stalled write, and below it the key and size of the last stalled read. Probes of the object store imitate these
+   * requests, even after this broker's partitions have moved away.
+   */
   #writtenBytes: number;
   #read: StoreRequest = { key: "", bytes: 0 };
-  /** When the WAL last stopped being full. That also happens when the clients that wait give up. */
+  /**
+   * The time at which the WAL last stopped being full. The WAL also leaves the state "full" when the producers that wait for space give up.
+   */
   #fullMs = Number.NEGATIVE_INFINITY;
   #wasYielding = false;
   #wasRecoveringBroker = false;
@@ -161,7 +169,10 @@ export class StoreFitness {
     this.#tasks.close();
   }
 
-  /** Lists the faults for /readyz. Stalls that may affect all brokers are left out. */
+  /**
+   * Lists, for /readyz, this broker's own failures to write to or read from the object store. An outage that may affect all brokers is left
+   * out.
+   */
   describe(): Conditions {
     const [problems, warnings]: [Condition[], Condition[]] = [[], []];
     const faults = [
@@ -224,8 +235,8 @@ export class StoreFitness {
     const isRecoveringBroker = [...metadata.image.remoteWals()].some(
       (each) => isInUse(each) && each.attempt?.recoveringBroker?.nodeId === nodeId,
     );
-    // This broker has been recovering a failed broker's WAL since the previous step. That is slow, so probe the bucket, to which the
-    // recovering process has the same access.
+    // This broker was already recovering a failed broker's WAL at the previous check, so the recovery is slow. Probe whether this broker
+    // can write to the bucket, because the child process that does the recovery has the same access.
     if (isRecoveringBroker && this.#wasRecoveringBroker) this.#writes.probeSoon();
     this.#wasRecoveringBroker = isRecoveringBroker;
     await this.#writes.step();

@@ -12,8 +12,8 @@ import type { StoreRequest, Work } from "./store-work.ts";
 
 export interface StoreProbeOptions {
   /**
-   * Returns the cluster's folder in a bucket. `place` is as in `SidePlace`, or undefined for the cluster's own store. Rejects with a
-   * Trouble.
+   * Returns an object store that is scoped to the cluster's prefix in a bucket. `place` names the bucket in the format of
+   * `SidePlace.store`, or is undefined for the cluster's main bucket. Rejects with a Trouble.
    */
   readonly getFolder: (place: string | undefined) => Promise<ObjectStore>;
   readonly nodeId: number;
@@ -28,13 +28,14 @@ export interface ProbeFailure {
 
 const MAX_BYTES = 8 * 1024 * 1024;
 /**
- * The timeouts of a broker's own probe, and of a probe on behalf of another broker. If the bucket takes 1 to 4 s, the first succeeds and
- * the second fails, so no broker is blamed for a bucket that is just slow.
+ * The timeouts of an object store probe: `own` when a broker tests itself, and `forOther` when it probes for comparison with another
+ * broker. A broker is blamed only if its own probe fails and the other's succeeds. If the bucket takes 1 to 4 s for everybody, the reverse
+ * happens, so nobody is blamed.
  */
 export const PROBE_MS = { own: 4_000, forOther: 1_000 };
 const SLOWEST_BYTES_PER_MS = 1_000;
 
-/** For how long another broker waits for the result of a probe. */
+/** Returns how long to wait for another broker to probe the object store with an object of `bytes` bytes. */
 export function getProbeLimitMs(bytes: number): number {
   return Math.ceil(2 * PROBE_MS.forOther + limitSize(bytes) / SLOWEST_BYTES_PER_MS);
 }
@@ -48,8 +49,8 @@ export class StoreProbe {
   }
 
   /**
-   * Probes all writes that a broker and its takeover need. `side` is the bucket of its WAL, if that is in one. Returns undefined if all
-   * have succeeded.
+   * Writes a test object for each kind of write that a broker needs: WAL, segment objects and metadata log. `side` names the bucket that
+   * holds the broker's WAL replica, and without it the WAL write is skipped. Returns the first failure, or undefined if all have succeeded.
    */
   async write(side: string | undefined, bytes: number, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
     // The key changes with each probe, because some object stores accept only one write a second for each key.
@@ -91,7 +92,10 @@ export class StoreProbe {
   }
 }
 
-/** Creates and deletes an object. A key that another probe has left is deleted too. A failed delete is ignored. Rejects with a Trouble. */
+/**
+ * Creates an object of `bytes` bytes (at most `MAX_BYTES`) and deletes it again, to test write access. If an earlier probe has left an
+ * object with this key, that one is deleted. A failed delete is ignored. Rejects with a Trouble if the write fails.
+ */
 export async function createAndDelete(store: ObjectStore, key: string, bytes: number, options?: StoreCallOptions): Promise<void> {
   await store.createOnce(key, new Uint8Array(limitSize(bytes)), options);
   await store.delete([key], { ...options, isSingleAttempt: false }).catch(() => {});

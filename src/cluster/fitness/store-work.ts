@@ -20,7 +20,7 @@ export const WORKS = ["wal", "uploads", "log", "reads"] as const;
 export type Work = (typeof WORKS)[number];
 
 export interface StoreRequest {
-  /** The key within the cluster's folder. */
+  /** The object's key, relative to the cluster's prefix in the bucket. */
   readonly key: string;
   readonly bytes: number;
 }
@@ -61,7 +61,7 @@ export class StoreWork {
     this.#clock = clock;
   }
 
-  /** Wraps `store`, so that the outcomes of its requests are recorded. Its keys must begin with the folder of a cluster. */
+  /** Wraps `store`, so that the outcomes of its requests are recorded. The first segment of every key must be a cluster's prefix. */
   watch(store: ObjectStore): ObjectStore {
     return new WorkingStore(store, this);
   }
@@ -73,7 +73,8 @@ export class StoreWork {
     // A retry that is slow but still sending bytes is not a stall. On a slow network it takes as long as the attempt that broke.
     const isRetrying = failure?.trouble.retryable === true && open.values().some(({ progress }) => isSendingSlowly(progress));
     if (failure !== undefined && !isRetrying) return { ...failure, forMs: nowMs - failure.sinceMs };
-    // A request that is still queued is not stalled, and must not hide one that is.
+    // Find the oldest request that has been sent. One that still waits in the queue has an `ageMs` of 0. It is not stalled, and must not
+    // hide a sent request that is.
     const oldest = open.values().find(({ progress }) => progress.ageMs > 0);
     const forMs = Math.min(oldest?.progress.silentMs ?? 0, nowMs - succeededMs);
     return oldest !== undefined && forMs > 0 ? { key: oldest.key, bytes: oldest.bytes, forMs, trouble: undefined } : undefined;

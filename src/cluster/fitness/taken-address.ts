@@ -1,6 +1,7 @@
 /**
- * Cordons this broker as `unreachable` if it advertises only addresses of an older broker, for as long as that one responds. Brokers may
- * share a further address, such as a load balancer's or one on loopback.
+ * Detects that all advertised addresses of this broker also belong to a broker that registered earlier. This broker is then cordoned as
+ * `unreachable`, for as long as the other one responds. Brokers may share one address of several, such as a load balancer's or one on
+ * loopback.
  */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
@@ -28,7 +29,8 @@ export class TakenAddress {
   }
 
   /**
-   * Describes the address conflict. The other broker must be responding, because the replacement of a lost machine may have its address.
+   * Describes the conflict if a broker that registered earlier has all of this broker's advertised addresses. A broker that does not
+   * respond is ignored, because this machine may have replaced it and inherited its address.
    */
   get problem(): string | undefined {
     const { metadata, peers, nodeId } = this.#options;

@@ -1,4 +1,7 @@
-/** When clients have used a partition: one bit for each of the last 30 samples (a minute). The lowest bit is the newest. Pure. */
+/**
+ * Functions on bit masks that record when clients have used a partition. The load is sampled every 2 s, and a mask has one bit for each of
+ * the last 30 samples. The lowest bit is the newest sample. The code does no I/O.
+ */
 import type { Activity } from "./load-report.ts";
 
 export const NO_ACTIVITY: Activity = { writes: 0, reads: 0 };
@@ -8,8 +11,8 @@ const ALL_SAMPLES = 2 ** 30 - 1;
 /** Clients count as regular if they were active in `activeSamples` samples that span at least `spanSamples`. Less could be one burst. */
 const REGULAR = { activeSamples: 3, spanSamples: 5 };
 /**
- * The number of extra idle samples that regular clients are allowed. A slow hand-over blocks a partition's clients before the old leader
- * sends their activity to the new one.
+ * A partition's clients still count as regular if their current silence exceeds their longest earlier pause by up to this many samples of 2
+ * s. The reason is that a slow partition move blocks the clients before the old leader reports their activity to the new one.
  */
 const HAND_OVER_SAMPLES = 2;
 
@@ -22,8 +25,8 @@ export function isActiveWithin(bits: number, samples: number): boolean {
 }
 
 /**
- * Returns the longest pause in a partition's client activity (`bits`), in samples. Returns undefined if the clients are not regular, or if
- * their current silence is clearly longer than their earlier pauses.
+ * Returns the longest run of idle samples between two active ones in a partition's activity mask. For example, 0b1001011 gives 2. Returns
+ * undefined if the clients were active too rarely (`REGULAR`), or if their current silence is clearly longer than that run.
  */
 export function findLongestPause(bits: number): number | undefined {
   const samples = bits.toString(2);

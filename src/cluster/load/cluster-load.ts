@@ -1,4 +1,7 @@
-/** The cluster's load as last received from the balancer, and the metrics for autoscalers. Old stats are absent, never 0. */
+/**
+ * Keeps the cluster-wide load stats that this broker last received from the balancer, and exports them as metrics for autoscalers. If the
+ * stats are out of date, the metrics are absent instead of 0.
+ */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Loads } from "../../controller/placement/placement.ts";
@@ -38,7 +41,7 @@ export class ClusterLoad {
     );
   }
 
-  /** The latest stats, or undefined if the planner has sent none recently. */
+  /** The latest load stats of the cluster, or undefined if the broker that runs the balancer has sent none within `FRESH_MS`. */
   get stats(): ClusterStats | undefined {
     return this.#heard !== undefined && this.#ageOf(this.#heard) <= FRESH_MS ? this.#heard.stats : undefined;
   }
@@ -51,14 +54,15 @@ export class ClusterLoad {
     for (const [nodeId, load] of this.#loads) if (this.#ageOf(load) > PLACEMENT_MS) this.#loads.delete(nodeId);
   }
 
-  /** Returns the brokers' loads for placement, including brokers that have just failed. */
+  /** Returns each broker's load, for choosing partition leaders. Brokers that have just failed are included. */
   getLoads(): Loads | undefined {
     return this.#heard === undefined || this.#ageOf(this.#heard) > PLACEMENT_MS ? undefined : this.#loads;
   }
 
   /**
-   * Returns the utilization that the serving brokers that are neither leaving nor faulty would have with the whole load. A broker that has
-   * not reported yet counts with the mean capacity. Returns Infinity if no broker stays, and undefined if the load is unknown.
+   * Returns the utilization that the cluster's whole load would cause on the brokers that stay. Those are the serving brokers that are not
+   * leaving, faulty or suspected of having failed. A broker that has not reported yet counts with the mean capacity. Returns Infinity if no
+   * broker stays, and undefined if the load is unknown.
    */
   getUseOfStaying(): number | undefined {
     const { image } = this.#options.metadata;

@@ -53,8 +53,8 @@ export class HealthWatch {
     const sideKind = getSideKind() ?? "alone";
     return {
       ...this.#describeCapacity(),
-      // The kind is not called "peer", so that this broker is not compared with earlier releases. They report "peer", and their
-      // latencies include the wait for the replica.
+      // The balancer compares the WAL latency of brokers with the same `walKind`. With the replica on another broker, report "device"
+      // instead of "peer". Earlier releases report "peer" with a latency that includes the wait for the replica, which is not comparable.
       walKind: `${walKind} ${sideKind === "peer" ? "device" : sideKind}`,
       ...(volume?.isSlow === true ? { isVolumeSlow: true } : {}),
       commitP99Ms: this.#commitP99Ms,
@@ -63,7 +63,7 @@ export class HealthWatch {
     };
   }
 
-  /** A warning if this broker is saturated, for /readyz and `weir cluster`. */
+  /** A warning for /readyz and `weir cluster` while this broker cannot keep up with its load, and therefore reports a lower capacity. */
   get warning(): string | undefined {
     return this.#saturation.warning;
   }
@@ -75,7 +75,8 @@ export class HealthWatch {
     this.#hasBeenFull = false;
     this.#saturation.sample(work, { waitsForRoom: this.#waitsForRoom, isStoreFailing: isUploadFailing() || isStoreTroubled() });
     const commitP99Ms = this.#commitTimes.endPeriod();
-    // The WAL latency is not reported while the network is congested. Such a broker is not slower than the others, but has more to do.
+    // Report no WAL latency while the network is congested. A high latency then comes from the broker's load, and must not make the
+    // balancer treat its WAL as slow.
     this.#commitP99Ms = this.#saturation.isWarm && !bandwidth.isCongested ? commitP99Ms : undefined;
   }
 

@@ -28,11 +28,14 @@ export interface WorkTotals {
   /** The load of its busiest partition. */
   readonly hottest: Averages;
   /**
-   * The broker's load over 10 s, with each partition capped at `TARGET_USE` of the broker's capacity. More brokers would not help a
-   * partition above that cap.
+   * The broker's load in bytes a second, averaged over 10 s. Each partition counts with at most `TARGET_USE` of the broker's capacity. A
+   * partition cannot be split between brokers, so its load above that limit is no reason to add brokers.
    */
   readonly divisibleWork: number;
-  /** The short average of the load that the broker relays, which is not part of the other fields. Earlier releases do not report it. */
+  /**
+   * The load from requests that the broker forwards to leaders in other zones, averaged over 10 s. It is not included in the other fields.
+   * Earlier releases do not report it.
+   */
   readonly relayedWork?: number | undefined;
 }
 
@@ -45,13 +48,16 @@ export interface Health {
    * Earlier releases do not report it.
    */
   readonly measuredShare?: number | undefined;
-  /** True if a period of lowered capacity has just ended, and its cause was brief or has gone. Earlier releases do not report it. */
+  /**
+   * True if the broker has just stopped reporting a lowered capacity, because its overload was brief or the cause has gone. Autoscaling
+   * then forgets the extra brokers that it wanted during the overload. Earlier releases do not report it.
+   */
   readonly wasStrainHiccup?: boolean | undefined;
   /** The kind of the broker's WAL and of its remote replica. Brokers of one kind are expected to have the same WAL write latency. */
   readonly walKind: string;
   /**
-   * The p99 of WAL commits over the last 10 s, without the wait for the replica's holder. It is absent if the broker has few commits or has
-   * just started.
+   * The p99 latency of WAL writes over the last 10 s. If another broker stores the WAL's replica, the wait for that broker is not included.
+   * It is absent if the broker has made few writes, or has just started.
    */
   readonly commitP99Ms?: number | undefined;
   /**
@@ -85,8 +91,8 @@ export interface ScalingStats {
   readonly use: number;
   readonly brokersWanted: number;
   /**
-   * The time since `brokersWanted` brokers were last needed. If another broker becomes the planner, it uses this to continue
-   * `scaling.window.ms` instead of restarting it.
+   * The time since the load last required `brokersWanted` brokers. That number is the peak within `scaling.window.ms`. If another broker
+   * takes over computing these stats, this field tells it when the peak expires.
    */
   readonly wantedAgoMs: number;
 }
@@ -109,7 +115,10 @@ export interface Activity {
   readonly reads: number;
 }
 
-/** The load of one partition, without IDLE_WORK. Earlier releases report no activity. */
+/**
+ * The measured load of one partition. It does not include `IDLE_WORK`, the base load that the balancer adds to every partition. Earlier
+ * releases omit the fields of `Activity`.
+ */
 export interface PartitionWork extends Averages, Partial<Activity> {
   readonly topicId: string;
   readonly partition: number;
@@ -135,8 +144,9 @@ export const WORK = peerCall<null, readonly PartitionWork[]>("work");
  */
 export const INFLOW = peerCall<null, readonly TopicInflow[]>("inflow");
 /**
- * Sends the load averages of partitions from their former leader to the next one, which leads them from `slot` on. `listeners` are those
- * that the former leader's clients use. Earlier releases leave them out.
+ * The request by which the former leader of moved partitions sends their measured load to the new leader. `slot` is a position in the
+ * metadata log at which the move has taken effect. `listeners` names the listeners that the former leader's clients use. Earlier releases
+ * omit `listeners`.
  */
 export const AVERAGES = peerCall<
   { readonly slot: number; readonly partitions: readonly PartitionWork[]; readonly listeners?: readonly string[] },

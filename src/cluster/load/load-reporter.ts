@@ -80,8 +80,8 @@ export class LoadReporter {
     const { work, relayedWork = 0 } = yield* meter.sumTotals(watch.health.capacity);
     this.#work = work.short;
     this.#relayedWork = relayedWork;
-    // Relayed load counts towards the measured capacity. A saturated broker would otherwise seem able to carry only the load of its own
-    // partitions.
+    // Include the traffic that this broker forwards to other zones. An overloaded broker derives its real capacity from this number, and
+    // would otherwise underestimate it.
     watch.sample(work.short + relayedWork);
   }
 }

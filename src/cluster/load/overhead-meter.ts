@@ -16,7 +16,7 @@ import { FIXED_BYTES } from "../../partition/traffic.ts";
 export interface OverheadMeterOptions {
   /** Returns the share of time in which the event loop was recently busy, or undefined if it is unknown. */
   readonly readBusyShare: () => number | undefined;
-  /** The requests without records since the start. */
+  /** Returns the number of requests without records, such as heartbeats, that the broker has handled since its start. */
   readonly getRequestCount: () => number;
   /**
    * Returns the total load, in bytes, that records of non-internal topics have caused since the broker's start. It includes relayed
@@ -26,7 +26,10 @@ export interface OverheadMeterOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
-/** The length of one measurement period. Consumers commit every 5 s by default, and may all do so at once. */
+/**
+ * The length of the period over which the event loop's share for requests without records is estimated. It is longer than the 5 s at which
+ * consumers commit offsets by default, because they may all commit at once.
+ */
 const PERIOD_MS = 10_000;
 const PERIODS = 6;
 /**
@@ -35,8 +38,8 @@ const PERIODS = 6;
  */
 const MOST_REQUEST_MS = 0.25;
 /**
- * The share of the event loop for requests without records that `broker.capacity` already allows for. For example, an estimate of 0.1
- * counts as 0, one of 0.15 as 0.1, and one of 0.2 or more in full.
+ * The share of the event loop for requests without records that `broker.capacity` already allows for. Only an estimate above it is reported
+ * as overhead. For example, an estimate of 0.1 is reported as 0, one of 0.15 as 0.1, and one of 0.2 or more unchanged.
  */
 const ORDINARY_SHARE = 0.1;
 
@@ -50,7 +53,10 @@ export class OverheadMeter {
     this.#last = this.#getTotals();
   }
 
-  /** The overhead from 0 to 1, or undefined if the busy share is unknown. */
+  /**
+   * The share of the event loop, from 0 to 1, that requests without records have taken throughout the last minute. It is undefined if the
+   * event loop's busy time is unknown.
+   */
   get share(): number | undefined {
     const lasting = Math.min(...this.#estimates);
     if (Number.isNaN(lasting)) return undefined;

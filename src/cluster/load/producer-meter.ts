@@ -19,7 +19,7 @@ interface Entry {
   /** The topic's total produced bytes at the last sample: those from this broker's zone, and all. */
   localBytes: number;
   allBytes: number;
-  /** Their moving averages, in bytes a second. */
+  /** The moving averages of the topic's produce rate in bytes a second: from this broker's zone (`local`), and from everywhere (`all`). */
   local: number;
   all: number;
   sampledMs: number;

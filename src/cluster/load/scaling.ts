@@ -4,7 +4,10 @@ import { type ClusterStats, type ScalingStats, TARGET_USE } from "./load-report.
 export interface ScaledBroker {
   readonly zone: string | undefined;
   readonly work: number;
-  /** The broker's load without the part of hot partitions that more brokers would not relieve. See `WorkTotals.divisibleWork`. */
+  /**
+   * The broker's load in bytes a second, with a cap on each partition's contribution. A hot partition cannot be split, so its load above
+   * the cap is no reason to add brokers. See `WorkTotals.divisibleWork`.
+   */
   readonly divisibleWork: number;
   readonly capacity: number;
   readonly isMarked: boolean;
@@ -76,7 +79,10 @@ class Window {
   readonly #lengthMs: number;
   /** The time at which each number of brokers was last wanted. */
   readonly #seenMs = new Map<number, number>();
-  /** The time at which each number of brokers was last wanted while a saturated broker had a lowered capacity. */
+  /**
+   * Like `#seenMs`, but for the times at which some broker was overloaded and therefore reported a lower capacity. These entries are kept
+   * apart so that they can be dropped if the overload turns out to be brief.
+   */
   readonly #loweredSeenMs = new Map<number, number>();
   #previous: number;
 

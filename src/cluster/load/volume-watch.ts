@@ -1,14 +1,18 @@
 /**
- * Finds out that this broker's volume is slow. It times all writes to the device, also those of other brokers' WAL replicas, and nothing
- * that happens on another machine. Brokers learn each other's times and verdicts from the answers to pings.
+ * Detects that the volume of this broker's WAL is slow. It times all writes to the local device, including those for other brokers' WAL
+ * replicas. No time that is spent on another machine is included. Brokers send each other their write latency, and whether their volume
+ * counts as slow, in their responses to pings.
  *
- * The volume is slow if, in 60 of the last 80 s, its median write was delayed by 20 ms, and by three times what the other volumes take.
- * Volumes that are all slow get no such verdict, so nothing moves. If their writes are delayed by 100 ms, each broker only warns.
+ * The volume is slow if, in 60 of the last 80 s, its median write delay was at least 20 ms and at least three times the latency of the
+ * other brokers' volumes. If all volumes are slow, none counts as slow, so nothing moves. If their delay reaches 100 ms, each broker only
+ * warns.
  *
- * A write is not delayed while the volume moves the bytes before it. Example: 8 MB are in flight, and a volume of 125 MB/s is allowed half
- * that rate, which is 128 ms. A write of 100 ms then shows only load, and that load would follow a replica to the next volume.
+ * The delay of a write is its latency minus the time that the volume needs for the bytes in flight, at half its nominal throughput. For
+ * example, 8 MB in flight on a volume of 125 MB/s excuse 128 ms. A write of 100 ms then shows only load, and that load would follow a
+ * replica to the next volume.
  *
- * While any volume looks slow, every broker probes its own. So an idle volume is neither taken for a good one, nor missing as a reference.
+ * While any volume looks slow, every broker makes small test writes to its own. So an idle volume is not mistaken for a good one, and can
+ * serve as a reference.
  */
 import type { Clock } from "../../base/clock.ts";
 import { HoldDown } from "../../base/hold-down.ts";
@@ -21,7 +25,7 @@ import { MEDIAN_OF_A_PERIOD, WriteTimes } from "./write-times.ts";
 
 export interface VolumeWatchOptions {
   readonly device: Pick<HangWatch, "onWritten">;
-  /** The volume's throughput. */
+  /** The nominal throughput of the volume. */
   readonly bytesPerSecond: number;
   /** Returns the write times of the other brokers that respond. */
   readonly listOthers: () => readonly VolumePulse[];
@@ -54,14 +58,20 @@ export class VolumeWatch {
   readonly #delays = new WriteTimes(MEDIAN_OF_A_PERIOD);
   #onDelay: ((delayMs: number) => void) | undefined;
   #last: LoopTime;
-  /** The median of the last sample that had writes. */
+  /** The median latency of writes to the volume, in the last sample of 2 s that had any. */
   #writeMs: number | undefined;
   /** Whether the volume was much slower than the other brokers' volumes in each recent sample, the newest last. */
   #samples: boolean[] = [];
-  /** Whether each sample was slow by SLOW_FOR_ANY_MS, whatever the other volumes took. */
+  /**
+   * For each recent sample, whether the volume's median write delay was at least `SLOW_FOR_ANY_MS`, regardless of the other brokers'
+   * volumes.
+   */
   #lateSamples: boolean[] = [];
   #quickCount = 0;
-  /** Set while the volume counts as slow. The figures are those of the last slow sample. */
+  /**
+   * Set while the volume counts as slow, which it has since `sinceMs`. `writeMs` is its write latency in the last slow sample, and
+   * `othersMs` is that of the other brokers' volumes at that time.
+   */
   #verdict: { readonly writeMs: number; readonly othersMs: number; readonly sinceMs: number } | undefined;
   readonly #holdDown = new HoldDown({ firstHoldMs: 0, relapse: RELAPSE });
 
@@ -102,7 +112,10 @@ export class VolumeWatch {
     return `the volume of this broker's WAL was slow repeatedly: ${figures}; other brokers avoid it for ${leftMinutes} min more`;
   }
 
-  /** Sets the one listener that learns the delay of each write. */
+  /**
+   * Sets the one listener that receives the delay of each write to the volume. The delay is the write's latency minus the time that the
+   * bytes in flight explain.
+   */
   onDelay(listener: (delayMs: number) => void): void {
     this.#onDelay = listener;
   }
@@ -127,7 +140,8 @@ export class VolumeWatch {
     this.#samples = [...this.#samples.slice(1 - SAMPLES.window), isSlow];
     this.#lateSamples = [...this.#lateSamples.slice(1 - SAMPLES.window), !isBusy && (delayMs ?? 0) >= SLOW_FOR_ANY_MS];
     if (isSlow) this.#noteSlow({ writeMs: writeMs!, othersMs: usualMs }, now.atMs);
-    // A slow volume stays slow while it is loaded or not measured, and when the others become slow too.
+    // A sample counts towards the end of the "slow" state only if its writes were really quick. It is not enough that load explains the
+    // latency, that there were no writes, or that the other volumes have become slow too.
     else if (writeMs !== undefined) this.#noteNotSlow(writeMs < SLOW_WRITE.leastMs || this.#isLike(writeMs, usualMs), now.atMs);
   }
 

@@ -39,7 +39,10 @@ export interface WorkMeterOptions {
 
 const SHORT_MS = 10_000;
 const LONG_MS = 60_000;
-/** A partition that arrives without a measured load gets a guessed one. The guess weighs as much as a measurement of this length. */
+/**
+ * If a partition moves here without load figures from its former leader, its load is guessed. In the moving average, the guess weighs as
+ * much as a measurement of this duration.
+ */
 const GUESS_MS = 2_000;
 /** The load below which a partition's averages are dropped. */
 const NEGLIGIBLE_WORK = 100;
@@ -51,8 +54,8 @@ const MAX_LISTED = 5_000;
  */
 const ENTRIES_IN_STEP = 100;
 /**
- * The number and timeout of the attempts to send a partition's load and client activity to its new leader. That leader needs them to check
- * that clients follow the partition. Together the attempts last longer than a half-open connection.
+ * The number of attempts, and the timeout of each, to send a moved partition's load and client activity to its new leader. The new leader
+ * needs them to check that the clients can reach it. Together the attempts outlast a half-open connection between the brokers.
  */
 const TELL = { attempts: 15, withinMs: 2_000 };
 
@@ -79,8 +82,9 @@ export class WorkMeter {
   /** The values of `#entries` as a flat set, because each sample visits all of them. */
   readonly #all = new Set<Entry>();
   /**
-   * The time since which a partition without measured load is assumed to have been idle. It is the broker's start if other brokers serve,
-   * because a broker that restarts with busy partitions must not look idle beside them.
+   * The time since which a partition without any measured traffic counts as idle. Its first traffic is averaged with that idle time. If
+   * other brokers are serving, this is the broker's start, because a restarted broker with busy partitions must not look idle beside them.
+   * Otherwise it is -Infinity.
    */
   readonly #idleSinceMs: number;
   #sampledMs: number;
@@ -110,7 +114,7 @@ export class WorkMeter {
     });
   }
 
-  /** The samples since a client last wrote or read records of an ordinary topic here. */
+  /** The number of load samples since a client last wrote or read records of a non-internal topic on this broker. */
   get silentSamples(): number {
     return this.#silentSamples;
   }
@@ -120,7 +124,10 @@ export class WorkMeter {
     return this.#recordWorkBytes;
   }
 
-  /** Called with the partitions of a hand-over to this broker, as their former owner has measured them. */
+  /**
+   * Sets the listener that is called when the former leader of partitions that have moved here sends their measured load. It also receives
+   * the names of the Kafka listeners that the former leader's clients use.
+   */
   onTold(listener: (partitions: readonly PartitionWork[], listeners: readonly string[]) => void): void {
     this.#onTold = listener;
   }
@@ -134,8 +141,8 @@ export class WorkMeter {
   }
 
   /**
-   * Counts the record bytes and requests that this broker has relayed for a leader in another zone. They count for autoscalers only. This
-   * load changes whenever leaders move, so a balancer that saw it would chase its own moves.
+   * Counts the record bytes and requests that this broker has forwarded to a leader in another zone. Autoscalers see this load, but the
+   * balancer does not. It changes whenever leaders move, so each move of the balancer could cause another.
    */
   countRelayed(bytes: number, requests: number): void {
     this.#relayed.counted += bytes + requests * FIXED_BYTES;
@@ -188,7 +195,7 @@ export class WorkMeter {
     }
   }
 
-  /** Returns the short average of the partition's load. */
+  /** Returns the partition's load in bytes a second, averaged over 10 s, plus the base load of every partition (`IDLE_WORK`). */
   getWork(id: StreamId): number {
     return Math.round((this.#find(id)?.short ?? 0) + IDLE_WORK);
   }
@@ -258,7 +265,9 @@ export class WorkMeter {
     });
   }
 
-  /** The mean load of the topic's partitions that were here before `arrivedCount` more came. */
+  /**
+   * Returns the mean load of the topic's partitions on this broker, leaving out the `arrivedCount` partitions that have just moved here.
+   */
   #findMean(topicId: string, arrivedCount: number): Averages {
     const { metadata, nodeId } = this.#options;
     const entries = [...(this.#entries.get(topicId)?.values() ?? [])];

@@ -1,4 +1,7 @@
-/** A percentile of the time that recent writes took, to within a fifth. */
+/**
+ * Computes a percentile of the latency of recent writes from a histogram. With four buckets for each doubling of the latency, the result is
+ * accurate to about 20 %.
+ */
 
 const BUCKETS_PER_DOUBLING = 4;
 /** The number of histogram buckets. The last one ends above a minute. */

@@ -38,9 +38,9 @@ export interface ArrivalOptions {
   readonly dnsTtlMs: number;
   /** The number of brokers on this machine, from `machine.brokers`. A rolling restart stops that many at a time. */
   readonly brokersPerMachine: number;
-  /** Whether that broker responds at the listener's advertised address. */
+  /** Connects to the advertised address of `listener`, and returns whether the broker `nodeId` responds there. */
   readonly dial: (nodeId: number, listener: Listener, withinMs: number) => Promise<boolean>;
-  /** The listeners that clients have used after that time. Default: within the last seconds. */
+  /** Lists the names of this broker's listeners that clients have used since `sinceMs`, or by default within the last few seconds. */
   readonly listReached: (sinceMs?: number) => readonly string[];
   /** Returns true if another broker advertises this broker's address. `../fitness/taken-address.ts` cordons this broker in that case. */
   readonly isAddressTaken: () => boolean;
@@ -49,14 +49,17 @@ export interface ArrivalOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The receiver tries the sender's listeners of these names, or else those that its own clients use. It responds with those that failed. */
+/**
+ * The request that asks another broker to connect to the sender's advertised addresses. The receiver tries the listeners in `names`, or by
+ * default those that its own clients use. The reply has the names of the listeners that it could not reach.
+ */
 export const DIAL = peerCall<{ readonly slot: number; readonly names?: readonly string[] | undefined }, readonly string[]>("dial");
 
 /** This broker's wait until its advertised address works. The times are those of the monotonic clock. */
 interface Wait {
   readonly mark: "unproven" | "unreachable";
   readonly sinceMs: number;
-  /** The wait lasts until then even if the address works. */
+  /** The earliest time at which this broker may be uncordoned, even if its advertised address works sooner. */
   readonly notBeforeMs: number;
   /** The listeners that do not work, or undefined if no other broker has tried them yet. */
   failing: readonly string[] | undefined;
@@ -68,7 +71,10 @@ const DIAL_WITHIN_MS = 2_000;
 const ASK_WITHIN_MS = DIAL_WITHIN_MS + 1_000;
 const MARK_WITHIN_MS = 5_000;
 const EVERY_MS = { untried: 100, waiting: 1_000 };
-/** The time after which the check is given up if no other broker has responded. */
+/**
+ * If no other broker has responded to the request to test this broker's advertised address within this time, the address is assumed to
+ * work.
+ */
 const TRIED_WITHIN_MS = 5_000;
 /**
  * The minimum time for which this broker's advertised address must fail before it hands its partitions over, so that one failed connection
@@ -79,8 +85,8 @@ const SHED_AFTER_MS = 2_500;
 const USED_WITHIN_MS = 600_000;
 const LONGEST_WAIT_MS = 300_000;
 /**
- * The maximum time for which the broker stays unready, because a load balancer may serve only ready brokers. It is below the two minutes
- * that scripts commonly wait for readiness.
+ * The maximum time for which /readyz fails because this broker's advertised address does not work yet. There is a limit because a load
+ * balancer may route only to ready brokers. It is below the two minutes that scripts commonly wait for readiness.
  */
 const LONGEST_UNREADY_MS = 115_000;
 
@@ -116,11 +122,13 @@ export class Arrival {
   #steps: PeriodicTask | undefined;
   #wait: Wait | undefined;
   /**
-   * True once the broker has been ready during this wait. It then stays ready, because it would otherwise drop out of its load balancer
-   * when the next broker restarts.
+   * True once this broker has reported ready while its advertised address did not work yet. It then stays ready. Otherwise it would drop
+   * out of its load balancer when the next broker restarts.
    */
   #hasBeenReady = false;
-  /** True if the last wait has ended although the address did not work. */
+  /**
+   * True if the last wait for this broker's advertised address has ended, for example by a timeout, while the address still did not work.
+   */
   #hasWaitedInVain = false;
 
   constructor(options: ArrivalOptions) {
@@ -162,8 +170,8 @@ export class Arrival {
     try {
       await this.#mark(wait);
     } finally {
-      // A write that has timed out may still set the cordon, so the wait begins in any case. The end of this wait also removes a cordon
-      // `unproven`.
+      // Start the wait that later removes the cordon even if the write has failed, because a write that timed out may still take effect.
+      // This replaces any wait for the cordon `unproven`, and removes that cordon too when it ends.
       this.#wait = wait;
       this.#steps?.wake();
     }
@@ -182,8 +190,8 @@ export class Arrival {
   }
 
   /**
-   * True if this broker is cordoned as `unreachable`, and only its address still has to work. The broker must report ready then, or its
-   * load balancer might never send it a connection.
+   * True if this broker is cordoned as `unreachable`, its backoff has passed, and it now only waits for its advertised address to work.
+   * /readyz must succeed then. Otherwise a load balancer might never route to the broker, and the address would never work.
    */
   get awaitsReadiness(): boolean {
     const wait = this.#wait;
@@ -223,7 +231,7 @@ export class Arrival {
     const { metadata, listReached, isAddressTaken, clock, logger } = this.#options;
     const [wait, own] = [this.#wait, getOwnRegistration(this.#options)];
     if (wait === undefined) return;
-    // The cordon has expired, or an operator has removed it.
+    // Stop waiting if the cordon is gone from the metadata, because it has expired or an operator has removed it.
     if (wait.isMarked && !hasMark(metadata.image, own, wait.mark)) return this.#end(wait);
     const isEarly = clock.monotonicMs() < wait.notBeforeMs;
     if (!isEarly || wait.isMarked) wait.failing = (await this.#tryAddress(wait))?.filter((name) => !listReached().includes(name));
@@ -275,14 +283,18 @@ export class Arrival {
     // Prefer brokers on other machines, because a connection from this machine passes no firewall.
     const remote = answering.filter(({ nodeId }) => !shareMachine(metadata.image, ownId, nodeId));
     const asked = (remote.length > 0 ? remote : answering).slice(0, ASKED_BROKERS);
-    // A broker of an earlier release does not know this request. In the first check, that counts as finding no failing listener.
+    // A broker of an earlier release does not support the `DIAL` request. While no listener is known to fail (`names` is undefined), its
+    // error counts as a report that all listeners work.
     const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
     const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));
     if (responses.some((failed) => failed !== undefined)) return [...new Set(responses.flatMap((failed) => failed ?? []))];
     return names ?? (clock.monotonicMs() >= sinceMs + TRIED_WITHIN_MS ? [] : undefined);
   }
 
-  /** Returns the listeners at which that broker does not respond. It tries those in `names`, or all by default. */
+  /**
+   * Connects to the advertised listeners of the broker `nodeId`, and returns the names of those at which it does not respond. It tries the
+   * listeners in `names`, or all by default.
+   */
   async #listFailing(nodeId: number, names: readonly string[] | undefined): Promise<readonly string[]> {
     const { metadata, dial } = this.#options;
     const listeners = metadata.image.getBroker(nodeId)?.listeners.filter(({ name }) => names?.includes(name) ?? true) ?? [];
@@ -298,7 +310,7 @@ export class Arrival {
     );
   }
 
-  /** The other brokers that stay, and that clients can presumably reach. */
+  /** Lists the other brokers that clients can presumably reach: those that respond to pings, and are neither faulty nor leaving. */
   #listReached(): readonly BrokerState[] {
     const { metadata, peers, nodeId } = this.#options;
     const { image } = metadata;

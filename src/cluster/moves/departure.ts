@@ -32,11 +32,14 @@ export interface Giver {
 export interface DepartureOptions extends Giver {
   /** Resolves with true when this broker no longer stores another broker's WAL replica, or with false if that took too long. */
   readonly whenReleased: Promise<boolean>;
-  /** Resolves when the hand-overs that began before the drain have ended. A partition cannot be in two hand-overs at once. */
+  /**
+   * Resolves when the partition moves that were already running when the shutdown began have ended. The shutdown waits for them, because a
+   * partition cannot be in two moves at once.
+   */
   readonly underWay: Promise<unknown>;
   /**
-   * After its last hand-over, the broker keeps directing its clients to the other brokers for `forMs`, but not beyond `untilMs` on the
-   * monotonic clock. It stays longer while `isAwaited` returns true.
+   * After its last partition has moved, the broker keeps running for `forMs`, so that clients can learn the new leaders from it. It stays
+   * longer while `isAwaited` returns true. In either case it stops waiting at `untilMs` on the monotonic clock.
    */
   readonly linger: { readonly forMs: number; readonly untilMs: number; readonly isAwaited?: (() => boolean) | undefined };
   readonly clock: Clock;
@@ -51,7 +54,10 @@ export interface ReleaseOptions extends Pick<DepartureOptions, "metadata" | "nod
   readonly holder: Pick<RegionHolder, "releaseHolder">;
 }
 
-/** The maximum number of hand-over rounds. Other brokers may hand partitions to this one meanwhile, and topics may be created. */
+/**
+ * The maximum number of times that a stopping broker tries to hand over all its partitions. Once may not be enough, because other brokers
+ * may move partitions to it meanwhile, and topics may be created.
+ */
 const MAX_ROUNDS = 10;
 const CHECK_EVERY_MS = 200;
 
@@ -89,8 +95,8 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
 }
 
 /**
- * Waits while clients may not yet reach any broker that could receive partitions, which the cordon `unproven` shows. It waits until
- * `linger.untilMs` at most, and returns how long it has waited.
+ * Delays the hand-over of a stopping broker's partitions while every possible target is cordoned as `unproven`, which means that its
+ * advertised address does not work yet. It waits until `linger.untilMs` at most, and returns how long it has waited.
  */
 async function awaitReachedReceiver(options: DepartureOptions): Promise<number> {
   const { metadata, clock, logger } = options;
@@ -150,8 +156,8 @@ function listAnswering({ metadata, peers, nodeId }: Giver): readonly number[] {
 }
 
 /**
- * Cordons this broker as `leaving`, without waiting for the metadata log. Its pings already say that it is draining, which keeps partitions
- * away.
+ * Cordons this broker as `leaving`, without waiting for the write to the metadata log. No wait is needed, because its pings already say
+ * that it is draining, so other brokers move no partitions to it.
  */
 function markInBackground(giver: Giver): void {
   const own = getOwnRegistration(giver);

@@ -30,7 +30,7 @@ export interface LeavingOptions extends Giver {
 
 export interface LeaveOrder {
   readonly reason: string;
-  /** When the machine ends, by the monotonic clock. */
+  /** The time at which the cloud will terminate or pause the machine, by the monotonic clock. */
   readonly endsMs: number;
   /**
    * True if the machine is only paused for some seconds. That is a shorter outage than a restart, so the broker leaves only if another one
@@ -48,8 +48,8 @@ const SERVE_UNTIL_LEFT_MS = 15_000;
  */
 const SETTLE_MS = 1_500;
 /**
- * The time for which a broker keeps serving after its last partition has moved. Members of consumer groups ask their former coordinator
- * within it, and learn of the new one without a refused connection.
+ * The time for which a leaving broker keeps serving after its last partition has moved. Within it, members of consumer groups send a
+ * request to their former coordinator here. They are then told that it has moved, instead of getting a refused connection.
  */
 const LINGER_MS = 6_000;
 /**
@@ -58,11 +58,13 @@ const LINGER_MS = 6_000;
  */
 const MARKED_AFTER_END_MS = 60_000;
 const CHECK_EVERY_MS = 200;
-/** The backoff after a failed attempt. Each attempt may pause the partitions. */
+/**
+ * The pause after a leaving broker has failed to write its cordon or to hand over its partitions. Each hand-over may pause the partitions.
+ */
 const RETRY_MS = 3_000;
 
 export class Leaving {
-  /** Resolves when the broker must drain. */
+  /** Resolves when this broker must begin its graceful shutdown, after the cloud has announced the end of its machine. */
   readonly whenDue: Promise<LeaveOrder>;
   readonly #options: LeavingOptions;
   readonly #due = Promise.withResolvers<LeaveOrder>();
@@ -72,17 +74,23 @@ export class Leaving {
   #settledMs = 0;
   #lastMoment: TimerHandle | undefined;
   /**
-   * Whether this broker has written its cordon `leaving` to the metadata log. "unknown" means that a write has begun, which may succeed
-   * even after it has timed out. "asked" means that it has ended, also if the cluster's format has no cordons.
+   * Whether this broker has written its cordon `leaving` to the metadata log. With "none", it has not. With "unknown", a write has begun,
+   * and may take effect even after a timeout. With "asked", the write has completed, or was not needed because the cluster has no cordons.
    */
   #mark: "none" | "unknown" | "asked" = "none";
-  /** The wall-clock time until which this broker should be cordoned as `notice`, or undefined if no such cordon waits to be written. */
+  /**
+   * The wall-clock time until which this broker should be cordoned because the cloud may soon reclaim its machine (the cordon `notice`). It
+   * is undefined if there is no such cordon to write to the metadata log.
+   */
   #avoidUntilMs: number | undefined;
   /** The other brokers on this machine that this broker has cordoned because of the termination notice, by node id. */
   readonly #marked = new Map<number, BrokerState>();
   #retryMs = 0;
   #lingersUntilMs = 0;
-  /** The last known utilization of the brokers that stay. Reports have gaps, for example when the planner changes. */
+  /**
+   * The last known utilization that the other brokers would have without the leaving ones. It is kept because the cluster's load stats are
+   * sometimes missing, for example while another broker takes over the balancer.
+   */
   #useOfStaying: number | undefined;
   #loggedCause: string | undefined;
   #handingOver: Promise<unknown> | undefined;
@@ -98,14 +106,20 @@ export class Leaving {
     );
   }
 
-  /** For /readyz. A broker stays ready if its clients will have no other broker. */
+  /**
+   * The status for /readyz while the cloud's termination notice applies, and otherwise undefined. The broker stays ready if its clients
+   * have no other broker to go to: it is the only one, or its machine is only paused and no broker can take its partitions.
+   */
   get status(): { readonly text: string; readonly isReady: boolean } | undefined {
     if (this.#order === undefined) return undefined;
     const { reason, isPause } = this.#order;
     return { text: `the broker is leaving: ${reason}`, isReady: !this.#options.isShared || (isPause && !hasReceivers(this.#options)) };
   }
 
-  /** Applies the cloud's current notice. `given` is undefined if there is none, or if it was withdrawn. */
+  /**
+   * Starts, updates or cancels this broker's departure according to the cloud's current termination notice. `given` is undefined if there
+   * is no notice, or if it was withdrawn.
+   */
   follow(given: LeaveOrder | undefined): void {
     const { peers, clock, logger, isShared } = this.#options;
     const before = this.#order;
@@ -208,8 +222,9 @@ export class Leaving {
   }
 
   /**
-   * Returns the utilization that the other brokers would have without this one, if it is so high that this broker should wait for a
-   * replacement. It waits only once it is cordoned as `leaving`, because until then that figure includes its own capacity.
+   * Returns the utilization that the other brokers would have without this one, if it is above `MAX_USE`. This broker then delays handing
+   * over its partitions until a replacement has joined. Returns undefined if the machine ends within a minute. It also does so until this
+   * broker is cordoned as `leaving`, because the figure includes its own capacity until then.
    */
   #findOverload({ endsMs }: LeaveOrder): number | undefined {
     const { metadata, clock, getUseOfStaying } = this.#options;

@@ -1,9 +1,10 @@
 /**
- * Queues the moves of this broker's partitions to other brokers, as requested by AlterPartitionReassignments or by the balancer. They are
- * kept in memory: a broker that ends gives all its partitions away anyway.
+ * Queues the moves of this broker's partitions to other brokers, as requested by AlterPartitionReassignments or by the balancer. The queue
+ * is only in memory, because a broker that stops gives all its partitions away anyway.
  *
- * One batch at a time is handed over; its partitions pause together. A move that fails, because the object store is unavailable for example, is tried again until it
- * succeeds, is cancelled, or its target has left the cluster. A move of the balancer is tried once, because its plan soon grows old. A requested move replaces it.
+ * Partitions move one batch at a time, and those of a batch are paused together. A requested move that fails, for example because the
+ * object store is unavailable, is retried until it succeeds, is cancelled, or its target has left the cluster. A move of the balancer is
+ * tried only once, because its plan is soon out of date. A requested move replaces the balancer's move of the same partition.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -40,8 +41,9 @@ const RETRY: Backoff = { firstPauseMs: 500, maxPauseMs: 10_000 };
 const PLAN_VALID_MS = 10_000;
 const PIN_WITHIN_MS = 3_000;
 /**
- * The delay before coordinators move after other partitions. A transaction that has waited for its partitions ends within this time.
- * Otherwise it would also wait for its coordinator.
+ * After the balancer has moved ordinary partitions, it waits this long before it moves partitions of internal topics, and with them the
+ * coordinators. A transaction that was delayed by the first move ends within this time, so it is not delayed again by its coordinator's
+ * move.
  */
 const BEFORE_COORDINATORS_MS = 750;
 
@@ -70,7 +72,7 @@ function explain({ origin }: QueuedMove): string {
 export class MoveQueue {
   readonly #options: MoveQueueOptions;
   readonly #waiting = new Map<StreamKey, QueuedMove>();
-  /** The moves that are being handed over now. They are in `#waiting` too. */
+  /** The partition moves that are being carried out now. They stay in `#waiting` until they have ended. */
   #batch: readonly QueuedMove[] = [];
   #batchEnd: Promise<void> = Promise.resolve();
   /** The balancer's moves of coordinator partitions do not begin before this time. */
@@ -103,7 +105,10 @@ export class MoveQueue {
     return this.#batchEnd;
   }
 
-  /** The requested moves that have not ended. Kafka's tools refuse to start while moves are listed, so the balancer's are left out. */
+  /**
+   * Lists the unfinished moves that clients have requested. The balancer's moves are left out, because Kafka's reassignment tools refuse to
+   * start while any reassignment is listed.
+   */
   list(): readonly PartitionMove[] {
     return [...this.#waiting.values()]
       .filter((move) => !isPlanned(move))
@@ -111,8 +116,8 @@ export class MoveQueue {
   }
 
   /**
-   * Queues a move, which replaces an earlier one of the partition. Returns false if this broker does not lead it, so its leader must be
-   * asked.
+   * Queues the move of a partition, replacing any queued move of the same partition. Returns false if this broker does not lead the
+   * partition. The caller must then send the request to the leader.
    */
   async start(move: PartitionMove, isDrain = false): Promise<boolean> {
     await this.#settled(move);
@@ -142,7 +147,10 @@ export class MoveQueue {
     }
   }
 
-  /** Moves one batch for the balancer. Resolves with the partitions that have moved. */
+  /**
+   * Moves `partitions` together to the broker `toNodeId`, on behalf of the balancer. It tries once, and resolves with those that have
+   * moved.
+   */
   give(partitions: readonly Held[], toNodeId: number, why?: string, hasCoordinators = false): Promise<readonly StreamId[]> {
     return toNodeId === this.#options.nodeId ? Promise.resolve([]) : this.#plan(partitions, toNodeId, why, hasCoordinators);
   }
@@ -188,7 +196,10 @@ export class MoveQueue {
     for (const plan of this.#plans) if (!waiting.has(plan) && this.#plans.delete(plan)) plan.end([]);
   }
 
-  /** Waits for a running hand-over of the partition, because its leader is not known until that has ended. */
+  /**
+   * Waits while the partition is being moved to another broker. Until the move has ended, it is unknown which broker will lead the
+   * partition.
+   */
   async #settled(id: StreamId): Promise<void> {
     while (this.#batch.some((move) => streamKey(move) === streamKey(id))) await this.#batchEnd;
   }
@@ -238,7 +249,10 @@ export class MoveQueue {
     return isDone;
   }
 
-  /** Returns the oldest move, and others with the same origin and target. */
+  /**
+   * Returns the next partitions to move together: the oldest queued move, and others with the same requester and target broker. It also
+   * drops the queued moves that are out of date, or whose target is leaving or has left.
+   */
   #takeBatch(): readonly QueuedMove[] {
     const { metadata, logger } = this.#options;
     const batch: QueuedMove[] = [];
@@ -280,11 +294,13 @@ export class MoveQueue {
     for (const move of batch) if (this.#waiting.delete(streamKey(move))) this.#waiting.set(streamKey(move), move);
   }
 
-  /** Returns the partitions that have moved. Those that this broker still leads stay in `#waiting`. */
+  /**
+   * Moves the partitions of `batch` to their target broker, and returns those that have moved. The moves of the others stay in `#waiting`.
+   */
   async #move(batch: readonly QueuedMove[]): Promise<readonly StreamId[]> {
     const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;
-    // The target must be set, because the controller would otherwise choose one.
+    // `toNodeId` must be defined. Without it, `handOver` would let the controller choose the new leader.
     assert(
       toNodeId !== undefined && (toNodeId !== nodeId || isPlanned(batch[0])),
       `broker ${nodeId} moves partitions to broker ${toNodeId}`,

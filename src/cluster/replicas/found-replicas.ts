@@ -1,4 +1,7 @@
-/** Saves the replicas of other brokers' WALs on a device before they may be erased. The caller has the device's lock. */
+/**
+ * Copies the replicas of other brokers' WALs from a local device to the bucket, before the device may be erased. The caller must hold the
+ * device's lock.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import { mayHaveMore, Rescue, type RescueImage, type RescueOptions } from "../../controller/gc/rescue.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -14,9 +17,9 @@ import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
 export type UploadImage = ReplicaImage & Pick<ClusterImage, "getWal">;
 
 /**
- * Uploads the replicas of other brokers' WALs on this device that the metadata log still lists. From the replica of a WAL that is no longer
- * in use, it saves any records that the failover has missed (a rescue). `header` is that of the device's own WAL. Returns true if it has
- * rescued records. Rejects with a Trouble.
+ * Saves the replicas of other brokers' WALs that are on this device. A replica that the metadata log still lists is uploaded to the bucket.
+ * If a replica's WAL is no longer in use, only the records that its failover has missed are saved, which is called a rescue. `header` is
+ * the header of the device's own WAL. Returns true if any records were rescued. Rejects with a Trouble.
  */
 export async function saveReplicas(
   device: WalDevice,
@@ -45,14 +48,14 @@ export interface HolderRescue extends UploadTools {
 }
 
 /**
- * Saves any records that the failover of a WAL has missed from this broker's replica of it, and retries until that succeeds. Returns false
- * if `signal` was aborted first.
+ * This broker stores a replica of a failed broker's WAL. Saves any records from it that the failover has missed, and retries until that
+ * succeeds. Returns false if `signal` was aborted first.
  */
 export async function rescueUntilDone({ region, header }: HeldReplica, step: HolderRescue): Promise<boolean> {
   const { rescue, metadata, signal, clock, random, logger, crc32c } = step;
   const attempt = async (): Promise<void> => {
     if (!mayHaveMore(header, metadata.image)) return;
-    // The header on the device says where the replica ends.
+    // Read the replica's header from the device again, because only that copy records where the replica ends.
     const stored = await readReplicaHeader(region, crc32c);
     await rescue.run({ device: region, header: typeof stored === "string" ? header : stored }, metadata.image);
   };

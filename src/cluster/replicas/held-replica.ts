@@ -1,7 +1,7 @@
 /**
- * One replica of another broker's WAL in one region of this broker's device, from the write of its header to its erasure. A replica accepts
- * writes only over the connection that created it. A replica that is found after a restart has no connection, so fencing (sealing) a
- * replica needs no durable state.
+ * One replica of another broker's WAL in one region of this broker's device, from the write of its header until it is erased. A replica
+ * accepts writes only over the connection that created it. So it is fenced (sealed) by just closing it, without any durable state. After a
+ * restart it has no connection, and stays fenced.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -19,7 +19,7 @@ export interface ReplicaOwner {
   /** Called when writes to the replica have finished, so that more of it may be durable and its writer may have room again. */
   progressed(): void;
   askToMove(): void;
-  /** Rejects the stream. Nothing is written or acknowledged after this call. */
+  /** Sends an error to the WAL's broker, and stops the replication. Nothing is written or acknowledged after this call. */
   refuse(code: string, reason: string): void;
 }
 
@@ -28,7 +28,7 @@ export interface HeldReplicaOptions {
   readonly header: ReplicaHeader;
   readonly crc32c: Crc32c;
   readonly logger: Logger;
-  /** Resolves when the region's former replica has finished with it. */
+  /** Resolves when the replica that used this region of the device before has no more I/O in progress. */
   readonly whenFree: Promise<void>;
   readonly onClosed: () => void;
 }
@@ -39,7 +39,10 @@ export class HeldReplica {
   readonly #options: HeldReplicaOptions;
   #owner: ReplicaOwner | undefined;
   #writer: ReplicaWriter | undefined;
-  /** The last of the steps that use the region. They run one after the other, and never reject with a Trouble. */
+  /**
+   * Resolves when all queued I/O on this replica's region of the device has finished. `#then` appends to the queue, which runs one
+   * operation at a time. The promise never rejects with a Trouble.
+   */
   #idle: Promise<void>;
 
   constructor(options: HeldReplicaOptions) {
@@ -78,9 +81,9 @@ export class HeldReplica {
   }
 
   /**
-   * Closes the replica. The replication connection is rejected before this returns. Resolves when no write to the region is in flight, and
-   * the replica's end has been written to its header. A later scan then need not search beyond that end, and knows that a gap before it is
-   * damage. If the header cannot be written, the scan searches for the end.
+   * Stops the replica from accepting writes. The WAL's broker is sent the error before this call returns. The promise resolves when no
+   * write to the device is in flight, and the replica's end position has been written to its header. Recovery then need not search beyond
+   * that position, and knows that a gap before it is damage. If the header cannot be written, recovery searches for the end.
    */
   close(code: string, reason: string): Promise<void> {
     const { region, header, crc32c, logger, onClosed } = this.#options;
@@ -100,7 +103,7 @@ export class HeldReplica {
     return this.#idle;
   }
 
-  /** Resolves when another replica may use the region. */
+  /** Closes the replica and erases it. Resolves when another replica may use its region of the device. */
   free(reason: string): Promise<void> {
     void this.close(REPLICA_FAILURES.closed, reason);
     this.#options.logger.info("wal.copy-freed", `another broker's WAL replica was removed: ${reason}`, this.logFields);

@@ -1,6 +1,7 @@
 /**
- * The receiving end of WAL replication between brokers. It passes the commits of the WAL's broker (the owner) to the replica's writer, and
- * acknowledges them. While the writer has no room, the connection is not read, so the owner's commits wait in the owner's ring.
+ * The receiving end of WAL replication between brokers. It passes the WAL writes (commits) of the sending broker (the owner) to the
+ * replica's writer, and acknowledges them. While the writer's buffer is full, the connection is not read, so further writes wait in the
+ * owner's memory.
  *
  * Invariant: nothing is written, answered as durable or confirmed after `refuse`.
  */
@@ -17,7 +18,10 @@ import { REPLICA_FAILURES } from "./replicas.ts";
 export interface OwnerStreamOptions {
   readonly connection: TransportConnection;
   readonly clock: Clock;
-  /** Begins a replica. Returns undefined if the owner was rejected. */
+  /**
+   * Creates a replica on this broker's device, from the header that the WAL's broker has sent. Returns undefined if the request was
+   * rejected.
+   */
   readonly begin: (headerBlock: Uint8Array, owner: ReplicaOwner) => HeldReplica | undefined;
   readonly discard: (walId: string, numbers: readonly number[]) => void;
 }
@@ -82,7 +86,10 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
     this.#send({ type: "move" });
   }
 
-  /** Rejects the stream. The owner closes the connection when it has read the reason. Data that it sends until then is dropped. */
+  /**
+   * Sends an error to the WAL's broker, and stops the replication. That broker closes the connection when it has read the error. Data that
+   * it sends until then is dropped.
+   */
   refuse(code: string, reason: string): void {
     this.#send({ type: "refused", code, reason });
     this.#isRefused = true;

@@ -31,7 +31,9 @@ export interface RegionHolderOptions {
   readonly regions: readonly Region[];
   /** The location of this broker's device, from which the process that runs a failover reads a replica. See `SealedReplica`. */
   readonly devicePlace: string;
-  /** If false, no new replica is accepted, and the regions are kept only for the replicas that they still have. */
+  /**
+   * Whether this broker accepts new replicas of other brokers' WALs. If false, it only keeps the replicas that are already on its device.
+   */
   readonly takesReplicas: boolean;
   /** Set this if the device is a file whose blocks were never written. Zeros are then written ahead of each replica's write position. */
   readonly prewrites: boolean;
@@ -52,7 +54,7 @@ export interface RegionHolderOptions {
 interface Place {
   readonly region: Region;
   replica: HeldReplica | undefined;
-  /** Resolves when the region's last replica has finished with the region and the memory. */
+  /** Resolves when the replica that last used this region of the device no longer uses the region or its write buffer (`memory`). */
   whenFree: Promise<void>;
   /** The write buffer of the region's replica. It is allocated for the first replica, and reused for later ones. */
   memory: Uint8Array | undefined;
@@ -88,7 +90,10 @@ export class RegionHolder {
     return [...this.#inRescue];
   }
 
-  /** Finds the replicas that former processes have left. Call it once, before `accept`. Rejects with a Trouble of the device. */
+  /**
+   * Finds the replicas of other brokers' WALs that were on the device before this broker started. Call it once, before `accept`. Rejects
+   * with a Trouble if the device fails.
+   */
   async start(): Promise<void> {
     const { metadata, nodeId, crc32c, logger } = this.#options;
     for (const place of this.#places) {
@@ -123,8 +128,9 @@ export class RegionHolder {
   }
 
   /**
-   * Rejects the writes of that WAL's broker from now on, and resolves when its writes in flight have ended. The result is undefined if this
-   * broker does not have the replica that the metadata log lists. It may be called again, and never rejects.
+   * Fences this broker's replica of the WAL `walId` for a failover, so that it rejects all further writes. Resolves with the replica's
+   * location when the writes in flight have ended. The result is undefined if this broker does not have the replica that the metadata log
+   * lists. It may be called again, and never rejects.
    */
   async sealReplica(walId: string): Promise<SealedReplica | undefined> {
     const { metadata, devicePlace } = this.#options;
@@ -139,8 +145,8 @@ export class RegionHolder {
   }
 
   /**
-   * For a drain. Refuses new replicas, and asks the owners of the present ones to move. Resolves when no replica here is listed or being
-   * filled, or when `signal` is aborted. It never rejects.
+   * Asks the brokers whose WAL replicas are stored here to move them elsewhere, and refuses new replicas. It is called when this broker
+   * drains. Resolves when no replica here is still needed or being written, or when `signal` is aborted. It never rejects.
    */
   releaseHolder(signal: AbortSignal): Promise<void> {
     if (!this.#isDraining) for (const replica of this.replicas) replica.askToMove();
@@ -234,7 +240,10 @@ export class RegionHolder {
     }
   }
 
-  /** Frees or closes replicas as the metadata log requires. It runs after each change of the image. */
+  /**
+   * Erases the stored WAL replicas that are obsolete, and closes those whose broker is fenced. It runs after each change of the cluster
+   * metadata.
+   */
   #review(): void {
     for (const place of this.#places) {
       const status = place.replica && judgeReplica(this.#options.metadata.image, place.replica.header);

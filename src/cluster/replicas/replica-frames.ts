@@ -50,7 +50,7 @@ const w = new ByteWriter();
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
   w.clear();
   w.u8(TYPES.indexOf(message.type) + 1);
-  // The length is filled in at the end.
+  // Reserve two bytes for the length of the body, which is filled in at the end.
   w.u8(0);
   w.u8(0);
   if (message.type === "begin") w.raw(message.header);
@@ -86,7 +86,10 @@ function decodeMessage(type: ReplicaMessage["type"], r: ByteReader): ReplicaMess
   }
 }
 
-/** Cuts frames out of the chunks of a connection. It gathers only messages and commit headers, so its memory is fixed. */
+/**
+ * Splits the bytes of a WAL replication connection into frames. It buffers only control messages and the headers of WAL commits, and
+ * returns a commit's body in pieces as it arrives. So its memory use is fixed.
+ */
 export class ReplicaFrameReader {
   readonly #recycle: (chunk: Uint8Array) => void;
   readonly #chunks: Uint8Array[] = [];
@@ -108,8 +111,8 @@ export class ReplicaFrameReader {
   }
 
   /**
-   * Returns the next frame, or undefined if more bytes are needed. `maxEntryBytes` must be positive. After it has thrown DamagedBytes, it
-   * must not be called again.
+   * Returns the next frame, or undefined if more bytes are needed. An "entries" frame has at most `maxEntryBytes` bytes, which must be
+   * positive. After this method has thrown DamagedBytes, it must not be called again.
    */
   next(maxEntryBytes: number): ReplicaFrame | undefined {
     if (this.#missingBytes > 0) return this.#nextEntries(maxEntryBytes);
@@ -151,7 +154,7 @@ export class ReplicaFrameReader {
     while (this.#gatheredBytes < wantedBytes) {
       const chunk = this.#findUnread();
       if (chunk === undefined) return false;
-      // For so few bytes, a loop costs less than a view of the chunk.
+      // Copy byte by byte. For so few bytes, that is cheaper than creating a view of the chunk with `subarray`.
       while (this.#gatheredBytes < wantedBytes && this.#at < chunk.length) this.#gathered[this.#gatheredBytes++] = chunk[this.#at++]!;
     }
     return true;

@@ -1,4 +1,7 @@
-/** Decides whether the metadata log still needs a replica of another broker's WAL. Only this, or a discard by that broker, frees it. */
+/**
+ * Decides whether the cluster still needs a replica of another broker's WAL that this broker stores. A replica is erased only if this file
+ * finds it obsolete, or if the WAL's broker discards it.
+ */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ReplicaHeader } from "../../storage/wal/regions/regions.ts";
@@ -11,7 +14,7 @@ export type ReplicaStatus =
    * the failover.
    */
   | { readonly kind: "listed"; readonly isOwnerFenced: boolean }
-  /** The metadata log does not list the replica, but its owner may still add it. */
+  /** The metadata log does not list the replica yet, but the WAL's broker may still record it there as its current replica. */
   | { readonly kind: "unlisted" }
   /**
    * The metadata log can never list this replica again. `hasWalEnded` means that a failover may have ended the WAL without reading this
@@ -20,16 +23,17 @@ export type ReplicaStatus =
   | { readonly kind: "obsolete"; readonly reason: string; readonly hasWalEnded: boolean };
 
 /**
- * Returns whether the metadata log needs this replica. A replica is created only while this broker's metadata has its WAL. So if the
- * metadata lacks that WAL, it is not out of date. Either the WAL was retired and removed, or the replica belongs to another cluster.
+ * Returns whether the cluster still needs this stored replica of another broker's WAL. If `image` does not contain that WAL, the replica is
+ * obsolete: the WAL was retired and removed, or it belongs to another cluster. The cause cannot be that `image` lags behind, because this
+ * broker accepts a replica only after it has seen the WAL in the metadata.
  */
 export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: ReplicaHeader): ReplicaStatus {
   const remoteWal = claimedBy?.clusterId === image.clusterId ? image.getRemoteWal(walId) : undefined;
   if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
   if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
   if (remoteWal.side.number > side.number) return obsolete(`the metadata log lists WAL replica ${remoteWal.side.number}`);
-  // A WAL with a remote replica is served by only one registration of its broker. So once that registration has ended, the WAL gets no
-  // more writes.
+  // Check whether the WAL's broker can still write to it. A broker never reuses a WAL with a remote replica after a restart. So once the
+  // broker has stopped or has registered with another WAL, this WAL gets no more writes.
   const owner = image.getBroker(claimedBy.nodeId);
   const isOwnerFenced = owner?.walId !== walId || !isRunning(owner);
   if (remoteWal.side.number === side.number) return { kind: "listed", isOwnerFenced };

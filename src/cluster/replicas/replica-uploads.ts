@@ -1,7 +1,10 @@
 /**
- * Uploads the closed replicas of other brokers' WALs that the metadata log still lists (`storage/wal/sides/uploaded-replica.ts`). From then
- * on a failover does not need this broker, and a broker that returns with a damaged device can read the replica too. Most closed replicas
- * are never uploaded, because within `DELAY_MS` their broker switches to a new replica, or this broker fails it over.
+ * Uploads to the bucket the replicas of other brokers' WALs that this broker stores, once they accept no more writes and if the metadata
+ * log still lists them (`storage/wal/sides/uploaded-replica.ts`). After that, a failover of such a broker does not depend on this one. That
+ * broker can also read the upload itself if it returns with a damaged device.
+ *
+ * Most replicas are never uploaded. Within `DELAY_MS`, the WAL's broker usually switches to a new replica, or this broker runs its
+ * failover.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { isGivenUp } from "../../metadata/takeovers/remote-wals.ts";
@@ -50,7 +53,10 @@ export class ReplicaUploads {
     return this.#options.listReplicas().filter((replica) => this.#isListed(replica) && !this.#uploaded.has(replica));
   }
 
-  /** For a broker that stops. It closes the listed replicas, and resolves when they are uploaded or not listed any more. */
+  /**
+   * Uploads all stored replicas of other brokers' WALs that the cluster still needs, because this broker is stopping. It first closes them
+   * for writes. Resolves when each is uploaded, or is no longer listed in the metadata log.
+   */
   async uploadAll(): Promise<void> {
     await Promise.all(this.listNeeded().map((replica) => this.#upload(replica)));
   }
@@ -71,7 +77,10 @@ export class ReplicaUploads {
     }
   }
 
-  /** Returns whether this broker is running the first failover attempt for that WAL. Only a first attempt is trusted to end soon. */
+  /**
+   * Returns whether this broker is running the first failover attempt for the replica's WAL. That should end soon, so the replica need not
+   * be uploaded. After a failed attempt it is uploaded, so that other brokers can try.
+   */
   #isTakenOverHere({ header }: HeldReplica): boolean {
     const { metadata, nodeId } = this.#options;
     const attempt = metadata.image.getRemoteWal(header.walId)?.attempt;
@@ -88,7 +97,7 @@ export class ReplicaUploads {
     await replica.close(REPLICA_FAILURES.closed, "the holder stops");
     const attempt = async (): Promise<void> => {
       if (!this.#isListed(replica)) return;
-      // The header on the device says where the replica ends.
+      // Read the replica's header from the device again, because only that copy records where the replica ends.
       const stored = await readReplicaHeader(replica.region, crc32c);
       const header = typeof stored === "string" ? replica.header : stored;
       if (this.#isListed(replica)) await uploadListed(replica.region, header, metadata.image, this.#options);

@@ -1,11 +1,11 @@
-/** Why a WAL replica on another broker fails. `README.md` has the rules of WAL replication between brokers. */
+/** The error codes of WAL replication between brokers. `README.md` in this folder describes that replication. */
 
 /**
  * The error codes with which a WAL replica on another broker fails. There is also `SIDE_SEALED`, if that broker has seen that the WAL's
  * broker is fenced.
  */
 export const REPLICA_FAILURES = {
-  /** The connection could not be made, or is lost, or the holder has been silent for 10 s. */
+  /** The connection to the broker that stores the replica could not be made or was lost, or that broker has not responded for 10 s. */
   unreachable: "wal-copy-unreachable",
   /**
    * The broker that was asked to store the replica has neither `peer:` nor `auto:` in its setting `wal`, so its device has no room for

@@ -36,8 +36,8 @@ export interface StreamSideOptions {
   readonly crc32c: Crc32c;
   readonly logger: Logger;
   /**
-   * A message that lists this WAL's discarded replicas on the same broker. It is sent before `begin`, so that this broker's new replica is
-   * not rejected for lack of a region that could be freed.
+   * A message that lists this WAL's abandoned replicas on the target broker, which may erase them. It is sent before `begin`. Otherwise
+   * they could occupy all regions of that broker's device, and the new replica would be rejected.
    */
   readonly discarded: ReplicaMessage | undefined;
   readonly onDiscarded: () => void;
@@ -48,21 +48,22 @@ interface Request extends PromiseWithResolvers<void> {
   /** The WAL position (LSN) at which the write ends. It is 0 for requests that are not writes. */
   readonly endLsn: number;
   readonly bytes: number;
-  /** The progress watch, which is created on first use. */
+  /** Tracks whether this request's bytes are still moving over the network. It is created on first use. */
   progress?: Progress;
 }
 
 const TICK_MS = 1_000;
 /**
- * The number of ticks without a response after which the replica fails. Ticks are counted instead of time, so that a pause of this process
- * is not mistaken for the holder's silence.
+ * The replica counts as failed after this many timer ticks (`TICK_MS`) without a response from the broker that stores it. Ticks are counted
+ * instead of time, so that a pause of this process is not mistaken for that broker's silence.
  */
 const SILENT_TICKS_MAX = 10;
 const KNOWN_CODES: ReadonlySet<string> = new Set([...Object.values(REPLICA_FAILURES), SIDE_SEALED]);
 
 /**
- * A replica of this broker's WAL on another broker. It lives as long as one connection. After the first failure, every open and later call
- * rejects with the same Trouble. Writes must be single commits, from `header.side.first` on, and may follow `begin` only when it has resolved.
+ * A replica of this broker's WAL on another broker. It lives as long as one connection. After the first failure, all pending and later
+ * calls reject with the same Trouble. `write` may be called only after `begin` has resolved. Each write must be exactly one WAL commit, and
+ * the first must start at the position `header.side.first`.
  */
 export class StreamSide implements WalSide {
   readonly listing: SideListing;
@@ -74,7 +75,10 @@ export class StreamSide implements WalSide {
   /** The writes in flight, the oldest first. */
   readonly #writes: Request[] = [];
   #beginning: Request | undefined;
-  /** Only one `confirm` is in flight at a time. Calls that arrive meanwhile share the next one. */
+  /**
+   * The pending `confirm` request, which asks whether the replica still accepts writes. Only one is in flight at a time. Calls of
+   * `confirm()` that arrive meanwhile share the next request, `#nextConfirm`.
+   */
   #confirming: Request | undefined;
   #nextConfirm: PromiseWithResolvers<void> | undefined;
   #confirmedAtMs = Number.NEGATIVE_INFINITY;
@@ -161,8 +165,8 @@ export class StreamSide implements WalSide {
   }
 
   /**
-   * Freeing WAL space needs no action here, because the replica is a ring buffer like this broker's device, and is overwritten in the same
-   * places.
+   * These two methods tell a replica that old WAL space was freed. A replica on another broker needs no action. It is a ring buffer like
+   * this broker's device, so old data is simply overwritten.
    */
   noteCut(): void {}
 
@@ -176,7 +180,10 @@ export class StreamSide implements WalSide {
     return promise;
   }
 
-  /** Called once at the first failure, also while nothing is written. Not called after `close`. */
+  /**
+   * Registers a listener that is called once, when the replica first fails. That can also happen while nothing is being written. It is not
+   * called after `close`.
+   */
   onFailed(listener: (trouble: Trouble) => void): void {
     this.#failureListeners.push(listener);
   }
@@ -189,7 +196,8 @@ export class StreamSide implements WalSide {
 
   close(): void {
     this.#failureListeners.length = 0;
-    // The callers of the open writes have given up on them, and might mistake a rejection for a failure of the WAL.
+    // Drop the pending writes without rejecting them. Their callers no longer wait for this replica, and might mistake a rejection for a
+    // failure of the whole WAL.
     this.#writes.length = 0;
     this.#fail(REPLICA_FAILURES.closed, "the WAL's broker has closed it");
   }
@@ -204,8 +212,8 @@ export class StreamSide implements WalSide {
   }
 
   /**
-   * Watches a write's progress. A holder whose volume hangs still receives new commits. So sent bytes count as progress only while the
-   * connection has a backlog.
+   * Returns a tracker of whether a write to the replica is making progress. A broker whose volume hangs still receives new data from the
+   * network. So sent bytes count as progress only while the connection has a backlog, which means that the network is the bottleneck.
    */
   #watch({ bytes, sentMs }: Request): Progress {
     const { bandwidth, peers } = this.#options;
@@ -240,7 +248,8 @@ export class StreamSide implements WalSide {
         );
       }
       this.#scheduleTick();
-      // An idle replica is checked at each tick. The rejection is ignored here, because the `onFailed` listeners receive the failure.
+      // If no request is pending, ask at each tick whether the replica still accepts writes. A rejection is ignored here, because the
+      // `onFailed` listeners receive the failure.
       if (!isWaiting) this.confirm().catch(() => {});
     });
   }

@@ -13,8 +13,8 @@ export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "b
 /** How long a connection stays open after it has sent the list of discarded replicas. Closing it at once could lose that message. */
 const DISCARD_MS = 2_000;
 /**
- * The number of discarded replicas that are remembered for each holder. The holder knows of older ones, or has never begun them, because
- * every `begin` repeats the list.
+ * The maximum number of discarded replicas that are remembered for each broker that stored them. The list is sent with every request to
+ * begin a replica there. So that broker has already been told of older ones, or has never created them.
  */
 const DISCARDS_KEPT = 64;
 
@@ -56,7 +56,8 @@ export class StreamSides {
   }
 
   /**
-   * Forgets the discarded replicas with a lower number than the one in the metadata log. The broker that stores them frees those by itself.
+   * Forgets the discarded replicas that are older (have a lower number) than the WAL's current replica in the metadata log. The broker that
+   * stores them erases those without being told.
    */
   #forgetSuperseded(): void {
     const listed = this.#getListedNumber();

@@ -18,7 +18,7 @@ export interface AutoPreferenceOptions {
   readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "check">;
   /** Returns true if the network is saturated, so that produced bytes queue in it. */
   readonly isNetworkFull: () => boolean;
-  /** Returns whether the last writes of the broker at `place` were slow, whether from load or from a fault. */
+  /** Returns whether the broker at `place` has reported slow writes to its volume, whether from load or from a fault. */
   readonly hasSlowWrites: (place: SidePlace) => boolean;
   readonly hasZoneBuckets: boolean;
   /** The period over which the costs of the two kinds of replica are compared, from `wal.auto.window.ms`. */
@@ -28,8 +28,8 @@ export interface AutoPreferenceOptions {
 
 const WINDOWS_BETWEEN_MOVES = 2;
 /**
- * The number of places that one move of the replica tries in a row. A place that declines is avoided only for a moment, so the next ones
- * are tried at once. After a pause, the one that declined would be chosen again.
+ * The number of brokers or buckets that are tried without a pause when the WAL replica moves. One that declines is avoided only for a
+ * moment. If the next attempt came after the usual pause, the same one would be chosen again.
  */
 const ATTEMPTS_OF_A_MOVE = 3;
 const SECOND_SURGE = { withinWindows: 12, staysWindows: 6 };
@@ -38,16 +38,19 @@ const NAMES: Readonly<Record<ReplicaKind, string>> = { peer: "a peer", express: 
 
 export class AutoPreference implements SidePreference {
   readonly #options: AutoPreferenceOptions;
-  /** A working replica is not moved before this time. */
+  /** The earliest time at which a working WAL replica may move again between another broker and a zone bucket. */
   #nextMoveMs = Number.NEGATIVE_INFINITY;
-  /** A working replica is not moved before this time even in a surge, a sudden high load. */
+  /** The earliest time at which a sudden high load (a surge) may move a working WAL replica to a zone bucket. */
   #nextSurgeMoveMs = Number.NEGATIVE_INFINITY;
   /** The last time at which a sudden high load (a surge) moved the replica to a zone bucket. */
   #surgedMs = Number.NEGATIVE_INFINITY;
-  /** The last place that `takeBetter` has named, and how many attempts that move has had. */
+  /**
+   * The latest attempt to move the WAL replica. `place` is the target that `takeBetter` has returned. `count` is the number of targets
+   * tried in a row, including this one.
+   */
   #attempt: { readonly place: SidePlace; readonly count: number; readonly isSurge: boolean } | undefined;
   #declinedCount = 0;
-  /** When the replica was last seen in the wanted kind of place. */
+  /** The last time at which the WAL replica was in the kind of place (another broker or a zone bucket) that `choice` wants. */
   #rightMs: number;
 
   constructor(options: AutoPreferenceOptions) {
@@ -142,7 +145,10 @@ export class AutoPreference implements SidePreference {
     for (const preference of Object.values(this.#options.preferences)) preference.close();
   }
 
-  /** A place of the wanted kind that is worth a move, or the reason why there is none. */
+  /**
+   * Returns a place for the WAL replica of the kind (another broker or a zone bucket) that `choice` wants. Returns a reason instead if none
+   * is available, or if the best one is a slow or cordoned broker.
+   */
   #chooseWanted(): SidePlace | string {
     const { preferences, choice } = this.#options;
     const place = preferences[choice.wanted].choose();

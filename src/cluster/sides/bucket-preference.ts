@@ -1,7 +1,7 @@
 /**
- * Chooses the bucket for the WAL's remote replica, with `wal=mirror:DEVICE,s3:` and with `express:`. A bucket other than the cluster's may
- * be used from its first successful probe on. After a failure it needs a short pause (`failure-series.ts`), and a probe that is quick again.
- * A bucket that may be used is not probed.
+ * Chooses the bucket for the WAL's remote replica, with `wal=mirror:DEVICE,s3:` and with `express:`. A bucket other than the cluster's is
+ * used only after a test write (a probe) has succeeded. After a failure, a bucket is avoided for a short pause (`failure-series.ts`), and
+ * until a probe succeeds quickly again. A bucket that works is not probed.
  */
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -14,16 +14,16 @@ import type { SidePreference } from "./side-preference.ts";
 export interface WantedBucket {
   /** The bucket's location, in the form in which the metadata log stores it (`SidePlace`). */
   readonly store: string;
-  /** For messages, such as "the bucket of zone b". */
+  /** The bucket's name in messages, such as "the bucket of zone b". */
   readonly name: string;
 }
 
 export interface BucketPreferenceOptions {
   /** The buckets in order of preference. */
   readonly buckets: readonly WantedBucket[];
-  /** Why `buckets` is empty. */
+  /** The explanation for operators if `buckets` is empty. */
   readonly whyNone?: string;
-  /** Why the bucket must not be used although it may work. It is asked before each probe. */
+  /** Returns a reason why the bucket must not be used even if it works, or undefined if there is none. It is called before each probe. */
   readonly findObstacle?: (store: string) => Promise<string | undefined>;
   /** Returns true while the results of `findObstacle` rest on a guess, and may change. It is then also called for the buckets that work. */
   readonly isProvisional?: () => boolean;
@@ -41,15 +41,15 @@ interface Candidate extends WantedBucket {
   /** True if `ban`, the last result of `findObstacle`, rests on a guess and may still change. */
   isProvisional?: boolean | undefined;
   readonly failures: FailureSeries;
-  /** The time of its quickest probe. */
+  /** The duration of this bucket's quickest successful probe. */
   quickestMs: number;
   probing?: PeriodicTask;
 }
 
 const PROBE_EVERY_MS = 1_000;
 /**
- * The timeout of a probe, which is four requests in sequence. A bucket that has once needed 40 ms for it gets 1 s, and one that has needed
- * 600 ms gets 1.8 s.
+ * The timeout of a probe of a bucket, which makes four requests in sequence. It is `timesQuickest` times the bucket's quickest probe, but
+ * between `leastMs` and `mostMs`. For example, a quickest probe of 40 ms gives 1 s, and one of 600 ms gives 1.8 s.
  */
 const PROBE_WITHIN = { leastMs: 1_000, mostMs: 4_000, timesQuickest: 3 };
 const UNASKED = "has not responded yet";
@@ -79,8 +79,8 @@ export class BucketPreference implements SidePreference {
   }
 
   /**
-   * Returns the best usable bucket, or the reason why there is none. If a better bucket has not responded to its first probe yet, none is
-   * returned, because a replica that works is never moved.
+   * Returns the most preferred bucket that is usable, or the reason why there is none. If a more preferred bucket has not responded to its
+   * first probe yet, no bucket is returned. The choice waits for that probe, because a replica that works never moves to a better bucket.
    */
   choose(isUrgent = false): SidePlace | string {
     const nowMs = this.#options.clock.monotonicMs();
@@ -119,7 +119,8 @@ export class BucketPreference implements SidePreference {
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
     const { clock, probe, findObstacle, isProvisional } = this.#options;
     if (candidate.failures.isPaused(clock.monotonicMs())) return;
-    // Call `isProvisional` both before and after `findObstacle`, because the guess that `findObstacle` uses may be replaced in between.
+    // Record whether the result of `findObstacle` rests on a guess, and so must be checked again later. Ask both before and after the call,
+    // because the guess may be replaced during it.
     const wasProvisional = isProvisional?.();
     candidate.ban = findObstacle && (await findObstacle(candidate.store));
     candidate.isProvisional = wasProvisional || isProvisional?.();

@@ -11,7 +11,7 @@ import { StallMeter } from "./stall-meter.ts";
 export interface DeviceGuardOptions {
   /** Returns the age of the oldest operation that the device has not finished, or 0 if there is none. */
   readonly getHangMs: () => number;
-  /** Called at most once. */
+  /** Called when the device has hung for `MIRROR_DEVICE_LIMIT_MS`. It is called at most once. */
   readonly onHung: (trouble: Trouble) => void;
   readonly clock: Clock;
   readonly onBug: (error: unknown) => void;

@@ -1,13 +1,16 @@
 /**
- * Decides for how long a broker or bucket that has failed is not used for a WAL replica. The pause doubles from 0.5 s with each failure of
- * a series, but only up to 3 s during the first minute. So after an outage of up to a minute, the replica stays in the slower fallback, the
- * cluster's bucket, for at most 3 s more. Later the limit is a twentieth of the series' age, up to 60 s.
+ * Decides for how long a broker or bucket that has failed is not used for a WAL replica. The pause starts at 0.5 s, and doubles with each
+ * failure in a row. During the first minute of failures it is at most 3 s. So after an outage of up to a minute, the replica stays in the
+ * slower fallback (the cluster's bucket) for at most 3 s more. Later, the limit is a twentieth of the time since the first failure, up to
+ * 60 s.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 
 const PAUSE = { firstPauseMs: 500, maxPauseMs: 60_000 };
 const LIMIT = { leastMs: 3_000, ageShare: 1 / 20 };
-/** The time after the end of the last pause from which a failure begins a new series. */
+/**
+ * If a broker or bucket fails this long after its last backoff pause has ended, or later, its backoff starts again from the first pause.
+ */
 const SERIES_GAP_MS = 10_000;
 
 export class FailureSeries {
@@ -16,8 +19,9 @@ export class FailureSeries {
   #untilMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Returns whether the place must still be avoided. `isUrgent` means that produce acknowledgements are waiting for a replica. Retrying
-   * places that keep failing would prolong that wait, so each is then tried only once in a series of failures.
+   * Returns whether the broker or bucket that has failed must still be avoided for the WAL replica. `isUrgent` means that produce
+   * acknowledgements are waiting for a new replica. The pause is then longer by `SERIES_GAP_MS`, because retrying a place that keeps
+   * failing would prolong that wait.
    */
   isPaused(nowMs: number, isUrgent = false): boolean {
     return nowMs < this.#untilMs + (isUrgent ? SERIES_GAP_MS : 0);

@@ -47,7 +47,7 @@ const CORDONS = [
   ["slow", "is slow"],
 ] as const;
 
-/** The rejections that need an operator. Each has its remedy in its message. */
+/** The error codes with which another broker rejects a WAL replica for a reason that only an operator can fix. Their messages say how. */
 const LASTING_REFUSALS: ReadonlySet<string> = new Set([
   REPLICA_FAILURES.tooLarge,
   REPLICA_FAILURES.noFreeRegion,
@@ -67,7 +67,9 @@ interface Candidate {
   readonly hasTroubledNeighbour: boolean;
   readonly hasSlowWrites: boolean;
   readonly replicaCount: number;
-  /** The mean of `replicaCount` on its machine, whose brokers share a network. */
+  /**
+   * The mean number of WAL replicas that the brokers on this candidate's machine store. It matters because they share a network interface.
+   */
   readonly machineReplicaMean: number;
 }
 
@@ -113,7 +115,7 @@ export class PeerPreference implements SidePreference {
     const holderId = holderOf(place);
     const holder = this.#options.metadata.image.getBroker(holderId);
     if (holder === undefined || !isServing(holder)) return "the broker that stores the WAL replica has stopped";
-    // Only the broker that stores the replica could run this broker's failover, and it would need to write to the object store.
+    // Leave a broker that cannot write to the object store. It is the one that would run this broker's failover, which needs such writes.
     if (hasMark(this.#options.metadata.image, holder, "unwritable"))
       return "the broker that stores the WAL replica cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
@@ -129,9 +131,9 @@ export class PeerPreference implements SidePreference {
   }
 
   /**
-   * Returns another broker for the WAL replica if that spreads the replicas of this machine's brokers. At first they all go to the first
-   * serving broker on another machine, whose volume then writes them all. Of the brokers that share it, the one with the highest node id
-   * moves its replica, if another broker stores at least two replicas fewer.
+   * Returns another broker for the WAL replica, if too many brokers of this machine have their replicas on the same one. That happens at
+   * startup, when they all choose the first serving broker on another machine, whose volume must then write them all. Of the brokers that
+   * share it, only the one with the highest node id moves its replica. It does so if another broker stores at least two replicas fewer.
    */
   takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
     const { metadata, nodeId, clock } = this.#options;
@@ -148,7 +150,7 @@ export class PeerPreference implements SidePreference {
     return { place: { kind: "peer", nodeId: best.broker.nodeId }, reason, mayPause: false };
   }
 
-  /** Returns whether the holder's last writes were slow, whether from load or from a fault. */
+  /** Returns whether the broker at `place` has reported slow writes to its volume, whether from load or from a fault. */
   hasSlowWrites(place: SidePlace): boolean {
     return (this.#options.peers.getState(holderOf(place))?.volume?.writeMs ?? 0) >= SLOW_WRITE.leastMs;
   }
@@ -223,8 +225,8 @@ export class PeerPreference implements SidePreference {
   }
 
   /**
-   * Returns whether the network to the broker `holderId` may be saturated. Only a sender notices that. So a broker that is flooded with WAL
-   * replicas does not report it, but the brokers that send them do.
+   * Returns whether the network to the broker `holderId` may be saturated. Only the sending side notices saturation. So this also checks
+   * the reports of all brokers that send WAL replicas to `holderId`, and this broker's own network.
    */
   #mayBeCongested(holderId: number): boolean {
     const { metadata, peers } = this.#options;
@@ -236,7 +238,8 @@ export class PeerPreference implements SidePreference {
   #isAvailable({ nodeId, brokerEpoch, walId }: BrokerState, isUrgent: boolean): boolean {
     const { metadata, peers } = this.#options;
     if (this.#isAvoided({ nodeId, brokerEpoch }, isUrgent)) return false;
-    // A broker whose own WAL has no remote replica has no room on its device for the replicas of others.
+    // Skip a broker that is suspected of having failed, or whose own WAL has no remote replica. The latter reserves no space on its device
+    // for the replicas of others.
     if (!isInUse(metadata.image.getRemoteWal(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
     if (hasMark(metadata.image, { nodeId, brokerEpoch }, "unwritable")) return false;
     const state = peers.getState(nodeId);
@@ -260,7 +263,7 @@ function compare(left: Candidate, right: Candidate): number {
   return (
     left.rank - right.rank ||
     Number(left.hasTroubledNeighbour) - Number(right.hasTroubledNeighbour) ||
-    // A broker without a rack may be in this zone after all.
+    // Prefer a broker with a `broker.rack`, because one without it may be in the same zone as this broker.
     Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
     Number(left.hasSlowWrites) - Number(right.hasSlowWrites) ||
     left.replicaCount - right.replicaCount ||

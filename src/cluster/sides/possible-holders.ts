@@ -1,4 +1,6 @@
-/** Says from the metadata log which brokers could store a broker's WAL replica, and how large that may be. */
+/**
+ * Finds, from the cluster metadata, the brokers that could store another broker's WAL replica, and the largest replica that they can store.
+ */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -24,8 +26,9 @@ export function areApart(own: Location, other: Location): boolean {
 }
 
 /**
- * Returns the size in bytes of the largest region among the running brokers that could be the holder. Returns undefined if there is no such
- * broker, or if one has not reported its size.
+ * Returns the size in bytes of the largest WAL replica that a running broker could store for the broker at `own`. That is the largest
+ * replica region on the devices of the brokers in other zones and on other machines. Returns undefined if there is no such broker, or if
+ * one has not reported its size.
  */
 export function findLargestRegion(image: ClusterImage, own: Location): number | undefined {
   const sizes = image

@@ -3,13 +3,12 @@
  * between zones. A zone bucket costs mostly its PUTs, at most 200 a second. With AWS's prices the bucket is cheaper from about 13.5 MB/s.
  *
  * The window (`wal.auto.window.ms`) is divided into ten slices. At the end of each, the load of the whole window is priced both ways. The
- * choice changes if the other place would have saved 5 %. Example: 14 MB/s cost $726 a month on a peer and $702 in a bucket, so either
- * choice stays.
+ * choice changes if the other place would have saved 5 %. For example, 14 MB/s cost $726 a month on a peer and $702 in a bucket. That is
+ * less than 5 % apart, so the replica stays where it is.
  *
- * A surge changes the choice without waiting for the window. It is a load that, for 6 s, is far cheaper in a bucket or overloads the peer's
- * volume. It may be only clients that catch up, so it is left out of the window, and the load after it is priced as after a start. For two
- * hours after a surge, only an overloaded volume counts as another one. So the window prices regular bursts together with the pauses
- * between them.
+ * A surge moves the replica to a zone bucket without waiting for the window. A surge is a load that, for 6 s, is far cheaper in a bucket or
+ * overloads the peer's volume. It may come from clients that only catch up, so measuring starts again when it ends. For two hours after a
+ * surge, only an overloaded volume counts as another one. Regular bursts are therefore priced together with the pauses between them.
  */
 import type { Clock } from "../../base/clock.ts";
 import { perMonth, priceReplica, type ZoneBucketPriceFields } from "../../protocol/cost-report.ts";
@@ -25,7 +24,7 @@ export interface ReplicaChoiceOptions {
   readonly prices: ZoneBucketPriceFields;
   /** The price of a GB of traffic between zones. */
   readonly zonePrice: number;
-  /** The throughput of this broker's volume. The holder's is assumed to be the same. */
+  /** The throughput of this broker's volume. The volume of the broker that stores the replica is assumed to have the same. */
   readonly volumeBytesPerSecond: number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -59,8 +58,8 @@ const FULL_WINDOWS = 6;
  */
 const SURGE = { periodMs: 2_000, periods: 3, leastSaving: 1 / 3, leastDollarsAMonth: 500, restWindows: 12 };
 /**
- * The share of a volume's throughput from which a replica can saturate it. A holder writes its own WAL and a replica, and reads for
- * uploads.
+ * If the WAL's write rate reaches this share of a volume's throughput, its replica may saturate the volume of the broker that stores it.
+ * That volume also takes that broker's own WAL writes, and the reads for its uploads.
  */
 const HEAVY_SHARE = 0.3;
 
@@ -90,7 +89,9 @@ export class ReplicaChoice {
     return this.avoidsPeers ? "express" : this.#cheaper;
   }
 
-  /** False while `wanted` is only the first guess. */
+  /**
+   * Whether `wanted` is based on measured load. It is false after a start, while `wanted` is only the default, a replica on another broker.
+   */
   get isKnown(): boolean {
     return this.#slices.length >= LEAST_SLICES || this.avoidsPeers || this.isSurging;
   }
@@ -116,8 +117,9 @@ export class ReplicaChoice {
   }
 
   /**
-   * Takes one sample, and must be called at regular intervals. `isFull` means that the replica is on a peer, and its commits queue in the
-   * network. `hasSlowWrites` means that it is on a peer whose writes are slow.
+   * Updates the choice between another broker and a zone bucket. It must be called at regular intervals. `isFull` means that the WAL
+   * replica is on another broker, and the writes to it queue in the network. `hasSlowWrites` means that the replica is on a broker whose
+   * volume is slow.
    */
   check(isFull: boolean, hasSlowWrites: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
@@ -140,14 +142,15 @@ export class ReplicaChoice {
     const { peer, express, text } = this.#price(load);
     const isFarCheaper = peer - express >= Math.max(SURGE.leastSaving * peer, SURGE.leastDollarsAMonth);
     const isHeavy = (1_000 * load.bytes) / load.elapsedMs >= HEAVY_SHARE * this.#options.volumeBytesPerSecond;
-    // From a zone bucket the broker cannot see whether the same load would overload a holder again.
+    // Decide whether this load would overload the volume of a broker that stored the replica. Once the replica has moved to a zone bucket,
+    // `hasSlowWrites` cannot show that. So an earlier overload is assumed to persist until enough new load has been measured.
     const wouldOverload = isHeavy && (hasSlowWrites || (this.#hasOverloadedHolder && this.#slices.length < LEAST_SLICES));
     const isRested = nowMs - this.#surgeEndMs >= SURGE.restWindows * this.#options.windowMs;
     const isSurge = (isFarCheaper && isRested) || wouldOverload;
     if (this.isSurging && !isSurge) this.#surgeEndMs = nowMs;
     this.#surgePeriods = isSurge ? this.#surgePeriods + 1 : 0;
-    // A surge normally discards the measured slices. They are kept if they already favour a zone bucket, because they then show enough
-    // load without this surge.
+    // A sudden high load (a surge) switches the choice to a zone bucket, and discards the load history in `#slices`. Keep the history if it
+    // already favours a zone bucket, because the load is then high enough even without the surge.
     if (!this.isSurging || (isFarCheaper && this.#cheaper === "express" && this.#slices.length >= LEAST_SLICES)) return;
     this.#hasOverloadedHolder = wouldOverload;
     this.#cheaper = "express";
@@ -161,8 +164,8 @@ export class ReplicaChoice {
     const [open, { puts, bytes }] = [this.#open, this.#count];
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
     this.#open = { sinceMs: nowMs, puts, bytes, checks: 0, fullChecks: 0 };
-    // Skip a slice without samples, during which the replica had fallen back to the cluster's bucket. That bucket's low request rate
-    // would hide most of the PUTs.
+    // Leave this period out of the cost estimate if `check` was never called in it. The replica had then fallen back to the cluster's
+    // bucket, whose low request rate would understate the PUTs to a zone bucket.
     if (open.checks === 0) return;
     if (open.fullChecks > 0.8 * open.checks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
     this.#slices.push({ puts: puts - open.puts, bytes: bytes - open.bytes, elapsedMs: nowMs - open.sinceMs });
@@ -178,7 +181,9 @@ export class ReplicaChoice {
     this.#costs = dollars.text;
   }
 
-  /** Returns what the load would cost in each kind of place, in dollars a month. */
+  /**
+   * Returns what a WAL replica with this load would cost on another broker (`peer`) and in a zone bucket (`express`), in dollars a month.
+   */
   #price(load: Slice): Readonly<Record<ReplicaKind, number>> & { readonly text: string } {
     const { prices, zonePrice } = this.#options;
     const dollars = priceReplica({ ...load, prices }, zonePrice);

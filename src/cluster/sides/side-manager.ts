@@ -23,7 +23,7 @@ import { StallMeter } from "./stall-meter.ts";
 export interface NewSide extends WalSide {
   /** Frees the space of a WAL replica that the metadata log has never listed, and never will. The replica is already closed. */
   discard?(): void;
-  /** Calls the listener when the replica's holder drains. The replica keeps working until it is replaced. */
+  /** Registers a listener that is called when the broker that stores the replica drains. The replica keeps working until it is replaced. */
   onAskedToMove?(listener: () => void): void;
 }
 
@@ -53,9 +53,12 @@ export interface SideManagerOptions {
 const FALLBACK: SidePlace = { kind: "bucket", store: CLUSTER_STORE };
 const CHECK_INTERVAL_MS = 50;
 const STALL_LIMIT_MS = 1_000;
-/** The stall limit of a new replica that no producer waits for. Its first request may need a connection and credentials. */
+/**
+ * The time without a response after which a new WAL replica is abandoned, as long as no producer waits for it. It is longer than
+ * `STALL_LIMIT_MS`, because the first request may need a new connection and credentials.
+ */
 const UNAWAITED_STALL_LIMIT_MS = 5_000;
-/** The backoff between a failed change to the cluster's bucket and the next attempt. */
+/** The pause after a failed attempt to move the WAL's replica to the cluster's bucket, before the next attempt. */
 const FALLBACK_PAUSE_MS = 1_000;
 /**
  * The limits for moving a replica that works, which is not worth pausing producers or filling the WAL. No WAL space is freed while a new
@@ -63,8 +66,9 @@ const FALLBACK_PAUSE_MS = 1_000;
  */
 const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4, longestPauseMs: 200 };
 /**
- * The write latencies at which another broker's volume is slower than the cluster's bucket, where a WAL write takes 50 to 200 ms. From
- * `surelyMs` on, the replica moves to that bucket. From `perhapsMs` on, it does not leave the bucket for that volume.
+ * The write latencies at which another broker's volume counts as slower than the cluster's bucket, where a WAL write takes 50 to 200 ms.
+ * From `surelyMs` on, a WAL replica on that broker moves to the bucket. From `perhapsMs` on, a replica in the bucket does not move to that
+ * broker.
  */
 const SLOWER_THAN_FALLBACK = { surelyMs: 200, perhapsMs: 100 };
 /**
@@ -82,7 +86,7 @@ export class SideManager {
   readonly #askedToMove = new WeakSet<WalSide>();
   /** The recent failures of attempts to move the replica away from a slow or cordoned broker. */
   readonly #failedEscapes = new FailureSeries();
-  /** The reason why the listed replica does not work, as of the last poll. */
+  /** The reason why the WAL's current remote replica does not work, as of the last check. It is undefined if the replica works. */
   #fault: string | undefined;
   #isChanging = false;
   #nextFallbackMs = 0;
@@ -115,8 +119,8 @@ export class SideManager {
   }
 
   /**
-   * The reason for the replica's location, for `weir cluster brokers`. It is undefined if the settings leave no choice, or if the mirror is
-   * degraded.
+   * Explains why the WAL's remote replica is on another broker or in a zone bucket, for `weir cluster brokers`. It is undefined if the
+   * settings leave no choice, or if the replica is faulty or has fallen back to the cluster's bucket.
    */
   get reason(): string | undefined {
     const { sides, preference } = this.#options;
@@ -133,7 +137,10 @@ export class SideManager {
     return `${drawback.reason}, but no other broker or zone bucket can take the replica`;
   }
 
-  /** Stops optional moves, because a better place is not worth copying the WAL during a drain. */
+  /**
+   * Called when this broker begins to drain. From then on a WAL replica that works is not moved, because a better place is no longer worth
+   * copying the WAL.
+   */
   beginDrain(): void {
     this.#isDraining = true;
   }
@@ -185,11 +192,13 @@ export class SideManager {
       this.#changeIfBetter();
       return;
     }
-    // Choosing urgently skips places that have just failed, in favour of the cluster's bucket. If that bucket itself has the fault,
-    // there is no fallback, so those places may be tried again.
+    // If the WAL replica has a fault, producers are waiting. Then choose urgently, which skips brokers and buckets that have recently
+    // failed, and falls back to the cluster's bucket. If the faulty replica is already in that bucket, there is no fallback, so do not skip
+    // them.
     const choice = this.#choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
-    // A new replica in the cluster's bucket would stall as the current one does.
+    // Do not replace a replica in the cluster's bucket with another one there, unless it has failed outright. If it is only stalled, the
+    // new one would stall too.
     if (isFallback(place) && isFallback(side.listing.place) && failure === undefined) return;
     if (isFallback(place) && clock.monotonicMs() < this.#nextFallbackMs) return;
     const reason = this.#fault ?? (isAskedToMove ? "its holder drains" : "the configured place for the WAL replica is available");
@@ -227,7 +236,8 @@ export class SideManager {
     const drawback = this.#findDrawback(place);
     const refuge = drawback && mayMove && !this.#failedEscapes.isPaused(clock.monotonicMs()) ? this.#findEscape(drawback) : undefined;
     if (drawback !== undefined && refuge !== undefined) {
-      // The move may pause producers for one slow write longer, because they already wait that long for the slow broker.
+      // Allow the move to pause producers for longer than usual, by the time of one write on the slow broker. They already wait that long
+      // for each acknowledgement.
       const longestPauseMs = OPTIONAL_CHANGE.longestPauseMs + (drawback.slowWriteMs ?? 0);
       this.#change(refuge, drawback.reason, longestPauseMs, this.#failedEscapes).catch(onBug);
       return;
@@ -241,8 +251,9 @@ export class SideManager {
   }
 
   /**
-   * Returns a reason not to move a replica that works. Until the metadata log has decided on a proposed change, acknowledgements depend on
-   * both replicas.
+   * Returns a reason not to move a WAL replica that works, or undefined if there is none. One reason is that `fullShare` of the WAL is in
+   * use. The other is that the metadata log is unavailable. The move must be recorded there, and until that is decided, acknowledgements
+   * depend on both replicas.
    */
   #findReasonToStay(fullShare: number): string | undefined {
     const { getUsedShare, isLogAvailable } = this.#options;
@@ -251,8 +262,9 @@ export class SideManager {
   }
 
   /**
-   * Checks a running move of the replica. It abandons the move if the new replica stalls, unless no better place could be tried next. It
-   * also abandons an optional move that is no longer needed or affordable.
+   * Checks a move of the WAL replica that is in progress. It abandons the move if the new replica stalls, unless that replica is the last
+   * resort for a faulty one. It also abandons the move of a working replica if the slow broker has recovered, the WAL is filling up, or the
+   * metadata log is unavailable.
    */
   #watchChange({ to, step }: ChangeStatus, stallMs: number): void {
     const { sides } = this.#options;
@@ -294,7 +306,8 @@ export class SideManager {
       trouble = await sides.changeTo(side, () => setSide(side.listing), longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      // This broker's registration has ended. That fails the WAL, unless the WAL was retired at the end of a drain.
+      // A Trouble here means that this broker's registration has ended. That fails the WAL, unless a drain has just finished and the WAL is
+      // no longer needed (is retired).
       if (!isRetired()) sides.fail(error);
       return;
     }

@@ -1,11 +1,14 @@
-/** The interface that says where `wal=` wants the WAL's remote replica: `peer-preference.ts`, `bucket-preference.ts`, or both in `auto-preference.ts`. */
+/**
+ * The interface that chooses where the WAL's remote replica is stored, within what the setting `wal` allows. `peer-preference.ts` chooses a
+ * broker, `bucket-preference.ts` chooses a bucket, and `auto-preference.ts` chooses between those two.
+ */
 import type { Trouble } from "../../base/trouble.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 
 export interface BetterPlace {
   readonly place: SidePlace;
   readonly reason: string;
-  /** True if producers wait anyway, so the move may delay their acknowledgements. */
+  /** True if the move of the WAL replica may pause produce acknowledgements, because the current replica already delays them. */
   readonly mayPause: boolean;
 }
 
@@ -17,7 +20,7 @@ export interface Drawback {
   /** The severity, from 1 upwards. */
   readonly rank: number;
   readonly reason: string;
-  /** The time of a write, if the drawback is a slow volume. */
+  /** The write latency of the volume, if the problem is that the broker at this place has a slow volume. */
   readonly slowWriteMs?: number;
 }
 
@@ -39,11 +42,11 @@ export interface SidePreference {
   noteLost(place: SidePlace): void;
   /** Records that an attempt to move the WAL's replica to `place` has failed. */
   noteDeclined(place: SidePlace, trouble?: Trouble): void;
-  /** Returns a message with the sizes if all peers have rejected the WAL as too large. */
+  /** Returns a message with the sizes if every broker that could store the WAL's replica has rejected it as too large. */
   findMisfit?(): string | undefined;
   /**
-   * Called at each poll while the replica works. If `mayMove` is true, it may return a better place and the reason for it. The caller then
-   * tries that move.
+   * Returns a better place for a WAL replica that works at `place`, with the reason, or undefined. It returns a place only if `mayMove` is
+   * true, and the caller must then try the move. It is called at each periodic check of the replica.
    */
   takeBetter?(place: SidePlace, mayMove: boolean): BetterPlace | undefined;
   /** Returns why the WAL's replica is at `place` and not at another place that the setting `wal` allows. */

@@ -10,14 +10,18 @@ interface Attempts {
   sideWait?: (SideWait & { readonly atMs: number }) | undefined;
   /** The error that the newest recovery process has reported. Its message may arrive after its exit code. */
   said?: TroubleReport | undefined;
-  /** The error of the last failed evacuator, or this broker's own description if that process has reported none. */
+  /**
+   * The error of the last failed attempt to recover the WAL. It comes from the recovery process, or from this broker if that process has
+   * reported none.
+   */
   failure?: TroubleReport;
 }
 
 export class AttemptReports {
   readonly #clock: Pick<Clock, "monotonicMs">;
   /**
-   * What is known about the recovery attempts for each WAL. The key is the WAL id, because each attempt changes the failed broker's epoch.
+   * What is known about the attempts to recover each failed broker's WAL, by WAL id. The broker epoch would not work as the key, because
+   * each attempt changes it.
    */
   readonly #attempts = new Map<string, Attempts>();
 
@@ -57,7 +61,7 @@ export class AttemptReports {
     return this.#attempts.get(walId)?.failure;
   }
 
-  /** Forgets the WALs that need no takeover any more. */
+  /** Forgets the reports about the WALs for which `isAwaited` returns false, because they no longer need a failover. */
   retain(isAwaited: (walId: string) => boolean): void {
     for (const walId of this.#attempts.keys()) if (!isAwaited(walId)) this.#attempts.delete(walId);
   }

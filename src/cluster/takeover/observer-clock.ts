@@ -9,8 +9,8 @@ import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 
 /**
- * A broker times the silence of other brokers with a clock that it advances in steps. A step longer than this means that the broker's own
- * event loop was stalled, so the step is not counted.
+ * A broker times the silence of other brokers with a clock that it advances at each health check. If two checks are further apart than
+ * this, the broker's own event loop was stalled, so that time is not counted.
  */
 const MAX_STEP_MS = 500;
 /** The clock for failure detection stops when the metadata log was last polled longer ago than this. Normally it is polled every 250 ms. */
@@ -18,8 +18,9 @@ const MAX_POLL_AGE_MS = 1_000;
 /** A broker that has not been able to read the metadata log for this long counts as cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
 /**
- * The time without a successful poll of the metadata log that counts as a short outage (a gap). If the bucket responds within
- * `MAX_POLL_AGE_MS`, two polls are never further apart. So a longer time means that several polls in a row have failed.
+ * If the metadata log has not been polled successfully for this long, that counts as a short outage of the bucket (a gap). A healthy bucket
+ * responds within `MAX_POLL_AGE_MS`, and two successful polls are then always closer together than this. So a gap means that several polls
+ * in a row have failed.
  */
 const GAP_MS = 2_500;
 
@@ -64,8 +65,8 @@ export class ObserverClock {
   }
 
   /**
-   * The time since the last gap in this broker's polls of the metadata log. Unlike for `sinceOutageMs`, a few failed polls in a row are
-   * enough for a gap.
+   * The time since this broker's polls of the metadata log last failed for `GAP_MS` or longer. `sinceOutageMs` is the same for the longer
+   * outages of `CUT_OFF_MS`.
    */
   get sinceGapMs(): number {
     return this.#nowMs - this.#gapEndMs;

@@ -34,7 +34,10 @@ export class OfflinePartitions {
    * not responded. The value is the number of the log entry with that request.
    */
   #downSlots = new Map<number, number>();
-  /** By WAL id: when its offline partitions are first logged, and when each cause may be logged again. */
+  /**
+   * The timing of the error messages about a down broker's offline partitions, by the id of its WAL. `firstMs` is when the first one may be
+   * logged. `nextMs` has, for each cause of the delay, when it may be logged again.
+   */
   #logTimes = new Map<string, { readonly firstMs: number; readonly nextMs: Map<WalWait["cause"], number> }>();
 
   constructor(options: OfflinePartitionsOptions) {

@@ -1,11 +1,11 @@
 /**
- * Lets a starting broker tell the running ones why the recovery of its former WAL waits. It has not registered yet, so it has no connection
- * to them. It leaves a note in the bucket, and repeats it while the wait lasts.
+ * Lets a starting broker tell the running brokers why the recovery of its former WAL is delayed. It has not registered yet, so it has no
+ * connection to them. It writes a note to the bucket instead, and rewrites it while the delay lasts.
  *
  * The note is the object `probe/recovery-<WAL id>`. It is JSON with `atMs`, by the writer's wall clock, and `wait`, a `WalWait`.
  *
- * A note is read only for the cluster's status, and only for 30 s. So a note that is lost, damaged or from a wrong clock costs nothing but
- * that explanation. The garbage collection of every release deletes what is left below `probe/`.
+ * A note is used only to report the cluster's status, and is valid for 30 s. So if it is lost, damaged or has a wrong time, only that
+ * explanation is missing. The garbage collection of every release deletes the objects that are left below `probe/`.
  */
 import type { Clock } from "../../base/clock.ts";
 import { tryParseJson } from "../../base/text/json.ts";
@@ -54,7 +54,10 @@ export function makeStartNoter(
   };
 }
 
-/** Returns undefined if there is no current note, or if it cannot be read quickly. */
+/**
+ * Reads the note in which a starting broker says why its recovery of the WAL `walId` is delayed. Returns undefined if there is no recent
+ * note, or if it cannot be read within `READ_WITHIN_MS`.
+ */
 export async function readStartNote(walId: string, { store, clock }: NoteTools): Promise<WalWait | undefined> {
   const reading = store.get(keyOf(walId), undefined, { deadlineMs: READ_WITHIN_MS }).catch(ignoreTrouble);
   const bytes = await withDeadline(clock, READ_WITHIN_MS, reading);

@@ -43,8 +43,8 @@ export interface OpenSuspicion {
   /** The time left for a broker that is suspected of having failed to show that it is alive. It is 0 or less after the deadline. */
   readonly leftMs: number;
   /**
-   * True if the suspected broker was already reported as unresponsive before the local broker registered. The local broker must also have
-   * waited `takeover.wait.ms` for a response itself.
+   * True if the suspicion that the other broker has failed was written to the metadata log before this broker registered, and this broker
+   * has since watched it go unanswered for `takeover.wait.ms`.
    */
   readonly isInherited: boolean;
 }
@@ -106,8 +106,9 @@ const BUSY_WAIT_MS = 5_000;
  */
 const FIRST_CONTACT_MS = 1_000;
 /**
- * A broker that has joined after this one and has no partitions yet may be silent for this much longer. In a large cluster it has long
- * event-loop iterations while it sets up its services, and no client waits for its failover.
+ * The delay before a silent broker is suspected of having failed, if it joined after this one and has no partitions yet. In a large
+ * cluster, a joining broker blocks its event loop while it sets up its services. The delay is harmless, because no client waits for its
+ * failover.
  */
 const JOINING_MS = 3_000;
 /**
@@ -161,8 +162,8 @@ export class Suspicions {
   }
 
   /**
-   * Whether this broker deliberately ignores a request for a sign of life, so that it is failed over. It does that when it cannot reach
-   * most brokers. Its pings then report that it is cut off.
+   * True while this broker deliberately ignores a request in the metadata log to prove that it is alive, so that it is failed over. It does
+   * that when it cannot reach most brokers. Its pings then report that it is cut off.
    */
   get isWithholding(): boolean {
     return this.#isWithholding;
@@ -202,8 +203,8 @@ export class Suspicions {
       Math.max(waitMs, isLong ? LONG_WAIT_MS : 0, report.isBusy ? BUSY_WAIT_MS : 0) -
         (observer.nowMs - (isHeard(report) ? watched.wellMs : watched.heardMs)),
       LONG_WAIT_MS - observer.sinceOutageMs,
-      // If the bucket rejects most reads of all brokers, one broker may have bad luck for 15 s. So a broker that reports being cut off
-      // gets more time if this broker's own polls of the metadata log have recently failed too.
+      // If the bucket fails most reads of all brokers, one broker may by chance get no successful read for 15 s. So a broker that reports
+      // having no access to the bucket gets more time if this broker's own polls of the metadata log have recently failed too.
       report.contact === "cut-off" ? LONG_WAIT_MS - observer.sinceGapMs : Number.NEGATIVE_INFINITY,
     );
     return { slot, leftMs, isInherited: slot < metadata.brokerEpoch && openMs >= waitMs };

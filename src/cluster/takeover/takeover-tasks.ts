@@ -1,13 +1,13 @@
 /**
- * Decides what this broker must do for the failover of another broker, and after how long.
- * Several brokers may have the same task. Each has a *rank*, and waits longer the higher its rank is, so normally only rank 0 acts.
+ * Decides what this broker must do for the failover of another broker, and after what delay. Several brokers may be able to do the same
+ * task. Each has a *rank* and waits longer the higher its rank is, so normally only rank 0 acts. There are three kinds of task:
  *
- * - "device": The WAL has no remote replica, and its broker is silent or has stopped with partitions. The brokers on the same machine act,
- *   ranked by node id.
- * - "side": The WAL has a remote replica, and one of the `SideReason`s holds. If a broker stores the replica, that broker acts. If the
- *   replica is in a bucket, all brokers may act, ranked by a hash.
- * - "adopt": The broker has stopped with everything uploaded, so its partitions only need new leaders. All brokers may act, ranked by the
- *   same hash.
+ * - "device": Recover the WAL from the failed broker's disk, because it has no remote replica. That broker is silent, or has stopped with
+ *   partitions. The brokers on the same machine act, ranked by node id.
+ * - "side": Recover the WAL from its remote replica, for one of the reasons in `SideReason`. If a broker stores the replica, that broker
+ *   acts. If the replica is in a bucket, all brokers may act, ranked by a hash.
+ * - "adopt": Only give the partitions new leaders, because their broker has stopped with everything uploaded. All brokers may act, ranked
+ *   by the same hash.
  */
 
 import { longestPauseMs } from "../../base/backoff.ts";
@@ -37,8 +37,12 @@ export interface TakeoverTasksOptions {
 }
 
 /**
- * The reason why a broker is failed over from its WAL's remote replica. "lock" means that the broker runs on this machine and is
- * unreachable. In that case the failover goes ahead only if no process holds the file lock on the broker's WAL device.
+ * The reason why a broker is failed over from its WAL's remote replica:
+ * - "suspicion": it has not proved in time, through the metadata log, that it is alive.
+ * - "signed-off": it has stopped with records in its WAL.
+ * - "process-gone": it ran on this machine, and its process has ended.
+ * - "lock": it runs on this machine and is unreachable. The failover goes ahead only if no process holds the lock on its WAL device.
+ * - "stalled-attempt": an earlier attempt to fail it over has failed or stopped making progress.
  */
 export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | "stalled-attempt";
 
@@ -108,8 +112,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if it has rank 0, and the other
-   * broker has at most 2 s left to prove that it is alive.
+   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if this broker is the first in the order
+   * in which brokers attempt it (rank 0), and the other broker has at most `PREPARE_MS` left to prove that it is alive.
    */
   isImminent(report: PeerReport): boolean {
     const { metadata, suspicions } = this.#options;
@@ -119,14 +123,15 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns the time until the last failover attempt for that broker may be repeated, or undefined if the metadata log lists no attempt.
+   * Returns the remaining time until a new attempt to fail over `broker` may begin. Returns undefined if the metadata log lists no earlier
+   * attempt.
    */
   findRetryMs({ broker }: PeerReport): number | undefined {
     const attempt = this.#options.metadata.image.getRemoteWal(broker.walId)?.attempt;
     return attempt && this.#getPatienceMs(broker, attempt);
   }
 
-  /** Returns whether this broker could read the WAL of that broker, if it had to fail it over. */
+  /** Returns whether this broker could read the WAL of `broker`, or its replica, in order to fail it over. */
   canRecover({ broker }: PeerReport): boolean {
     const { metadata, fencer } = this.#options;
     const remoteWal = metadata.image.getRemoteWal(broker.walId);

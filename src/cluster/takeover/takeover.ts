@@ -38,7 +38,7 @@ import { DEVICE_SILENCE_MS, FAILURE_PAUSE, type SideReason, type TakeoverTask, T
 import type { UploadWatch } from "./upload-watch.ts";
 import type { KnownWait } from "./wal-waits.ts";
 
-/** Tells other brokers that the sender is running the failover of broker `nodeId`, whose WAL has no remote replica. */
+/** The request that tells other brokers that the sender is running the failover of broker `nodeId`, whose WAL has no remote replica. */
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");
 
 type MetadataPort =
@@ -91,7 +91,9 @@ interface Case {
   sinceMs: number;
   /** When the delay before the failover ends. */
   dueMs: number;
-  /** Why the failed broker's process could not be fenced. */
+  /**
+   * The reason why this broker could not make sure that the failed broker's process has ended (`Fencer.fence`). It prevents the failover.
+   */
   refusal?: TroubleReport;
   /**
    * The earliest time for the next failover attempt. It is infinite if the failed broker's process could not be fenced, in which case the
@@ -184,8 +186,8 @@ export class Takeover {
   }
 
   /**
-   * Returns the state of this broker's failover of each broker that does not respond. It leaves out the brokers whose WAL it could not
-   * read.
+   * Returns what this broker's failover of each unresponsive broker is doing or waiting for. Brokers whose WAL this broker cannot read are
+   * left out.
    */
   listWaits(): readonly KnownWait[] {
     return this.#reports.flatMap((report) => {
@@ -352,8 +354,8 @@ export class Takeover {
     const remoteWal = metadata.image.getRemoteWal(walId);
     const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // A failover waits a limited time for the failed broker's disk to come back, before it relies on the WAL replica stored on this broker.
-    // `sinceMs` is when that wait began. If the replica was created before this broker's last start, the wait counts from that start. The
+    // Before a failover relies on the WAL replica on this broker alone, it waits a limited time for the failed broker's own disk to come
+    // back. `sinceMs` is when that wait began. If the replica is older than this broker's last start, the wait counts from that start. The
     // failed broker must have been down ever since, because a live broker would have switched to a new replica.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };

@@ -11,7 +11,7 @@ import { isGivenUp, isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { WalWait } from "../../protocol/waits/wal-wait.ts";
 import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 
-/** What one process knows of the takeover of one WAL. */
+/** One broker's report of what the failover of the WAL `walId` is doing or waiting for. */
 export interface KnownWait {
   readonly walId: string;
   readonly wait: WalWait;
@@ -20,15 +20,16 @@ export interface KnownWait {
 export interface WaitEvidence {
   readonly image: ClusterImage;
   readonly known: readonly KnownWait[];
-  /** The brokers that run, as far as this one knows. */
+  /** The node ids of the brokers that are running, as far as this broker knows. */
   readonly upNodeIds: readonly number[];
-  /** The running brokers that have reported what they know of failovers, for `known`. A broker of an earlier release does not. */
+  /** The node ids of the running brokers that have sent their reports for `known`. Brokers of earlier releases send none. */
   readonly reportingNodeIds: readonly number[];
 }
 
 /**
- * The causes, the most informative first. For example, it does not matter that one broker lacks the bucket while another one recovers the
- * WAL.
+ * The causes for which a failed broker's partitions may still lack a leader, the most informative first. If brokers report different
+ * causes, the earliest in this list is shown. For example, it does not matter that one broker cannot reach the bucket while another one is
+ * recovering the WAL.
  */
 const PRECEDENCE: readonly WalWait["cause"][] = [
   "second-side",
