@@ -63,8 +63,8 @@ export async function changeAcls(
   let changed = 0;
   let isDeletion = false;
   return retryConflicts(services, { subject: "ACLs", failedEvent: "acl.change-failed" }, async ({ deadlineMs, endMs }) => {
-    // The changes are a compare-and-set against the metadata image that the plan has seen. So if an ACL is revoked while another request
-    // accepts it, the acceptance gets a conflict, and cannot undo the revocation.
+    // The write is a compare-and-set against the metadata image that `plan` has read. Example: one tenant revokes an ACL that shares its
+    // topic, while another tenant accepts that ACL. The acceptance then gets a conflict, and cannot undo the revocation.
     const { image } = metadata;
     const { add = [], remove = [] } = await plan(readAcls(image));
     const changes = ACLS.planChanges(image, [...add, ...remove.map((acl) => [acl, undefined] as const)]);

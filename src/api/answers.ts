@@ -19,7 +19,10 @@ export function errorFieldsOf(error: ApiError | undefined) {
   return { errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
 }
 
-/** Returns the tagged field with an error's cause. Only Weir's own client receives it, and only in versions with tagged fields. */
+/**
+ * Returns the tagged field that gives the cause of an error in a form that code can read. The result is empty unless the client is Weir's
+ * own client library, and the API version has tagged fields.
+ */
 export function causeFieldOf(
   cause: ErrorCause | undefined,
   api: { readonly flexibleFrom: number },
@@ -40,8 +43,8 @@ export function clampDeadline(timeoutMs: number): number {
 }
 
 /**
- * Converts a client's offset to a number. A negative offset becomes -1, and one above 2^53 - 1 becomes 2^53 - 1. The offset is out of range
- * both before and after the conversion.
+ * Converts an offset from a request, an int64, to a JavaScript number. A negative offset becomes -1, and one above 2^53 - 1 becomes 2^53 -
+ * 1. No partition has such offsets, so a clamped offset is still out of range.
  */
 export function toOffset(value: bigint): number {
   const offset = Number(value);

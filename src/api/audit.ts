@@ -43,7 +43,7 @@ import { AclResource, nameOf, Operation } from "../security/authorizer.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { type ApiHandler, factsOf, type RequestContext } from "./handler.ts";
 
-/** The most names in one audit line. Further ones are only counted. */
+/** The maximum number of resource names, such as topics, that one audit log line lists. Further ones are only counted. */
 const MAX_NAMED = 20;
 
 interface Change {
@@ -56,7 +56,10 @@ interface Action {
   list(request: unknown, response: unknown): readonly Change[];
 }
 
-/** Defines how an API is audited. `list` is not called for a `validateOnly` request, which changes nothing. */
+/**
+ * Defines how an API is audited. `list` returns the resources that a request tried to change, each with its error code. It is not called
+ * for a `validateOnly` request, which changes nothing.
+ */
 function action<Request, Response>(
   { key }: ApiDefinition<Request, Response>,
   list: (response: Response, request: Request) => readonly Change[],

@@ -34,7 +34,10 @@ export function listAuthorized(
   return toBitField(authorizer.isEnabled ? all.filter((operation) => authorizer.isAllowed(connection, operation, type, name, true)) : all);
 }
 
-/** Returns no operations if the client lacks the permission `right`, as in Kafka. */
+/**
+ * Returns the bit field of the operations that the client may perform on the cluster. As in Kafka, it is 0 if the client lacks the
+ * permission `right`.
+ */
 export function listClusterOperations(services: Services, context: RequestContext, right: Right): number {
   return isAllowedOnCluster(services, context, right) ? listAuthorized(services, context, AclResource.CLUSTER, CLUSTER_NAME) : 0;
 }

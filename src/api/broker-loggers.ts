@@ -1,7 +1,9 @@
 /**
- * The config resource BROKER_LOGGER (KIP-412), which `kafka-configs.sh --entity-type broker-loggers` uses. A broker has one logger, `root`.
- * As in Kafka, a change is not stored. Kafka rejects every DELETE of the level of `root`. Weir accepts one that undoes a SET, because
- * scripts for release 0.3 end a debugging session in that way. `logger.level` then decides again.
+ * Implements the config resource BROKER_LOGGER (KIP-412), which `kafka-configs.sh --entity-type broker-loggers` uses. A broker has one
+ * logger, `root`. As in Kafka, a changed level is not persisted.
+ *
+ * Kafka rejects every DELETE of the level of `root`. Weir accepts a DELETE that undoes a SET, because scripts written for Weir 0.3 end a
+ * debugging session in that way. The broker config `logger.level` then applies again.
  */
 
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -42,7 +44,10 @@ export function withRootLevel({ logLevel }: LoggerServices, fields: ConfigFields
   return { ...fields, ...override, synonyms: [override, ...fields.synonyms] };
 }
 
-/** Makes all changes or none. Without `requester` it only validates them. */
+/**
+ * Changes this broker's log level. If one of the changes is invalid, none is applied. If `requester` is undefined, the changes are only
+ * validated.
+ */
 export function alterLoggers(
   { config, logLevel }: LoggerServices,
   resourceName: string,

@@ -50,20 +50,23 @@ export interface Alteration {
   /** The validation error of the request itself, if any. */
   readonly error: ApiError | undefined;
   readonly edit: Edit;
-  /** Present if the resource is a broker's loggers and the API can change them. */
+  /** The requested changes of log levels. It is set only for the resource type BROKER_LOGGER in IncrementalAlterConfigs. */
   readonly loggerChanges?: readonly LoggerChange[] | undefined;
 }
 
 export const invalidRequest = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
 export const invalidConfig = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
 
-/** Checks one resource for duplicate keys and null values. Both APIs reject these before any other check. */
+/**
+ * Checks the configs of one resource for duplicate keys and null values. AlterConfigs and IncrementalAlterConfigs reject these before any
+ * other check.
+ */
 export function findKeyError(configs: readonly { name: string }[], nulls: readonly { name: string }[]): ApiError | undefined {
   if (findRepeated(configs.map(({ name }) => name)).size > 0) return invalidRequest("Error due to duplicate config keys");
   return nulls.length > 0 ? invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(", ")}`) : undefined;
 }
 
-/** The result for one resource, in both APIs. */
+/** The result for one resource in an AlterConfigs or IncrementalAlterConfigs response. */
 export interface AlterationAnswer extends ConfigResource {
   readonly errorCode: number;
   readonly errorMessage: string | null;
@@ -125,7 +128,10 @@ async function alterOne(
   });
 }
 
-/** Logs a warning about a batch size limit, because the response has no field for warnings. */
+/**
+ * Logs a warning if `max.message.bytes` or `message.max.bytes` is set above the largest batch that this broker can store. The client cannot
+ * be told, because the response has no field for warnings.
+ */
 export function warnOfBatchSize(
   { config, logger }: Pick<ApiServices, "config" | "logger">,
   resourceName: string,

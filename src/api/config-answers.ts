@@ -10,7 +10,7 @@ import { SETTINGS } from "../config/settings.ts";
 import type { TopicSetting } from "../config/topic-setting.ts";
 import { getEffectiveTopicSetting, getSynonymName, TOPIC_SETTINGS } from "../config/topic-settings.ts";
 
-/** DescribeConfigsResponse.ConfigSource. */
+/** The values of the `configSource` field in a DescribeConfigs response, which says where a config's value comes from. */
 export const ConfigSource = {
   DYNAMIC_TOPIC: 1,
   DYNAMIC_BROKER: 2,
@@ -60,7 +60,7 @@ function listTopicSettings(configs: ReadonlyMap<string, string>): readonly Topic
   return TOPIC_SETTINGS.filter(({ name, isInternal }) => isInternal !== true || configs.has(name));
 }
 
-/** Each topic setting in order of name, as it is described for a topic that does not set it. */
+/** The DescribeConfigs entry of every topic config, sorted by name, for a topic that does not override the config. */
 export type TopicDefaults = readonly { readonly setting: TopicSetting; readonly fields: ConfigFields }[];
 
 export function describeTopicDefaults(config: Config): TopicDefaults {
@@ -70,7 +70,7 @@ export function describeTopicDefaults(config: Config): TopicDefaults {
   });
 }
 
-/** A topic's settings in order of name; internal ones only where they are set. */
+/** Describes a topic's configs for DescribeConfigs, sorted by name. An internal config is included only if the topic sets it. */
 export function describeTopicConfigs(defaults: TopicDefaults, configs: ReadonlyMap<string, string>): ConfigFields[] {
   const described: ConfigFields[] = [];
   for (const { setting, fields } of defaults) {
@@ -155,7 +155,7 @@ function listSynonyms(name: string): readonly string[] {
 
 /**
  * Describes this broker's configs, sorted by name. Internal configs are included only if they are set. `dynamic` holds the broker's dynamic
- * configs, which may have unknown names.
+ * configs. They are all included, even those whose names this release does not know.
  */
 export function describeBrokerConfigs(config: Config, dynamic: ReadonlyMap<string, string>): ConfigFields[] {
   const shown = [...SETTINGS.values()].filter(({ isInternal, name }) => !isInternal || dynamic.has(name) || config.isSet(name));
@@ -165,8 +165,8 @@ export function describeBrokerConfigs(config: Config, dynamic: ReadonlyMap<strin
 }
 
 /**
- * Describes the cluster-wide dynamic configs. A config whose default in this cluster differs from the built-in default is listed too, with
- * the source DEFAULT, unless it is set.
+ * Describes the cluster-wide dynamic broker configs. The result also has each config that is not set, but for which this cluster has kept a
+ * different default from an earlier release. Those have the source DEFAULT.
  */
 export function describeClusterConfigs(config: Config, forAll: ReadonlyMap<string, string>): ConfigFields[] {
   const kept = [...SETTINGS.values()].filter(

@@ -33,8 +33,8 @@ export function mayUseTokens({ principal, login }: ConnectionView): boolean {
 }
 
 /**
- * Returns whether `asker` may see or name `principal` as a token's owner, requester or renewer. A member of a tenant is limited to that
- * tenant's members, because anyone who sees a token can authenticate as its owner.
+ * Returns whether the user `asker` may see or name `principal` as a delegation token's owner, requester or renewer. If `asker` belongs to a
+ * tenant, `principal` must belong to the same tenant. The reason is that anyone who sees a token can authenticate as its owner.
  */
 export function isWithinReach({ authorizer }: Pick<ApiServices, "authorizer">, asker: string, principal: string): boolean {
   const tenant = authorizer.findTenant({ principal: asker });

@@ -1,6 +1,7 @@
 /**
- * Finds the stored ACLs and configs that have no effect in the cluster's current format (`weir.format`), but take effect when the format is
- * raised. Format levels without a rule here only allow something that was rejected before, or change how brokers store and place data.
+ * Finds the stored ACLs and configs that have no effect at the cluster's current format level (the feature `weir.format`), but take effect
+ * when that level is raised. Not every level has a rule here. The others only allow something that was rejected before, or change how
+ * brokers store and place data.
  */
 
 import type { Config } from "../config/config.ts";

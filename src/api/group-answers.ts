@@ -36,8 +36,8 @@ const GROUP_ERROR_CODES: Readonly<Record<GroupError, number>> = {
   "non-empty-group": ErrorCodes.NON_EMPTY_GROUP,
   "subscribed-to-topic": ErrorCodes.GROUP_SUBSCRIBED_TO_TOPIC,
   "metadata-too-large": ErrorCodes.OFFSET_METADATA_TOO_LARGE,
-  // Kafka returns this code if its log rejects a group's state (RECORD_LIST_TOO_LARGE, MESSAGE_TOO_LARGE). No client can do anything about
-  // it.
+  // Apache Kafka also returns UNKNOWN_SERVER_ERROR if a group's state is too large for `__consumer_offsets` (RECORD_LIST_TOO_LARGE,
+  // MESSAGE_TOO_LARGE). No client can do anything about it.
   "record-too-large": ErrorCodes.UNKNOWN_SERVER_ERROR,
   "stale-producer-epoch": ErrorCodes.INVALID_PRODUCER_EPOCH,
   "invalid-transaction-state": ErrorCodes.INVALID_TXN_STATE,
@@ -81,8 +81,9 @@ export function identifyOwner({ clientState }: StateServices, { connection, clie
 }
 
 /**
- * Attaches an explanation to an error whose code does not name the cause. `part` is the part of the response that has the code, and is
- * returned. Operators always see the explanation. The client sees it if `part` has an error message field.
+ * Adds an explanation to a group error whose error code does not name the cause, such as an exhausted memory limit. `part` is the object in
+ * the response that has the code, and is returned. Operators always see the explanation. The client sees it if `part` has an error message
+ * field.
  */
 export function explainGroupError<Part extends object>(
   services: StateServices,
@@ -137,7 +138,10 @@ export function describeRefusal({ error, message }: Refusal): ErrorFields {
   return describeCode(groupErrorCode(error), message === "" ? undefined : message);
 }
 
-/** Returns the error for share groups while their feature level is too low. It has a message only if the cluster's format is the cause. */
+/**
+ * Returns UNSUPPORTED_VERSION, for a share group request while share groups are not enabled. The error has a message only if the cause is
+ * that the cluster's format level (`weir.format`) is too low.
+ */
 export function describeUnserved(image: ImageView): ErrorFields {
   return withMessage(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image) ?? "");
 }

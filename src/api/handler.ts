@@ -38,7 +38,7 @@ export interface ConnectionView extends Who, Reader {
   readonly listenerName: string;
   /** The client's address and port, such as "127.0.0.1:51234". */
   readonly remoteAddress: string;
-  /** Set by ApiVersions v3 or later. Until then it is "unknown". */
+  /** The name of the client's library, from ApiVersions v3 or later. Until then it is "unknown". */
   clientSoftwareName: string;
   clientSoftwareVersion: string;
   /** The consumer's `client.rack`. It is known from its first Fetch request on. */
@@ -50,8 +50,8 @@ export interface ConnectionView extends Who, Reader {
    */
   readonly namePrefix?: string;
   /**
-   * True if the client uses full names, with their tenant's prefix. The `weir` command asks for that in ApiVersions, and users of the HTTP
-   * API always do it.
+   * True if the client names topics and groups with their tenant's prefix, such as "shop.orders" instead of "orders". The `weir` command
+   * asks for that in ApiVersions, and users of the HTTP API always do it.
    */
   usesStoredNames?: boolean;
   /** Missing if the listener requires no SASL authentication. */
@@ -70,8 +70,8 @@ export interface ConnectionView extends Who, Reader {
   /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;
   /**
-   * After `delayMs`, the connection accepts no more requests, and closes when the earlier ones are complete. Missing if the client is
-   * connected to a relay.
+   * Closes the connection gracefully. After `delayMs` it accepts no more requests, and it closes when the earlier ones are complete. The
+   * method is missing if the client is connected to another broker, which forwards its requests.
    */
   endAfter?(delayMs: number): void;
 }
@@ -89,19 +89,24 @@ export interface RequestContext {
   /** Size of the request with its header. */
   readonly requestBytes: number;
   readonly connection: ConnectionView;
-  /** The value that the handler's `noteArrival` returned. */
+  /**
+   * Marks the moment at which the request was read from the socket, as the handler's `noteArrival` returned it. A proof that this broker
+   * was not fenced must have begun after that moment.
+   */
   readonly arrival?: Arrival | undefined;
-  /** Set if a zone proxy (relay) has forwarded the request. `relay/forwarded-produce.ts` explains `mayOvertake`. */
+  /**
+   * Set if another broker has forwarded the request, as a zone proxy (relay). `mayOvertake` is true if that proxy may have rejected an
+   * earlier batch of this client, or if that batch may have gone to another broker.
+   */
   readonly relayed?: { readonly mayOvertake: boolean };
   /**
-   * Aborts when the request should stop waiting for records. For a Fetch, that is when a FindCoordinator is queued behind it or the
-   * connection has closed. For a part of a ShareFetch, it is when another part has a result.
+   * A signal that ends the request's wait for records. For a Fetch, it fires when a FindCoordinator request is queued behind it, or the
+   * connection has closed. A ShareFetch reads in several concurrent parts, and there it fires when another part has a result.
    */
   readonly stopWaiting?: Signal | undefined;
   /**
-   * A handler with `mayOverlap` calls this when the request has had all its effects, and only waits for them to be durable. The
-   * connection's next request may then begin, but never synchronously within the call. Without the call, the next request waits for this
-   * one's response.
+   * Lets the connection's next request begin before this one has its response. A handler with `mayOverlap` calls it when the request has
+   * had all its effects, and only waits for them to be durable. The next request never begins synchronously within the call.
    */
   readonly onApplied?: (() => void) | undefined;
   /**
@@ -111,7 +116,10 @@ export interface RequestContext {
   splitMs?: number;
   /** Limits the large responses that are built at the same time. It is missing if a zone proxy (relay) has forwarded the request. */
   readonly largeResponses?: LargeResponses;
-  /** Counts `splitMs` against the request quota. `request-time.ts` sets it if any client has such a quota. */
+  /**
+   * The quotas against which `splitMs`, the request's processing time in later event-loop iterations, is counted. `request-time.ts` sets it
+   * if any client has a `request_percentage` quota.
+   */
   quotas?: Pick<Quotas, "countRequestTime">;
 }
 
@@ -127,17 +135,20 @@ export interface SerialHandler<Request, Response> {
   readonly maxVersion: number;
   /** Whether the request may delete the user who sends it. The connection is then closed only after the response. */
   readonly mayEndOwnLogin?: boolean;
-  /** Whether the buffer with the request's bytes can be reused once the response is ready. See `PipelinedHandler`. */
+  /**
+   * Whether the buffer with the request's bytes can be reused once the response is ready. Nothing may refer to the buffer then, not even
+   * the response.
+   */
   readonly isFrameFreeAfterAnswer?: boolean;
   /**
-   * Whether the request may begin before the connection's previous request is durable, so that both can share one write. It begins as soon
-   * as that request is applied or admitted, and so sees state that is not durable yet. A request that must read what an earlier one has
-   * written does not set this.
+   * Whether the request may begin before the connection's previous request is durable, so that both can share one WAL write. It begins as
+   * soon as the previous request has had its effects in memory, and so it sees state that is not durable yet. An API that must read what an
+   * earlier request has made durable does not set this.
    */
   readonly mayOverlap?: boolean;
   /**
-   * Called when the request is read from the socket. Requests that queue on one connection can then share one check that the broker was not
-   * taken over (`fencing/answer-rules.ts`).
+   * Called when the request is read from the socket, to mark that moment. One proof that no failover has fenced this broker then covers all
+   * requests that arrived before the proof began (`fencing/answer-rules.ts`).
    */
   noteArrival?(): Arrival;
   /** Handles one request. Without `mayOverlap`, it is called only when every earlier request of the connection has been answered. */
@@ -186,7 +197,7 @@ export interface PipelinedHandler<Request, Response> {
   ): { readonly admitted: Promise<void> | undefined; readonly answer: Promise<Response | undefined> };
 }
 
-/** Returns the properties that a wrapper copies from the handler that it wraps. These are all except the methods. */
+/** Returns all properties of a handler except its methods. Code that wraps a handler copies these into the wrapper. */
 export function factsOf<Request, Response>(handler: SerialHandler<Request, Response>) {
   const { kind, api, minVersion, maxVersion, mayEndOwnLogin = false, isFrameFreeAfterAnswer = false, mayOverlap = false } = handler;
   return { kind, api, minVersion, maxVersion, mayEndOwnLogin, isFrameFreeAfterAnswer, mayOverlap };
@@ -195,7 +206,9 @@ export function factsOf<Request, Response>(handler: SerialHandler<Request, Respo
 // biome-ignore lint/suspicious/noExplicitAny: a registry holds handlers of every message type; each is checked where it is made.
 export type ApiHandler = SerialHandler<any, any> | PipelinedHandler<any, any>;
 
-/** For a pipelined request that can begin only after `wait`. The next request of its connection waits too. */
+/**
+ * Delays the start of a pipelined request, such as Produce, until `wait` resolves. The next request of the same connection is delayed too.
+ */
 export function beginAfter<Admitted, Answer>(
   wait: Promise<unknown>,
   begin: () => { readonly admitted: Promise<Admitted> | undefined; readonly answer: Promise<Answer> },

@@ -15,7 +15,10 @@ export function readAddressedNode(host: string): number {
   return Number(host.slice(HOST_PREFIX.length));
 }
 
-/** Replaces the synthetic addresses in a message by "broker N", because they mean nothing to a user. */
+/**
+ * Replaces each placeholder address in a message, such as "broker-1:0", by "broker 1". Such addresses mean nothing to a user of the HTTP
+ * API.
+ */
 export function nameAddressedBrokers(message: string): string {
   return message.replace(/\bbroker-(\d+):0\b/g, "broker $1");
 }

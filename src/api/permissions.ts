@@ -27,14 +27,14 @@ export interface Right {
   readonly type: AclResource;
   readonly operation: Operation;
   readonly refusal: number;
-  /** Whether a tenant's member lacks this permission on topics that another tenant shares with it. */
+  /** If true, a tenant's user never has this permission on another tenant's topic, even if that tenant shares the topic. */
   readonly isNeverShared?: boolean;
 }
 
 interface ApiPermissions {
   readonly upTo: number;
   readonly all?: readonly Right[];
-  /** The first API version for which `all` is checked. */
+  /** The first API version for which the permissions in `all` are checked. Earlier versions of the API do not need them. */
   readonly allFrom?: number;
   /**
    * If true, a tenant's administrators may use the API without the permissions in `all`. The handler limits them to their tenants
@@ -72,12 +72,15 @@ export const RESTORE_TOPICS = cluster(ALTER);
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 
 /**
- * The permission to change a table's configs, and to read its columns and errors. It is READ on the topic, because a table exposes the
- * topic's records.
+ * The permission to change the configs of a topic's Iceberg table, and to read the table's columns and errors. It is READ on the topic,
+ * because a table exposes the topic's records.
  */
 export const READ_TABLE = unsharedTopic(READ);
 
-/** The permission to describe a topic's table, and deleted topics of the same name. */
+/**
+ * The permission to describe a topic's Iceberg table, and deleted topics of the same name. It is DESCRIBE on the topic, but a tenant does
+ * not grant it by sharing the topic.
+ */
 export const DESCRIBE_UNSHARED = unsharedTopic(DESCRIBE);
 
 /** The permissions that each Kafka API needs, by API key. */
@@ -88,7 +91,7 @@ export const PERMISSIONS = {
   1: { upTo: 18, topic: topic(READ), internalTopic: cluster(DESCRIBE) },
   /** ListOffsets */
   2: { upTo: 11, topic: topic(DESCRIBE) },
-  /** Metadata. Auto-creating a topic needs `create` or `createAny`. */
+  /** Metadata. Auto-creating a topic needs CREATE on that topic (`create`) or on the cluster (`createAny`). */
   3: { upTo: 13, topic: topic(DESCRIBE), create: topic(CREATE), createAny: cluster(CREATE), operations: cluster(DESCRIBE) },
   /** OffsetCommit */
   8: { upTo: 10, group: group(READ), topic: topic(READ) },
@@ -113,9 +116,9 @@ export const PERMISSIONS = {
   /** ApiVersions */
   18: { upTo: 5 },
   /**
-   * CreateTopics. It needs `topic` or `any`. The response shows the topic's configs only with `configs`. `forked` is needed on the source
-   * topic of a fork or an undelete. An undelete also removes the retained copy of the deleted topic, but only if the client has the
-   * permissions of DeleteTopics.
+   * CreateTopics. It needs CREATE on the topic (`topic`) or on the cluster (`any`). The response shows the topic's configs only with
+   * DESCRIBE_CONFIGS (`configs`). A fork or an undelete needs READ on its source topic (`forked`). An undelete also removes the retained
+   * copy of the deleted topic, but only if the client has the permissions of DeleteTopics.
    */
   19: {
     upTo: 7,
@@ -129,7 +132,7 @@ export const PERMISSIONS = {
   20: { upTo: 6, topic: topic(DELETE), any: cluster(DELETE), name: topic(DESCRIBE) },
   /** DeleteRecords */
   21: { upTo: 2, topic: topic(DELETE) },
-  /** InitProducerId. Without a transactional id: IDEMPOTENT_WRITE, or WRITE on any topic. */
+  /** InitProducerId. Without a transactional id, it needs IDEMPOTENT_WRITE on the cluster, or WRITE on any topic. */
   22: {
     upTo: 6,
     transaction: transaction(WRITE),
@@ -179,7 +182,7 @@ export const PERMISSIONS = {
   42: { upTo: 3, group: group(DELETE) },
   /** ElectLeaders */
   43: { upTo: 2, all: [cluster(ALTER)] },
-  /** IncrementalAlterConfigs: see 33. */
+  /** IncrementalAlterConfigs. Its handler uses the permissions of AlterConfigs (key 33). */
   44: { upTo: 1 },
   /** AlterPartitionReassignments */
   45: { upTo: 1, all: [cluster(ALTER)] },
@@ -200,9 +203,9 @@ export const PERMISSIONS = {
   /** UpdateFeatures */
   57: { upTo: 2, all: [cluster(ALTER)] },
   /**
-   * DescribeCluster, and Weir's own admin calls that it carries (`own/own-calls.ts`). Most reports need `reports`, and name a topic only if
-   * the client has `topic` on it. A bug report has the broker's log and metrics, which name all topics and groups. So it needs ALTER on the
-   * cluster, with which a user could grant itself any permission anyway.
+   * DescribeCluster, and Weir's own admin requests, which travel in its tagged fields (`own/own-calls.ts`). Most reports need DESCRIBE on
+   * the cluster (`reports`), and name a topic only if the client may describe it. A bug report contains the broker's log and metrics, which
+   * name all topics and groups. So it needs ALTER on the cluster, with which a user could grant itself any permission anyway.
    */
   60: { upTo: 2, reports: cluster(DESCRIBE), bugReport: cluster(ALTER), topic: topic(DESCRIBE), group: group(DESCRIBE) },
   /** DescribeProducers */
@@ -215,7 +218,7 @@ export const PERMISSIONS = {
   66: { upTo: 2, transaction: transaction(DESCRIBE) },
   /** ConsumerGroupHeartbeat. A pattern matches only topics that its member may describe. */
   68: { upTo: 1, group: group(READ), topic: topic(DESCRIBE) },
-  /** ConsumerGroupDescribe. `topic` is needed for every topic of the members. */
+  /** ConsumerGroupDescribe. It needs DESCRIBE on every topic that the group's members subscribe to or are assigned. */
   69: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
   /** GetTelemetrySubscriptions */
   71: { upTo: 0 },
@@ -227,11 +230,13 @@ export const PERMISSIONS = {
   75: { upTo: 0, topic: topic(DESCRIBE) },
   /** ShareGroupHeartbeat */
   76: { upTo: 1, group: group(READ), topic: topic(DESCRIBE) },
-  /** ShareGroupDescribe. `topic` is needed for every assigned topic. */
+  /** ShareGroupDescribe. It needs DESCRIBE on every topic that is assigned to a member. */
   77: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
-  /** ShareFetch and, with the same permissions, ShareAcknowledge (79). Internal topics: as for Fetch. */
+  /**
+   * ShareFetch and, with the same permissions, ShareAcknowledge (key 79). As in Fetch, internal topics also need DESCRIBE on the cluster.
+   */
   78: { upTo: 2, group: group(READ), topic: topic(READ), internalTopic: cluster(DESCRIBE) },
-  /** ShareAcknowledge: see 78. */
+  /** ShareAcknowledge. Its handler uses the permissions of ShareFetch (key 78). */
   79: { upTo: 2 },
   /** AddRaftVoter */
   80: { upTo: 1, all: [cluster(ALTER)] },
@@ -248,10 +253,11 @@ export const PERMISSIONS = {
   /** ReadShareGroupStateSummary */
   87: { upTo: 1, all: [cluster(CLUSTER_ACTION)] },
   /**
-   * StreamsGroupHeartbeat. `topic` is needed for every topic of the topology. Missing internal topics need `any`, or `created` for each.
+   * StreamsGroupHeartbeat. It needs DESCRIBE on every topic of the topology. Creating missing internal topics needs CREATE on each of them
+   * (`created`) or on the cluster (`any`).
    */
   88: { upTo: 1, group: group(READ), topic: topic(DESCRIBE), created: topic(CREATE), any: cluster(CREATE) },
-  /** StreamsGroupDescribe. `topic` is needed for every topic of the topology. */
+  /** StreamsGroupDescribe. It needs DESCRIBE on every topic of the topology. */
   89: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
   /** DescribeShareGroupOffsets */
   90: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
@@ -297,9 +303,11 @@ export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, i
 type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"> };
 
 /**
- * Returns whether a topic appears in the client's list of all topics. A topic that another tenant shares appears only if the client's
- * tenant has accepted the share. `right` alone is not enough, because a mere offer grants it, and so does being an administrator. `weir`
- * and the console, which use names with tenant prefixes, also list offered topics, so that people can find them.
+ * Returns whether a topic appears when the client lists all topics. The client needs the permission `right` on it.
+ *
+ * If the client's tenant sees the topic because another tenant shares it, the client's tenant must also have accepted that share. The ACL
+ * check alone is not enough, because it already passes for a share that was only offered, and for a tenant's administrator. `weir` and the
+ * console, which use names with tenant prefixes, also list offered topics, so that people can find them.
  */
 export function mayList(
   asked: AskedWithImage,
@@ -313,8 +321,9 @@ export function mayList(
 }
 
 /**
- * Returns whether a subscription pattern may match the topic. As in `mayList`, another tenant's topic matches only if its share was
- * accepted. A pattern with `__tenant` also matches topics that were only offered, as an explicit name does.
+ * Returns whether a consumer's subscription pattern may match the topic. A topic that another tenant shares matches only if the consumer's
+ * tenant has accepted that share. If the pattern explicitly asks for other tenants' topics, by containing `__tenant`, an offered share is
+ * enough.
  */
 export function mayMatch(asked: AskedWithImage, context: Asker, right: Right, pattern: string, name: string): boolean {
   if (!isAllowed(asked, context, right, name, true)) return false;
@@ -344,8 +353,8 @@ export function mayUseRecords(
 }
 
 /**
- * Returns whether the client may hand `_schemas` to the built-in schema registry, or take it away. That affects the subjects of all users,
- * so it needs a permission on the cluster besides the topic's own.
+ * Returns whether the client may change whether the built-in schema registry uses the topic `_schemas`. That affects the schemas of all
+ * users, so it needs ALTER_CONFIGS on the cluster as well as on the topic.
  */
 export function mayAdoptSchemas(asked: Asked, context: Asker, topicName: string): boolean {
   return isAllowed(asked, context, PERMISSIONS[33].topic, topicName) && isAllowedOnCluster(asked, context, PERMISSIONS[33].cluster);
@@ -368,7 +377,9 @@ export function findConfigRefusal(
   return isAllowed(asked, context, right, ofResource === undefined ? CLUSTER_NAME : resourceName) ? undefined : refusalOf(right);
 }
 
-/** A CPU profile slows the broker, so it needs more than the reports of DescribeCluster. */
+/**
+ * The permission to take a CPU profile of a broker. A profile slows the broker, so it needs ALTER on the cluster, and not just DESCRIBE.
+ */
 export const PROFILE_PERMISSION: Right = cluster(ALTER);
 
 export const refusalOf = ({ refusal }: Right): ApiError => ({ code: refusal, message: errorInfo(refusal)?.message ?? null });

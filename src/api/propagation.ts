@@ -7,10 +7,16 @@ import type { ApiServices } from "./services.ts";
 type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
 const PAUSE_MS = 50;
-/** How long a grant waits for an unresponsive broker. */
+/**
+ * The maximum time for which a request that grants access, such as creating a delegation token, waits until all brokers have applied the
+ * change.
+ */
 const GRANT_WITHIN_MS = 2_000;
 
-/** Resolves with true when every running broker has read the metadata log up to here, and with false at `endMs`. */
+/**
+ * Waits until every running broker has read the metadata log as far as this broker has. Resolves to false if that has not happened by the
+ * monotonic time `endMs`.
+ */
 export async function awaitPropagation({ metadata, admin, clock }: Services, endMs: number): Promise<boolean> {
   const { slot: wanted } = metadata.image;
   if (metadata.image.brokers().length < 2) return true;

@@ -1,9 +1,9 @@
 /**
  * Measures the time of request handlers for clients that have the quota `request_percentage`.
  *
- * What counts is the time from a handler's call to its return, the decoding of a large request, and the making and encoding of lazy or long
- * lists (`listings/`). Other decoding and encoding, sending, and whatever else a handler does after it has waited are not counted.
- * So this is an approximation: 100 is about the whole event loop, where Kafka means one of its threads.
+ * Three things are counted: the time from a handler's call to its return, the decoding of a large request, and the building and encoding of
+ * long lists (`listings/`). Other decoding and encoding, sending, and whatever else a handler does after it has waited are not counted. So
+ * the measure is approximate. A quota of 100 means about the whole event loop, whereas in Kafka it means one of many threads.
  *
  * SASL requests are not counted, as in Kafka.
  */

@@ -12,7 +12,7 @@ const MAX_ROUNDS = 10;
 export interface Attempts {
   /** A human-readable name of what is changed, such as "settings". */
   readonly subject: string;
-  /** Name of the log line that says why the metadata log could not be written. */
+  /** The event name under which a failure to write the metadata log is logged. */
   readonly failedEvent: EventName;
   readonly fields?: LogFields;
   /** The request's timeout. The default is request.timeout.ms. */

@@ -31,8 +31,9 @@ export async function readOnIfUnknown(
 }
 
 /**
- * Like `readOnIfUnknown`, but spread over event-loop iterations, for a listing that may name all topics. It stops if the client
- * disconnects, so a request that changes something must not use it. `nameOf` returns undefined for an element that is not a topic.
+ * Catches up with the metadata log if any element names an unknown topic, because another broker may just have created it. The check is
+ * spread over event-loop iterations, because a request may name all topics. It stops if the client disconnects, so a request that changes
+ * something must not use it. `nameOf` returns undefined for an element that is not a topic.
  */
 export async function readOnIfAnyUnknown<Element>(
   { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
@@ -64,8 +65,9 @@ export function findProducedTopic(image: ImageView, { name, topicId }: TopicProd
 }
 
 /**
- * Adjusts the error of a partition that is not served here, given the client's leader epoch (-1 for none). A higher epoch than this
- * broker's comes from newer metadata. UNKNOWN_LEADER_EPOCH then makes the client retry and keep its metadata.
+ * Replaces NOT_LEADER_OR_FOLLOWER by UNKNOWN_LEADER_EPOCH if the client's leader epoch is higher than the one that this broker knows. The
+ * client then has the newer metadata, and this error makes it retry without discarding that. `requestedEpoch` is -1 if the client sent
+ * none.
  */
 export function codeForEpoch(errorCode: number, requestedEpoch: number, view: PartitionView | undefined): number {
   const isBehind = errorCode === ErrorCodes.NOT_LEADER_OR_FOLLOWER && view !== undefined && requestedEpoch > view.leaderEpoch;
@@ -90,7 +92,8 @@ export function findLogToRead(
 
 /**
  * Finds or opens a partition's log. `topic` is undefined if the topic is unknown. With `isAppending`, the call waits while appends are
- * paused for a hand-over. It does not wait for an attempt to open the log that is stuck. It never rejects.
+ * paused because the partition is moving to another leader. If an attempt to open the log is stuck, it returns an error instead of waiting.
+ * It never rejects.
  */
 export async function findServedLog(
   { partitions, logger }: Pick<ApiServices, "partitions" | "logger">,

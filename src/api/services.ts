@@ -46,15 +46,17 @@ import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { Applications } from "./applications/applications.ts";
 import type { StatsSources } from "./stats/stats-sources.ts";
 
-/** How a broker finds out that it was taken over. `fencing/answer-rules.ts` says which answers need what. */
+/**
+ * The checks by which a broker finds out that a failover has fenced it. `fencing/answer-rules.ts` says which responses need which check.
+ */
 export interface Fencing {
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm">;
   /**
-   * Returns whether this broker holds its lease, which it does for 10 s after it last verified that it was not taken over. It is always
-   * true if the WAL has no remote replica.
+   * Returns whether this broker holds its lease. The lease is valid for 10 s after the broker last verified that no failover had fenced it.
+   * The result is always true if the WAL has no remote replica.
    */
   hasLease(): boolean;
-  /** Returns whether another broker responds, which would announce a takeover. */
+  /** Returns whether any other broker responds to this one. If so, this broker would be told of a failover that fences it. */
   reachesPeer(): boolean;
 }
 
@@ -64,8 +66,8 @@ export interface LagSources {
 }
 
 /**
- * A member that may be absent is `| undefined`, and never `?`. With `?`, a handler could leave out a member that its helper needs, and the
- * compiler would not notice.
+ * The services that request handlers can use. A service that may be absent is declared with `| undefined`, and never with `?`. With `?`, a
+ * handler could leave out a service that its helper needs, and the compiler would not notice.
  */
 export interface ApiServices {
   // The process.
@@ -82,11 +84,11 @@ export interface ApiServices {
   readonly metadata: ClusterMetadata;
   readonly admin: ClusterAdmin;
   /**
-   * Undefined if the WAL has no remote replica and cannot move to another machine. The lock on the WAL then rules out a takeover while this
-   * broker runs.
+   * Checks whether a failover has fenced this broker. It is undefined if the WAL has no remote replica and cannot move to another machine.
+   * The lock on the WAL then rules out a failover while this broker runs.
    */
   readonly fencing: Fencing | undefined;
-  /** Undefined if this broker has no zone, or no other brokers. */
+  /** Forwards requests between availability zones, as a zone proxy. It is undefined if this broker has no zone, or is the only broker. */
   readonly relay: Relay | undefined;
   readonly zoneTraffic: ZoneTraffic;
 
@@ -131,14 +133,19 @@ export interface ApiServices {
   readonly storeUsage: StoreUsage;
   /** Tracks what each client application does. Its reports are not filtered by ACLs, so the caller must do that. */
   readonly applications: Applications;
-  /** Resolves with undefined if the broker has nothing for that part of a bug report. */
+  /** Reads one part of a bug report (`weir cluster report`). Resolves to undefined if this broker has nothing for that part. */
   readonly readReportPart: (part: ReportPart) => Promise<ReportParts[ReportPart] | undefined>;
-  /** Undefined with `client.metrics.enable=false`. */
+  /** Collects the metrics that clients push (KIP-714). It is undefined with `client.metrics.enable=false`. */
   readonly clientMetrics: ClientMetrics | undefined;
-  /** Undefined only in the simulator, where the timers of a sampler would change what each seed does. */
+  /**
+   * The traffic stats for the web console. They are undefined only in the simulator, where their timers would change what each seed does.
+   */
   readonly stats: StatsSources | undefined;
-  /** Undefined only in the simulator, like `stats`. */
+  /**
+   * Measures consumer lag and lists open transactions. It is undefined only in the simulator, where its timers would change what each seed
+   * does.
+   */
   readonly lag: LagSources | undefined;
-  /** Undefined only in the simulator, whose brokers have no process of their own. */
+  /** Takes CPU profiles. It is undefined only in the simulator, whose brokers have no process of their own. */
   readonly profiler: Profiler | undefined;
 }

@@ -13,9 +13,9 @@ export function toProducerId(value: bigint): number {
 }
 
 /**
- * Adds partitions to a transaction for a client's own AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request is
- * forwarded to it instead of failing. librdkafka may already have sent an abort behind this request, and that abort is fatal if no
- * transaction has begun.
+ * Adds partitions to a transaction, for a client's AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request is
+ * forwarded to it instead of failing. That matters for librdkafka, which may already have sent an abort right after this request. If no
+ * transaction has begun, that abort gets a fatal error.
  */
 export async function addForClient(
   { transactions, gate, metadata }: Pick<ApiServices, "gate" | "metadata" | "transactions">,

@@ -44,11 +44,14 @@ interface RememberedError {
   count: number;
   readonly firstMs: number;
   lastMs: number;
-  /** The history of the error's count. It is undefined for a routine error (`error-kinds.ts`). */
+  /**
+   * How often the error occurred in each recent period of 30 s. It is undefined for a routine error, one that clients handle themselves,
+   * such as NOT_LEADER_OR_FOLLOWER.
+   */
   readonly trend: Trend | undefined;
 }
 
-/** An amount in the current period and in the one before. */
+/** A counter, such as of bytes or requests. It has one value for the current 30 s period and one for the period before. */
 class Amount {
   current = 0;
   previous = 0;
@@ -59,7 +62,7 @@ class Amount {
   }
 }
 
-/** An amount whose past rates are kept. */
+/** A counter that also keeps its rate per second for each past 30 s period. */
 class Total extends Amount {
   readonly perSecond = new Trend();
 }
@@ -77,7 +80,10 @@ const NO_TOPICS: ReadonlyMap<string, TopicUse> = new Map();
 
 const cutName = (name: string | null): string | null => name && cutText(name);
 
-/** All times are by the monotonic clock. */
+/**
+ * The statistics and recent errors of one application, which is all connections with the same user and client id. All times in it come from
+ * the monotonic clock.
+ */
 export class Application {
   readonly principal: string | null;
   readonly clientId: string | null;
@@ -93,7 +99,10 @@ export class Application {
   /** Whether the application has tried to consume, even without success. Looking up or joining a group counts as consuming. */
   hasConsumed = false;
   hasProduced = false;
-  /** Undefined once the application has sent a request that clients do not send to a bootstrap server. */
+  /**
+   * Tracks the application's Metadata requests, to detect a client that reaches the bootstrap server but not the advertised addresses. It
+   * becomes undefined with the first request that goes beyond bootstrapping, such as Produce or Fetch.
+   */
   metadataRequests: MetadataRequests | undefined = new MetadataRequests();
   /** The time when the application last read or wrote a topic. */
   lastRecordsMs = Number.NEGATIVE_INFINITY;
@@ -112,7 +121,7 @@ export class Application {
   #throttle: { countedMs: number; untilMs: number } | undefined;
   /** The application's use of each topic. The key is the topic's name or id, whichever the request has. */
   #topics: Map<string, TopicUse> | undefined;
-  /** The most recent error is last. */
+  /** The distinct errors that the application has received, with the most recent one last. */
   #errors: RememberedError[] | undefined;
   #hints: Map<string, ClientHintFields & { readonly atMs: number }> | undefined;
 
@@ -144,7 +153,9 @@ export class Application {
     return isUsed || this.#errors?.some(({ key }) => key.topic === name) === true;
   }
 
-  /** Adds a value to `software`, `addresses`, `listeners` or `zones`. */
+  /**
+   * Adds `value` to `list`, which is the application's `software`, `addresses`, `listeners` or `zones`. A full list drops its oldest value.
+   */
   remember(list: string[], value: string | undefined): void {
     if (value === undefined || list.includes(cutText(value))) return;
     if (list.push(cutText(value)) > MAX_VALUES) list.shift();
@@ -190,8 +201,9 @@ export class Application {
   }
 
   /**
-   * Records an error that the application has received. Returns its explanation if `explain` was called, and otherwise undefined. If the
-   * list of errors is full, a routine error never evicts a recent one that needs attention.
+   * Records an error that the application has received. Returns the explanation if `explain` was called, which happens at most once a
+   * second for the same error. Otherwise it returns undefined.
+   * If the list of errors is full, a routine error, such as NOT_LEADER_OR_FOLLOWER, never evicts a recent error that needs attention.
    */
   noteError(given: ErrorKey, count: number, nowMs: number, explain: () => Explanation): Explanation | undefined {
     const key = { ...given, topic: cutName(given.topic), group: cutName(given.group), transactionalId: cutName(given.transactionalId) };
@@ -214,7 +226,7 @@ export class Application {
     return isDue ? explanation : undefined;
   }
 
-  /** Ends the current period if it is over. */
+  /** Starts a new 30 s period for measuring the application's rates, if the current period is over. */
   advance(nowMs: number): void {
     if (nowMs - this.#periodMs >= PERIOD_MS) this.#endPeriod(nowMs);
   }
@@ -238,7 +250,7 @@ export class Application {
     for (const [key, use] of this.#topics ?? []) {
       const name = nowMs - use.lastMs > REMEMBERED_MS ? undefined : findTopicName(key);
       if (name === undefined) continue;
-      // A client may produce by name and fetch by id.
+      // The same topic may be recorded under two keys, because a client may produce by topic name and fetch by topic id. Both are added up.
       const same = topics.get(name);
       const add = (rate: number | null = null, amount?: Amount): number | null =>
         amount === undefined ? rate : (rate ?? 0) + toRate(amount);
@@ -286,8 +298,8 @@ export class Application {
   }
 
   /**
-   * Lists the history of the application's rates and counts, with one value for each period. The current period is not over, so it shows
-   * the present rate.
+   * Lists the history of the application's rates and counts, with one value for each 30 s period. The last period is not over yet, so its
+   * value is the present rate.
    */
   #listSteps(nowMs: number, toRate: (amount: Amount) => number): ClientTrendFields {
     const listRates = (total: Total): number[] => [...total.perSecond.list(this.#periodMs).slice(0, -1), toRate(total)];
@@ -302,8 +314,8 @@ export class Application {
   }
 
   /**
-   * Closes the current period, and starts the next. If the application was silent for more than a period, the previous period counts as
-   * empty.
+   * Closes the current 30 s period of the rate counters, and starts the next. If the application was idle for a whole period after the
+   * closed one, the counters of the previous period are set to 0.
    */
   #endPeriod(nowMs: number): void {
     const isRecent = nowMs - this.#periodMs < 2 * PERIOD_MS;

@@ -1,11 +1,13 @@
 /**
- * Tracks the client applications of one broker, and counts its error responses. An application is a user and a client id.
+ * Tracks the client applications of one broker, and counts the broker's error responses. An application is all connections with the same
+ * user and client id.
  *
  * At most `MAX_APPLICATIONS` are remembered. To make room for a new one, an application without connections is evicted, preferably one
- * without problems. If all have connections, further clients share one entry. So a program that invents a client id for each connection
- * cannot evict a running application. It cannot evict one with errors either, as long as there are others to evict.
+ * without errors or tuning hints. If all applications have connections, further clients are counted together in one shared entry. So a
+ * program that invents a client id for each connection cannot evict a running application. It cannot evict one with errors either, as long
+ * as there are others to evict.
  *
- * Evictions are rate-limited, because the garbage collector frees an old entry late. Clients above that rate also use the shared entry,
+ * Evictions are rate-limited, because the garbage collector frees an old entry late. New clients above that rate also use the shared entry,
  * until their connection has lasted a second.
  */
 
@@ -43,11 +45,11 @@ import { explainAbort, type TransactionalClaim } from "./transaction-reasons.ts"
 import { getExpiredBeforeMs, type TimeRules, type WrittenRecords } from "./written-records.ts";
 
 export const MAX_APPLICATIONS = 2_000;
-/** The client id of the entry for all further clients. */
+/** The client id under which clients are counted together when the table of applications has no room for them. */
 export const OTHER_CLIENTS = "(further clients)";
 const REPLACED_PER_S = 20;
 const REPLACED_WINDOW_S = 10;
-/** The amount that a new connection adds to `requestsWithoutRecords`, for the cost of its handshakes. */
+/** A new connection counts as this many requests in `requestsWithoutRecords`, because its handshakes also take time on the event loop. */
 const CONNECTION_REQUESTS = 4;
 const MAX_CLAIMS = 1_000;
 
@@ -69,7 +71,7 @@ export const getErrorName = (code: number): string => errorInfo(code)?.name ?? S
 
 export class Applications {
   readonly options: ApplicationsOptions;
-  /** Undefined until the broker has read the metadata log. */
+  /** Looks up topics and their configs. It is undefined until the broker has read the metadata log. */
   topics: TopicSource | undefined;
   /** The number of completed requests that carried no records, including those before authentication. New connections count too. */
   requestsWithoutRecords = 0;
@@ -77,7 +79,10 @@ export class Applications {
   readonly claims = new BoundedMap<string, TransactionalClaim>(MAX_CLAIMS);
   /** The transactions that this broker's transaction coordinator has aborted by force, by transactional id. */
   forcedAborts: ReadonlyMap<string, ForcedAbort> = new Map();
-  /** Returns why a member has gone from a group that this broker coordinates, if the group's history still has it. */
+  /**
+   * Returns why a member left, or was removed from, a consumer group that this broker coordinates. Returns undefined if the group's
+   * rebalance history does not have it.
+   */
   findDeparture: (groupId: string, memberId: string) => RebalanceCause | undefined = () => undefined;
   readonly fetchPositions = new FetchPositions();
   readonly writtenTopics: WrittenTopics;
@@ -90,7 +95,9 @@ export class Applications {
   #others: Application | undefined;
   readonly #replaced = new RateMeter(0);
   #forgotten = { count: 0, lastMs: 0 };
-  /** The error counts by API, error code and kind. All three come from fixed sets. */
+  /**
+   * The number of errors in responses, by API name, error code and `ErrorKind`. Each key has a fixed set of values, so the map is bounded.
+   */
   readonly #errorCounts = new Map<string, Map<number, Map<ErrorKind, number>>>();
 
   constructor(options: ApplicationsOptions) {
@@ -127,8 +134,9 @@ export class Applications {
   }
 
   /**
-   * Adds a connection to its application until `leave` is called, and returns that application. `isLasting` is true if the connection has
-   * used the shared entry for a second. It then gets its own entry regardless of the rate limit on evictions.
+   * Counts a connection for the application with this principal and client id until `leave` is called, and returns that application. If the
+   * table of applications has no room, it returns the entry that excess clients share. `isLasting` is true if the connection has been in
+   * that shared entry for a second. It may then evict an idle application regardless of the rate limit on evictions.
    */
   join(principal: string | null, clientId: string | null, host: string, nowMs: number, isLasting = false): Application {
     const key = toKey(principal, clientId, host);
@@ -176,7 +184,7 @@ export class Applications {
     this.leave(application, host);
   }
 
-  /** Lists the applications, without the shared entry for further clients. */
+  /** Lists the tracked applications. The entry in which excess clients are counted together (`OTHER_CLIENTS`) is left out. */
   list(): IteratorObject<Application> {
     return this.#all.values();
   }
@@ -196,8 +204,8 @@ export class Applications {
   }
 
   /**
-   * Refreshes the topic's write counters and retention cutoff that `written` caches until the end of the current period. `key` is the
-   * topic's name or id.
+   * Refreshes two values that `written` caches about a topic: its per-partition write counters, and the timestamp before which its records
+   * are already past retention. `written.renewMs` is set to when the next refresh is due. `key` is the topic's name or id.
    */
   renewWritten(written: WrittenRecords, key: string, nowMs: number): void {
     const [topic, source] = [this.findTopic(key), this.topics];
@@ -214,8 +222,8 @@ export class Applications {
   }
 
   /**
-   * Builds the report. Filtering by `request` here only saves work. The caller must filter again after it has hidden what the requester may
-   * not see.
+   * Builds the report of this broker's client applications, for `weir cluster clients`. The filters in `request` are applied here only to
+   * save work. The caller must apply them again after it has removed what the requester's ACLs hide.
    */
   report(request: ClientsRequest = {}): ClientsReport {
     const { clock } = this.options;
@@ -269,7 +277,8 @@ export class Applications {
 
   #tryMakeRoom(nowMs: number, isLasting: boolean): boolean {
     const { quiet, troubled } = this.#gone;
-    // Applications with problems are evicted first once they take half of the table. Otherwise they would fill it in the end.
+    // Normally an application without errors or hints is evicted. Disconnected applications with errors or hints (`troubled`) go first once
+    // they take half of the table. Otherwise they would fill it in the end.
     const gone = quiet.size === 0 || troubled.size > MAX_APPLICATIONS / 2 ? troubled : quiet;
     const mayReplace = isLasting || this.#replaced.waitMs(nowMs, REPLACED_PER_S, REPLACED_WINDOW_S) === 0;
     const oldest = mayReplace ? gone.keys().next().value : undefined;
@@ -294,7 +303,7 @@ export function toConnectionError(error: string): ErrorKey {
   return { api: null, error, topic: null, group: null, transactionalId: null, isRoutine: false };
 }
 
-/** Clients without a client id are told apart by their address. */
+/** Returns an application's key in the table of applications. Clients without a client id are told apart by their host address. */
 function toKey(principal: string | null, clientId: string | null, host: string): string {
   return JSON.stringify([principal && cutText(principal), clientId && cutText(clientId), clientId === null ? host : ""]);
 }

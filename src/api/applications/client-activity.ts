@@ -1,6 +1,7 @@
 /**
- * Records what one connection does in the entry of its application. It looks only at requests and responses, so a client is recorded at the
- * broker that it talks to, also if that broker relays its requests.
+ * Records the requests and errors of one connection in the statistics of its application, which is all connections with the same user and
+ * client id. It sees only requests and responses. So a client is recorded at the broker that it is connected to, even if that broker
+ * forwards its requests to another.
  *
  * A response without errors costs a few comparisons and additions, and allocates nothing.
  */
@@ -43,13 +44,16 @@ import { WrittenRecords } from "./written-records.ts";
 /** The maximum number of errors that are recorded for one response. Further errors are only counted. */
 const MAX_ERRORS_OF_RESPONSE = 10;
 
-/** The time after which a connection in the shared entry for excess clients (`applications.ts`) tries again to get its own entry. */
+/**
+ * When the table of applications is full, new clients are counted together in one shared entry. After this time, such a connection tries
+ * again to get an entry of its own.
+ */
 const SHARED_MS = 1_000;
 
-/** The `keyType` of FindCoordinator for a group. */
+/** The value of `keyType` in a FindCoordinator request that asks for a group coordinator. */
 const GROUP_KEY = 0;
 
-/** What a connection has said about itself so far. */
+/** What is known so far about the client of a connection. */
 export interface ObservedClient {
   readonly principal: string;
   readonly host: string;
@@ -87,7 +91,7 @@ export class ClientActivity {
   #denial: Denial | undefined;
   #produceCount = 0;
   #hasAskedForProducerId = false;
-  /** The producer id of the last batch with the sequence number 0. */
+  /** The producer id of the connection's last sampled batch with sequence number 0, or -1. It is used to count how often the id changes. */
   #producerId = -1;
   readonly #group = new LastName();
   readonly #transactionalId = new LastName();
@@ -102,8 +106,8 @@ export class ClientActivity {
   }
 
   /**
-   * Records a completed request, whose frame must still be valid. `openCount` is the number of the connection's requests whose response has
-   * not been sent, including this one.
+   * Records a completed request in the application's statistics. The buffer `request.frame` must not have been returned to its pool yet.
+   * `openCount` is the number of the connection's requests whose response has not been sent, including this one.
    */
   noteAnswered(request: AnsweredRequest, response: unknown, openCount: number, nowMs: number): void {
     const { errors, message, handler } = request;
@@ -238,7 +242,7 @@ export class ClientActivity {
     return this.#applications.options.clock.monotonicMs();
   }
 
-  /** Returns undefined after the connection has closed. */
+  /** Returns the tracker of the offsets from which this connection fetches, or undefined after the connection has closed. */
   #getPositions(): ConnectionPositions | undefined {
     if (this.#isEnded) return undefined;
     this.#positions ??= new ConnectionPositions(this.#applications.fetchPositions, this.#client);
@@ -266,8 +270,8 @@ export class ClientActivity {
   }
 
   /**
-   * Leaves the application if the connection has closed. A request that completes after the close joins the application again, so this is
-   * also called after each request.
+   * If the connection has closed, removes it from its application's connection count. A request that completes after the close adds the
+   * connection to that count again, so this is also called after each request.
    */
   #leaveIfEnded(): void {
     if (!this.#isEnded || this.#application === undefined) return;
@@ -302,7 +306,10 @@ export class ClientActivity {
     application.metadataRequests?.note(host, () => this.#applications.getAddresses(listenerName), errors !== undefined, nowMs);
   }
 
-  /** Records a write to one topic. `answers` is undefined if no partition has an error. */
+  /**
+   * Records the accepted batches of one topic of a Produce request. `answers` has the partition responses, and is undefined if no partition
+   * has an error.
+   */
   #noteWritten(
     use: TopicUse,
     topicKey: string,

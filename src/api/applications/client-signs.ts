@@ -1,6 +1,7 @@
 /**
- * Searches a broker's applications for signs of misconfigured clients, such as unreachable advertised addresses or expired timestamps. The
- * results are the candidates of `protocol/clients/client-findings-report.ts`. They are not filtered by ACLs.
+ * Searches a broker's client applications for signs of misconfiguration, such as unreachable advertised addresses or record timestamps that
+ * are already past retention. The results are the input for the warnings about clients (`protocol/clients/client-findings-report.ts`). They
+ * are not filtered by ACLs.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { MetadataOnlyFields, OldTimestampFields, TopicWritesFields } from "../../protocol/clients/client-findings-report.ts";
@@ -20,8 +21,9 @@ function listRoutes({ listeners, addresses }: Application): string[] {
 }
 
 /**
- * Lists the applications that keep requesting only metadata. An application is left out if others on its hosts read or write through its
- * listener, because it is then a tool that only needs metadata.
+ * Lists the applications that keep sending Metadata requests and never get further, which suggests that they cannot reach the advertised
+ * addresses. An application is left out if another one produces or fetches from the same hosts through the same listeners. The addresses
+ * are then reachable, so it is just a tool that needs only metadata.
  */
 export function listMetadataOnly(applications: Applications): MetadataOnlyFields[] {
   const nowMs = applications.options.clock.monotonicMs();
@@ -39,7 +41,10 @@ export function listMetadataOnly(applications: Applications): MetadataOnlyFields
     });
 }
 
-/** Lists the writers of already expired records, most recent first. A topic whose configs now retain such records is left out. */
+/**
+ * Lists the applications that produced records with timestamps already past the topic's retention, most recent first. A topic is left out
+ * if its configs have since changed so that it retains such records.
+ */
 export function listOldTimestamps(applications: Applications): (OldTimestampFields & { readonly application: ApplicationName })[] {
   const { clock } = applications.options;
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];

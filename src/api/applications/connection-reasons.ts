@@ -12,7 +12,7 @@ export interface ConnectionFailure {
   /** The reason, which is also logged. */
   readonly reason: string;
   readonly fault?: ConnectionFault | undefined;
-  /** The remedy from a SASL mechanism, which is more specific than the remedy for the fault. */
+  /** Advice that the SASL mechanism has supplied for this failure. If set, it is shown instead of the general advice for `fault`. */
   readonly remedy?: string | undefined;
 }
 
@@ -34,7 +34,7 @@ const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
   "address-connections": "Share clients within the application, or raise `max.connections.per.ip`.",
   "tenant-connections": "Share clients within the application, or ask an operator for more connections.",
   "connection-rate": "Keep connections open, or raise the quota.",
-  // The reason of this fault already contains the remedy.
+  // This fault needs no separate advice, because its reason text already says what to do.
   "tenant-closed": undefined,
 };
 

@@ -5,9 +5,10 @@ import type { WrittenError } from "../../protocol/writer.ts";
 import { findCause } from "./error-notes.ts";
 
 /**
- * - routine: nobody. The error belongs to normal work, such as a move or a rebalance, and clients handle it.
+ * Who has to act on an error code in a response:
+ * - routine: nobody. The error belongs to normal operation, such as a leader change or a rebalance, and clients handle it.
  * - client: the application, its settings or its permissions must change.
- * - broker: the cluster could not do what a correct request asked for.
+ * - broker: the operator. The cluster could not do what a correct request asked for.
  */
 export type ErrorKind = "routine" | "client" | "broker";
 
@@ -47,7 +48,7 @@ const ROUTINE = toCodes([
   // A transaction is still open or ending.
   "CONCURRENT_TRANSACTIONS",
   "UNSTABLE_OFFSET_COMMIT",
-  // Programs ask whether something exists, or make sure that it does.
+  // Programs get these errors when they test whether something exists or is enabled, or repeat something that is already done.
   "TOPIC_ALREADY_EXISTS",
   "GROUP_ID_NOT_FOUND",
   "TRANSACTIONAL_ID_NOT_FOUND",
@@ -61,7 +62,7 @@ const ROUTINE = toCodes([
   "OPERATION_NOT_ATTEMPTED",
 ]);
 
-/** The errors that are routine only in one API, by API name. In other APIs they indicate a mistake. */
+/** The error codes that belong to normal operation only in certain APIs, by API name. In other APIs they indicate a client's mistake. */
 const ROUTINE_IN: Readonly<Record<string, ReadonlySet<number>>> = {
   ApiVersions: toCodes(["UNSUPPORTED_VERSION"]),
   LeaveGroup: toCodes(["UNKNOWN_MEMBER_ID"]),
@@ -81,8 +82,9 @@ const BROKER = toCodes([
 ]);
 
 /**
- * Returns the error code by which an error is classified. Produce returns NOT_ENOUGH_REPLICAS for transaction errors that producers must
- * retry. In that case the real error comes from the attached cause.
+ * Returns the error code that decides who has to act on an error. That is normally the code in the response. But Produce returns
+ * NOT_ENOUGH_REPLICAS in place of transaction errors that producers must retry. The real code is then read from the cause that the handler
+ * has attached to the response.
  */
 function findUnderlyingCode({ code, part }: WrittenError): number {
   if (code !== ErrorCodes.NOT_ENOUGH_REPLICAS) return code;

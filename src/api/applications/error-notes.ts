@@ -11,7 +11,10 @@ const reasons = new WeakMap<object, string>();
 const explanations = new WeakMap<object, Explanation>();
 const causes = new WeakMap<object, ErrorCause>();
 
-/** Attaches a reason for operators to read. No code may depend on the text, and it must quote nothing from a record. */
+/**
+ * Attaches the reason for an error to `part`, the object in a response that has the error code. Only operators see the text. No code may
+ * depend on it, and it must quote nothing from a record.
+ */
 export function attachReasonText(part: object, reason: string): void {
   reasons.set(part, reason);
 }
@@ -20,7 +23,10 @@ export function findReasonText(part: object): string | undefined {
   return reasons.get(part);
 }
 
-/** Like `attachReasonText`, but it replaces the usual reason and remedy of the error code. */
+/**
+ * Attaches a reason and a remedy to `part`, the object in a response that has an error code. Operators see them instead of the standard
+ * explanation of that code.
+ */
 export function attachExplanation(part: object, explanation: Explanation): void {
   explanations.set(part, explanation);
 }
@@ -34,8 +40,8 @@ export function attachCause(part: object, cause: ErrorCause): void {
 }
 
 /**
- * Returns the attached cause, or parses it from the error message. A response part has only the message if it comes from a leader of an
- * earlier release, or from the source cluster of a link.
+ * Returns the machine-readable cause that a handler has attached to an error in a response. If there is none, it parses the cause from the
+ * error message. That is needed for responses from a leader that runs an earlier release, or from the source cluster of a cluster link.
  */
 export function findCause(part: object): ErrorCause | undefined {
   return causes.get(part) ?? tryReadOldCause((part as { readonly errorMessage?: string | null }).errorMessage);

@@ -1,8 +1,9 @@
 /**
- * Says in an operator's words why a client got an error, and what to change.
+ * Explains to an operator why a client got an error, and what to change.
  *
- * No text quotes a record or the value of a setting that a client has sent. People who may not read a topic see these texts, and so do the
- * readers of a bug report. A text names only the error's own topic, group and transactional id, so that it can be hidden with them.
+ * No text quotes a record, or the value of a setting that a client has sent. The texts are shown to people who may not read the topic, and
+ * they appear in bug reports. A text names no topic, group or transactional id other than those of the error itself. So hiding the errors
+ * of a resource from a user also hides every mention of its name.
  */
 
 import { renderBytes } from "../../base/text/render-bytes.ts";
@@ -114,7 +115,10 @@ export function explainError(circumstances: Circumstances): Explanation {
   return explain?.(circumstances) ?? { reason: describeByMessage(circumstances) };
 }
 
-/** The handler's reason, else the message that the client has received, else Kafka's text for the code. */
+/**
+ * Describes an error with the first text that exists: the reason that the handler attached, the error message in the response, or Kafka's
+ * default message for the error code.
+ */
 function describeByMessage({ apiName, error: { code, part } }: Circumstances): string {
   const { errorMessage } = part as { readonly errorMessage?: string | null };
   const told = APIS_WITH_SECRETS.test(apiName) ? undefined : errorMessage;
@@ -202,8 +206,8 @@ const RESOURCES: Readonly<Record<number, { readonly noun: string; readonly flag:
 
 function explainDenial(circumstances: Circumstances, type: AclResource, subjectName: string | undefined): Explanation {
   const { principal, denial, apiName } = circumstances;
-  // This broker may have denied nothing, if it has only relayed the request. After a change of ACLs, it and the partition's leader may
-  // disagree for a moment.
+  // This broker has no record of the ACL denial if it only forwarded the request, and the partition's leader denied it. After a change of
+  // ACLs, the two brokers may disagree for a moment.
   if (denial === undefined)
     return { reason: describeByMessage(circumstances), remedy: "Compare `weir acl list` with what the client does." };
   const operation = nameOf(Operation, denial.operation);
@@ -222,8 +226,8 @@ function explainDenial(circumstances: Circumstances, type: AclResource, subjectN
     `\`weir acl add --allow-principal ${toShellWord(principal)} --operation ${granted} ${target}\``;
   const offer = (granted: string): string => `If this user should have access, run ${grant(granted)}.`;
   const reason = `no ACL allows ${principal} the operation ${operation} on ${resource}, or an ACL denies it`;
-  // Producers and consumers both begin with these requests. Granting only DESCRIBE would just lead to the next denial, so the remedy
-  // suggests READ or WRITE.
+  // Producers and consumers both begin with Metadata and FindCoordinator, which need DESCRIBE. Granting only DESCRIBE would just lead to
+  // the next denial, so the advice is to grant READ or WRITE.
   const isFirstStep = denial.operation === Operation.DESCRIBE && (apiName === "Metadata" || apiName === "FindCoordinator");
   if (!isFirstStep) return { reason, remedy: offer(operation) };
   if (denial.type !== AclResource.TOPIC) return { reason, remedy: offer(denial.type === AclResource.GROUP ? "READ" : "WRITE") };

@@ -1,6 +1,6 @@
 /**
- * Finds the topic, partition, group or transactional id that each error of a response is about. The codecs note the parts of a response
- * that have an error (`Writer.errors`), so a response without errors is never walked.
+ * Finds the topic, partition, group or transactional id that each error code in a response is about. While a response is encoded, the
+ * encoder lists its nested objects that have an error code (`Writer.errors`). So a response without errors is never searched.
  */
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
@@ -17,15 +17,15 @@ export interface ErrorSubject {
 export interface FoundError extends WrittenError {
   readonly subject: ErrorSubject;
   /**
-   * The number of parts of the response that have this error code for this topic, group and transactional id. The other fields describe the
-   * first of them.
+   * How often this error code occurs in the response for this topic, group and transactional id, for example once for each partition. The
+   * other fields describe the first occurrence.
    */
   count: number;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The `keyType` of FindCoordinator for a transactional id. */
+/** The value of `keyType` in a FindCoordinator request that asks for a transaction coordinator. */
 const TRANSACTION_KEY = 1;
 /**
  * The maximum number of errors that are examined in one response. Further errors are only counted in the metric. Examining 100,000 would
@@ -44,7 +44,8 @@ export function findErrorSubjects(request: unknown, response: unknown, errors: r
   let byPart = new Map<object, WrittenError[]>();
   let remainingCount = 0;
   const found = new Map<string, FoundError>();
-  // The map key uses a number for each name. A name of 32 kB would otherwise be copied for each partition.
+  // The keys of `found` contain a small number in place of each topic name, group id or transactional id. A name of 32 kB would otherwise
+  // be copied for each partition.
   const numbers = new Map<string | undefined, number>();
   const numberOf = (name: string | undefined): number => numbers.getOrInsert(name, numbers.size);
   // AddPartitionsToTxn calls its transactional id `v3AndBelowTransactionalId`.

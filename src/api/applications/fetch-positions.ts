@@ -23,11 +23,14 @@ const MAX_LISTED_TOPICS = 8;
 const MAX_TOPIC_KEY_CHARS = 255;
 const READ_EVERY_MS = 5_000;
 /**
- * The time after a ListOffsets request in which every Fetch request is examined. So the offset at which the consumer starts is recorded
- * exactly.
+ * For this long after a ListOffsets request, the offsets in every Fetch request of the connection are recorded, instead of one sample every
+ * 5 s. This captures the exact offset at which the consumer starts.
  */
 const BEGINNING_MS = 10_000;
-/** The maximum size of a Fetch request that is kept in memory. */
+/**
+ * The maximum size of a Fetch request that is kept in memory so that its offsets can be recorded later. The offsets of a larger request are
+ * recorded at once.
+ */
 const MAX_KEPT_BYTES = 4_096;
 const LATEST_TIMESTAMP = -1n;
 const NO_OFFSET = -1n;
@@ -37,7 +40,7 @@ interface FetchingClient {
   readonly host: string;
 }
 
-/** All times are by the monotonic clock. */
+/** The offset from which one connection fetches one partition, and how that offset has moved. Times come from the monotonic clock. */
 class FetchPosition {
   offset = NO_OFFSET;
   firstOffset = NO_OFFSET;
@@ -68,8 +71,9 @@ export class FetchPositions implements FetcherSource {
   count = 0;
 
   /**
-   * Returns, for each partition, the connections of the given client id and host that fetch it. An entry is null if the result may be
-   * incomplete, because a connection of that client has run into `MAX_POSITIONS`.
+   * Each entry of `partitions` names a partition, and the client id and host of its consumer. Returns for each entry that client's
+   * connections which fetch the partition. A result is null if it may be incomplete, because a position of that client was dropped at the
+   * limit `MAX_POSITIONS`.
    */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[] {
     const wanted = new Map(partitions.map(([, , , clientId]) => [clientId, [] as ConnectionPositions[]]));
@@ -118,7 +122,7 @@ export class ConnectionPositions {
   readonly #all: FetchPositions;
   #count = 0;
   #fetchedMs = 0;
-  /** The fetch that was recorded at `#fetchedMs`, if it has no fetch session. */
+  /** The connection's most recent Fetch request. It is undefined if that request used a fetch session, or was too large to keep. */
   #latest: FetchRequest | undefined;
   #isLatestRead = false;
   #readMs = Number.NEGATIVE_INFINITY;
@@ -139,7 +143,8 @@ export class ConnectionPositions {
     const isKept = sessionId === 0 && requestBytes <= MAX_KEPT_BYTES;
     const isDue = request !== this.#latest && (nowMs < this.#beginningUntilMs || nowMs - this.#readMs >= READ_EVERY_MS);
     if (isDue || !isKept) {
-      // The previous request is examined first. If the offset falls between two consecutive requests, the consumer has seeked back.
+      // The offsets of the previous request are recorded before those of this one. If an offset decreases between the two, the consumer has
+      // seeked back.
       this.readLatest();
       this.#read(request, sessionId !== 0, nowMs);
       this.#readMs = nowMs;
@@ -176,7 +181,10 @@ export class ConnectionPositions {
     }
   }
 
-  /** Records which end offsets the client asks for. The response cannot be used, because it is encoded while it is built. */
+  /**
+   * Records the partitions whose end offset the client asks for in a ListOffsets request. The returned offsets are not recorded, because
+   * the response is encoded while it is built and cannot be read back.
+   */
   noteListOffsets({ topics }: ListOffsetsRequest, nowMs: number): void {
     if (topics.length > MAX_LISTED_TOPICS) return;
     this.#beginningUntilMs = nowMs + BEGINNING_MS;
@@ -194,7 +202,7 @@ export class ConnectionPositions {
     this.#count = 0;
   }
 
-  /** Returns undefined if the connection has not fetched the partition. */
+  /** Reports the offset from which this connection fetches a partition, or returns undefined if it has not fetched the partition. */
   describe(topicId: string, name: string, partition: number, nowMs: number): Fetcher | undefined {
     const byName = this.topics.get(name)?.get(partition);
     const position = this.topics.get(topicId)?.get(partition) ?? byName;
@@ -212,8 +220,8 @@ export class ConnectionPositions {
   }
 
   /**
-   * Returns a partition's position, and adds it if there is room. One connection gets at most half of `MAX_POSITIONS`, so that a client
-   * that lists nonexistent partitions cannot use them all.
+   * Returns this connection's fetch position for a partition, and creates it if there is room. One connection gets at most half of
+   * `MAX_POSITIONS`, so that a client that lists nonexistent partitions cannot use them all.
    */
   #tryAdd(topicKey: string, partition: number): FetchPosition | undefined {
     const known = this.topics.get(topicKey)?.get(partition);

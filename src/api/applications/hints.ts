@@ -9,8 +9,8 @@ import type { ClientHintFields } from "../../protocol/clients/clients-report.ts"
 /** The minimum number of times that a client must show a behaviour before it gets a hint. */
 const MIN_COUNT = 20;
 /**
- * The values of `batch.size` that the hint `small-batches` recognizes. The first is Java's default. Raising it beyond the last gains
- * little.
+ * The values of the producer's `batch.size` at which Weir may advise raising it (the tuning hint `small-batches`). 16,384 is the default of
+ * the Java client. Raising it beyond 131,072 gains little.
  */
 const BATCH_SIZES = [16_384, 32_768, 65_536, 131_072];
 /**
@@ -21,18 +21,18 @@ const FULL_SHARE = 0.85;
 /** The maximum number of in-flight requests of an idempotent producer. */
 export const MAX_IN_FLIGHT = 5;
 /**
- * The minimum mean produce latency for the hint `small-batches`. A WAL on a device responds faster, and then five small batches in flight
- * give enough throughput.
+ * The minimum mean produce latency at which Weir advises raising `batch.size`. A WAL on a disk responds faster than this, and then five
+ * small batches in flight give enough throughput.
  */
 const SLOW_MS = 15;
 /**
- * Produce requests above this size do not count for the hint `small-batches`. They hold full batches of many partitions, so their limit is
- * `max.request.size` and not `batch.size`.
+ * A Produce request above this size is ignored when deciding whether to advise a larger `batch.size`. Such a request holds full batches of
+ * many partitions, so it is limited by `max.request.size` and not by `batch.size`.
  */
 const LARGE_REQUEST_BYTES = 512 * 1024;
 /**
- * The minimum number of empty fetches for the hint `busy-polling`. A consumer with a `fetch.max.wait.ms` of 10 would need half a minute to
- * send them.
+ * The number of empty fetches within 30 s from which a consumer gets the tuning hint `busy-polling`. That is 100 a second, the most that a
+ * consumer with `fetch.max.wait.ms=10` would send.
  */
 const MIN_EMPTY_FETCHES = 3_000;
 export const SHORT_WAIT_MS = 10;
@@ -47,7 +47,7 @@ export class Habits {
   shortProducerCount = 0;
   /** The number of times that a connection switched to another producer id. */
   producerChangeCount = 0;
-  /** The number of Produce responses at which the producer had its maximum of in-flight requests. */
+  /** The number of Produce responses that became ready while the connection had at least `MAX_IN_FLIGHT` (5) requests in flight. */
   crowdedCount = 0;
   isThrottled = false;
   /** The number of fetches that asked not to wait and returned no records. */
@@ -56,8 +56,8 @@ export class Habits {
   #fullBatchCounts: number[] | undefined;
 
   /**
-   * Counts the batch if it is full for one of the `BATCH_SIZES`. It is full if it reaches FULL_SHARE of that size, or if one more record
-   * would not have fitted.
+   * Counts a produced batch as full if it seems to have hit a common value of `batch.size` (`BATCH_SIZES`). That is so if it reaches 85 %
+   * of that size, or if one more record of average size would not have fitted.
    */
   noteBatch(batchBytes: number, recordCount: number, requestBytes: number): void {
     if (recordCount < 2 || requestBytes > LARGE_REQUEST_BYTES) return;
@@ -91,8 +91,8 @@ export class Habits {
   #findSmallBatches(): ClientHintFields | undefined {
     const { produceCount } = this;
     const meanMs = this.produceMs / produceCount;
-    // A tenth of the requests in `crowdedCount` is enough. Five in-flight requests often get their responses together, and only the first
-    // of them is counted there.
+    // `crowdedCount` counts the responses that became ready while five requests were in flight. It need only reach a tenth of all requests,
+    // because five requests often complete together, and only the first of them is then counted.
     if (produceCount < 5 * MIN_COUNT || this.crowdedCount < produceCount / 10 || meanMs < SLOW_MS || this.isThrottled) return undefined;
     const size = BATCH_SIZES[this.#fullBatchCounts?.findIndex((count) => count >= 0.8 * produceCount) ?? -1];
     if (size === undefined) return undefined;

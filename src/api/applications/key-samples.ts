@@ -1,4 +1,7 @@
-/** Counts the keys among a partition's latest records, to say why it gets nearly all records of its topic. No key is kept. */
+/**
+ * Counts the keys among a partition's latest records. This helps to explain a hot partition, one that receives nearly all records of its
+ * topic. Only counts are kept, never the keys.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble, messageOf } from "../../base/trouble.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";

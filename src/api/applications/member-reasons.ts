@@ -17,7 +17,7 @@ const NO_LONGER_A_MEMBER = {
     "`weir group describe` shows why members have gone. After a poll timeout, lower `max.poll.records` or raise `max.poll.interval.ms`. After a session timeout, look for pauses of the process, or raise `session.timeout.ms`.",
 };
 
-/** The explanations for a member whose departure the coordinator has seen. */
+/** The reason and the remedy for UNKNOWN_MEMBER_ID, for each way in which the coordinator saw the member leave its consumer group. */
 const DEPARTURES: Partial<Record<RebalanceCause, typeof NOT_A_MEMBER>> = {
   replaced: {
     reason: "another process has joined with the same `group.instance.id`, and has replaced this member",

@@ -1,13 +1,14 @@
 /**
- * Watches an application that has only asked for metadata so far. A client that cannot connect to the advertised address keeps asking at
- * its bootstrap address. Java, librdkafka and KafkaJS's producer repeat that every 0.1 to 2 s. An idle client asks once in minutes.
+ * Detects a client that reaches its bootstrap server, but cannot connect to the advertised addresses. Such a client keeps sending Metadata
+ * requests to the bootstrap server. Java, librdkafka and KafkaJS's producer repeat them every 0.1 to 2 s. A healthy idle client sends one
+ * only every few minutes.
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import { isLoopbackHost } from "../../config/values.ts";
 import type { InitProducerIdRequest } from "../../protocol/messages/init-producer-id.ts";
 
 /**
- * A request counts as a retry if it follows the previous one within these limits. Requests that are closer together belong to one burst.
+ * A Metadata request counts as a retry if it arrives 250 ms to 3 s after the previous one. Requests that are closer together count as one.
  */
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 3_000;
@@ -16,10 +17,13 @@ const RETRY_MAX_MS = 3_000;
  * in 18 s.
  */
 const MIN_RETRIES = 7;
-/** The longest pause between two retries of one series. librdkafka picks one of its bootstrap servers at random for each try. */
+/**
+ * If a client sends no Metadata retry to this broker for longer than this, its count of retries starts again from 0. Gaps are normal,
+ * because librdkafka picks one of its bootstrap servers at random for each try.
+ */
 const PAUSE_MS = 45_000;
 const MIN_SERIES_MS = 10_000;
-/** The time within which a healthy client sends a request other than a bootstrap request. */
+/** A healthy client gets beyond bootstrap requests, such as Metadata, within this time. No client is reported as stuck earlier. */
 const PATIENCE_MS = 30_000;
 const SHOWN_MS = 600_000;
 const MAX_ADDRESSES = 5;
@@ -42,11 +46,14 @@ export function isBootstrapRequest(apiName: string, request: unknown): boolean {
 export interface ListenerAddresses {
   /** The port that this broker's listener is bound to. */
   readonly boundPort: number | undefined;
-  /** What the brokers advertise for that listener. */
+  /** The addresses that all brokers advertise to clients of this listener. */
   readonly advertised: readonly { readonly host: string; readonly port: number }[];
 }
 
-/** All times are by the monotonic clock. */
+/**
+ * Counts an application's Metadata requests, to detect a client that keeps retrying because it cannot reach the advertised addresses. Times
+ * come from the monotonic clock.
+ */
 export class MetadataRequests {
   count = 0;
   firstMs = 0;

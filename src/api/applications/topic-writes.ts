@@ -1,8 +1,10 @@
 /**
- * Counts how the records that clients send to this broker are spread over a topic's partitions. A topic takes the same small memory however
- * many partitions it has, because only a partition with the majority matters (Boyer and Moore's majority vote).
+ * Detects hot partitions, by counting how the records that clients send to this broker are spread over a topic's partitions. Only a
+ * partition that receives the majority matters. So Boyer and Moore's majority vote is used, and each topic takes the same small amount of
+ * memory however many partitions it has.
  *
- * The next write or report ends a period that is over. All times are by the monotonic clock.
+ * Records are counted in periods of `WRITE_PERIOD_MS`. There is no timer. A period that is over is closed by the next write or report.
+ * Times come from the monotonic clock.
  */
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import {
@@ -15,7 +17,10 @@ import {
 
 export const MAX_WRITTEN_TOPICS = 5_000;
 export const WRITE_WINDOW_MS = (WRITE_PERIODS + 1) * WRITE_PERIOD_MS;
-/** The minimum number of records that a topic must receive in a period for that period to count as uneven. That is 50 records a second. */
+/**
+ * The minimum number of records that a topic must receive in a 20 s period before one of its partitions can count as hot in that period.
+ * That is 50 records a second.
+ */
 const MIN_RECORDS = 1_000;
 /**
  * The time after partitions were added in which a topic is not reported as unevenly written. Producers learn of new partitions within
@@ -38,14 +43,14 @@ export class TopicWrites {
   /** The partition that may have received most of the records in the current period. It is the candidate of the majority vote. */
   partition = -1;
   periodEndMs: number;
-  /** The time when a writer last looked up this entry. */
+  /** The last time at which this topic's counters were looked up for a Produce request. Counters that stay unused can be evicted. */
   lastMs = 0;
   #topic: TopicView;
   #records = 0;
   #bytes = 0;
   #partitionRecords = 0;
   #lead = 0;
-  /** The completed periods, most recent first. */
+  /** The record counts of the topic's last completed counting periods, most recent first. */
   #whole: WritePeriodFields[] = Array(WRITE_PERIODS).fill(NOTHING);
   /** The number of consecutive periods in which the same partition received nearly all records, and no leader of the topic changed. */
   #unevenPeriods = 0;
@@ -86,8 +91,9 @@ export class TopicWrites {
   }
 
   /**
-   * Returns whether one partition has received nearly all records in each recent period. It returns false after a leader change, because
-   * the counts of the other partitions may then be at a broker that has stopped.
+   * Returns whether one partition has received nearly all of the topic's records at this broker, in each recent counting period. It returns
+   * false after a leader change in the topic, because the records of the other partitions may have been counted by a broker that has since
+   * stopped.
    */
   looksUneven(image: Partitions, nowMs: number): boolean {
     if (this.#unevenPeriods < WRITE_PERIODS || this.#topic.partitionCount < 2 || this.hasGrown(nowMs)) return false;
@@ -130,11 +136,14 @@ export class TopicWrites {
   }
 }
 
-/** The counts of the topics that are written through this broker. */
+/** For each topic that clients produce to through this broker, counts how the records are spread over the partitions. */
 export class WrittenTopics {
   /** The write counts of each topic, by topic id. */
   readonly #all = new Map<string, TopicWrites>();
-  /** The time since which the counts are complete. Before it, the broker was not running, or had no room for some topic. */
+  /**
+   * The time since which every produced record has been counted. Before it, the broker was not running, or some topic was not counted
+   * because the limit `MAX_WRITTEN_TOPICS` was reached.
+   */
   #completeSinceMs: number;
   #sweptMs = 0;
 
@@ -142,7 +151,10 @@ export class WrittenTopics {
     this.#completeSinceMs = nowMs;
   }
 
-  /** Returns the topic's counts, which are valid until their `periodEndMs`. Returns undefined if there is no room for the topic. */
+  /**
+   * Returns the topic's record counters, and creates them if needed. The caller may use them until their `periodEndMs`, and must then call
+   * this again. Returns undefined if `MAX_WRITTEN_TOPICS` other topics are being counted.
+   */
   open(topic: TopicView, image: Partitions, nowMs: number): TopicWrites | undefined {
     if (!this.#all.has(topic.topicId) && !this.#hasRoom(nowMs)) {
       this.#completeSinceMs = nowMs + WRITE_PERIOD_MS;
@@ -155,8 +167,8 @@ export class WrittenTopics {
   }
 
   /**
-   * Lists the unevenly written topics, those with many partitions first. A healthy topic also looks uneven at a broker that leads only one
-   * of its partitions.
+   * Lists the topics in which one partition receives nearly all records that this broker sees, those with the most partitions first. The
+   * list can have false positives. A healthy topic looks the same at a broker that leads only one of its partitions.
    */
   listUneven(image: Partitions & Pick<ImageView, "getTopicById">, nowMs: number): TopicView[] {
     const uneven: TopicWrites[] = [];

@@ -1,23 +1,24 @@
 /**
- * Says why a producer may no longer use its transactional id. Kafka's codes are the same for a timeout, an operator's abort and a second
- * producer, and they differ by API and version. Only the transaction's coordinator has seen the cause.
+ * Explains why a transactional producer was fenced. Kafka's error codes are the same for a transaction timeout, an abort by an operator and
+ * a second producer with the same transactional id. They also differ by API and version. Only the transaction coordinator has seen the real
+ * cause.
  */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ForcedAbort } from "../../transaction/forced-aborts.ts";
 import type { Explanation } from "./explanation.ts";
 
-/** The producer that has last taken a transactional id at this broker. */
+/** The producer that most recently called InitProducerId for a transactional id at this broker, and so fenced earlier producers. */
 export interface TransactionalClaim {
   readonly principal: string;
   readonly clientId: string | null;
   readonly host: string;
   readonly producerEpoch: number;
-  /** By the monotonic clock. */
+  /** When the producer called InitProducerId, by the monotonic clock. */
   readonly atMs: number;
 }
 
-/** The epoch of a rejected request, and what this broker knows about its transactional id. */
+/** The producer epoch of a rejected transactional request, and what this broker knows about the request's transactional id. */
 export interface TransactionFacts {
   readonly transactionalId: string;
   readonly producerEpoch: number;

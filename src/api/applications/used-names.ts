@@ -4,10 +4,10 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
 
 export const MAX_USED_NAMES = 20;
-/** The interval at which a connection that keeps using a name reports it to its application again. */
+/** A connection that keeps using the same group id or transactional id refreshes that id's time of last use at this interval. */
 const RENEW_MS = 30_000;
 
-/** The names of one kind that an application has used. Times are by the monotonic clock. */
+/** A bounded set of names that an application has used, such as its group ids, each with the monotonic time of its last use. */
 export class UsedNames {
   #lastMs: Map<string, number> | undefined;
 
@@ -29,8 +29,8 @@ export class LastName {
   #renewMs = 0;
 
   /**
-   * Returns true if the caller must record the name in the application's list, because it has changed or is due for renewal. A request that
-   * ACLs have denied does not count as a use of the name.
+   * Returns true if the caller must record a use of `name`, a group id or transactional id. That is so if it differs from the connection's
+   * previous one, or was last recorded at least 30 s ago. A request that ACLs have denied does not count as a use.
    */
   isNews(name: string, errors: readonly WrittenError[] | undefined, nowMs: number): boolean {
     if ((name === this.#name && nowMs < this.#renewMs) || name === "" || errors?.some(isDenial) === true) return false;

@@ -7,13 +7,19 @@ import { MAX_TIMESTAMP_AT, RECORD_COUNT_AT } from "../../protocol/record-batch.t
 import type { TopicWrites } from "./topic-writes.ts";
 
 /**
- * A record counts as expired on arrival only if it exceeds the retention by more than this time. That allows for retries to a topic with a
- * very short retention.
+ * A produced record is reported as already expired only if it is older than the topic's retention by more than this time. The margin allows
+ * for retries to a topic with a very short retention.
  */
 const LATE_MS = 60_000;
-/** The minimum number of expired records that is reported. Fewer are treated as late events. */
+/**
+ * A producer is reported for timestamps that are already past retention only after this many such records. Fewer are treated as late
+ * events.
+ */
 const MIN_OLD_RECORDS = 5;
-/** The time without expired records after which a producer that sends current timestamps is no longer reported. */
+/**
+ * The warning about a producer's expired timestamps is dropped when it sends a current timestamp, and has sent no expired one for this
+ * long.
+ */
 const FIXED_MS = 60_000;
 /**
  * The range of timestamps that are probably in seconds. As seconds, they lie between 2011 and 2106. As milliseconds, they lie in January or
@@ -43,9 +49,12 @@ export interface OldRecords {
   lastMs: number;
 }
 
-/** Times are by the monotonic clock, except timestamps and `expiredBeforeMs`. */
+/**
+ * Tracks what one application writes to one topic. Record timestamps and `expiredBeforeMs` are wall-clock times. All other times come from
+ * the monotonic clock.
+ */
 export class WrittenRecords {
-  /** The time at which `writes` and `expiredBeforeMs` are looked up again. */
+  /** The time at which the cached fields `writes` and `expiredBeforeMs` must be refreshed. */
   renewMs = 0;
   /** The topic's counts of records by partition. It is undefined if the topic is internal, or if too many topics are counted already. */
   writes: TopicWrites | undefined;

@@ -84,9 +84,9 @@ function addPartition(
 }
 
 /**
- * Returns a partition's start and end offsets without opening its log. A log that is not open ends where its segment objects end, except
- * during a recovery or a hand-over. The result is then undefined, because Prometheus's `rate()` would take a lower end offset for a restart
- * from 0.
+ * Returns a partition's log start offset and end offset without opening its log. If the log is not open, the end offset of its uploaded
+ * objects is used. During a WAL recovery or a leader change, that can be lower than the true end. The result is then undefined, because
+ * Prometheus's `rate()` would take a decreasing offset for a counter reset.
  */
 function tryGetBounds({ partitions, storage, metadata }: ExporterSources, id: StreamId) {
   const log = partitions.find(id.topicId, id.partition);

@@ -28,7 +28,7 @@ interface Scrape {
   readonly slices: TimeSlices | undefined;
 }
 
-/** The offsets of one group in one topic, by partition. */
+/** The committed offsets of one consumer group in one topic, by partition. */
 interface Commits {
   readonly consumergroup: string;
   readonly topic: TopicView;
@@ -38,7 +38,7 @@ interface Commits {
 interface End {
   readonly place: Place;
   offset: number;
-  /** False: the leader has not responded, and `offset` is the last known one. */
+  /** True if the partition's leader reported `offset` during this scrape. Otherwise `offset` is the last known end offset. */
   isFresh: boolean;
 }
 
@@ -69,7 +69,10 @@ export async function addGroups(series: ExporterSeries, sources: GroupSources, s
   }
 }
 
-/** Adds the member counts, and returns the committed offsets. A shard that is loading is skipped, because its offsets would be stale. */
+/**
+ * Adds the series for each consumer group's member count, and returns the groups' committed offsets. A partition of `__consumer_offsets` (a
+ * shard) that is still loading is skipped, because its offsets would be stale.
+ */
 async function collectGroups(series: ExporterSeries, { listShards, clock }: GroupSources, { image, slices }: Scrape): Promise<Commits[]> {
   const commits: Commits[] = [];
   const topics = new Map<string, TopicView | undefined>();
@@ -93,8 +96,8 @@ async function collectGroups(series: ExporterSeries, { listShards, clock }: Grou
 }
 
 /**
- * Returns the end offsets of the partitions that have a leader, by topic id. A slow leader does not cause the responses of the others to be
- * lost.
+ * Asks the leaders for the end offsets of all partitions of these topics, and returns them by topic id. Partitions without a leader are
+ * left out. If a leader does not respond within a second, the last known offsets are used for its partitions only.
  */
 async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSources, { image, replicas, slices }: Scrape) {
   const byTopic = new Map<string, End[]>();

@@ -1,11 +1,14 @@
 /**
- * Defines for each Kafka API how a broker checks, before it responds, that a failover has not fenced it. So a zombie broker misleads no
- * client. An API without an entry in ANSWER_RULES keeps the broker from starting.
+ * Keeps a zombie broker, one that a failover has replaced without its knowledge, from sending stale responses. ANSWER_RULES says for each
+ * Kafka API which check the broker makes before it responds. An API without an entry keeps the broker from starting.
  *
- * A confirmation is a proof, begun after the request arrived, that the broker was not taken over. A response needs one if it comes from
- * state that this broker owns, and a client acts on it irreversibly. Examples are an offset, the end of a log, the state of a transaction,
- * and an error that ends a member or a producer. If a response has waited for a write, that write is its confirmation, at no extra cost. So
- * the table need not know which requests write.
+ * There are two checks:
+ * - The lease. It is valid for 10 s after the broker last saw that it was not fenced.
+ * - A confirmation. It is a proof, begun after the request arrived, that the broker has not been fenced.
+ *
+ * A response needs a confirmation if it comes from state that this broker owns, and a client acts on it irreversibly. Examples are an
+ * offset, the end of a log, the state of a transaction, and an error that ends a group member or a producer. If a response has waited for a
+ * WAL write, that write is its confirmation, at no extra cost. So the table need not know which requests write.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -24,28 +27,33 @@ import { beginsAsRefusal, isSameAsRefusal } from "./same-as-refusal.ts";
 type Refuse = (request: never, apiVersion: number) => object;
 
 type AnswerRule =
-  /** The broker must hold its lease, and must confirm after the request's arrival that it was not taken over. */
+  /**
+   * Before responding, the broker must prove that no failover had fenced it when the request arrived. It must also hold its lease, which is
+   * valid for 10 s after it last saw that it was not fenced.
+   */
   | { readonly kind: "confirmed"; readonly refuse: Refuse }
   /**
-   * For a group member's regular request. The broker must hold its lease. If the response has an error outside HARMLESS_CODES, the broker
-   * must also confirm that it was not taken over.
+   * For JoinGroup. Before responding, the broker must hold its lease, which is valid for 10 s after it last saw that no failover had fenced
+   * it. If the response has an error outside HARMLESS_CODES, it must also prove afresh that it was not fenced.
    */
   | { readonly kind: "leased"; readonly refuse: Refuse }
   /**
-   * Like "leased", but without the lease the request is still handled before it is rejected, so that sessions survive an outage of the
-   * bucket.
+   * For the heartbeats of group members. The checks are those of "leased". But if the broker's lease has expired, the heartbeat is still
+   * processed before it gets an error, so that the members' sessions survive an outage of the bucket.
    */
   | { readonly kind: "heartbeat"; readonly refuse: Refuse }
   /**
-   * The response directs clients to brokers. A broker that is cut off from the bucket and from all other brokers closes the connection
-   * instead (`cut-off.ts`).
+   * For APIs that tell clients which broker to use, such as Metadata and FindCoordinator. A broker that can reach neither the bucket nor
+   * any other broker closes the connection instead of responding (`cut-off.ts`).
    */
   | { readonly kind: "directions" }
   /** The API's handler does the fencing checks itself, for each partition. */
   | { readonly kind: "own" }
   /**
-   * No check is needed, for one of three reasons. The request is about the connection. Or it reads the metadata image, which may be stale
-   * on any broker. Or it sends a change to the controller, which does its own fencing.
+   * The broker may respond even if a failover has fenced it, for one of three reasons:
+   * - The request is only about the connection.
+   * - It reads the cluster metadata, which may be stale on any broker.
+   * - It sends a change to the controller, which does its own fencing.
    */
   | { readonly kind: "free" };
 
@@ -148,7 +156,10 @@ const HARMLESS_CODES: ReadonlySet<number> = new Set([
   ErrorCodes.COORDINATOR_NOT_AVAILABLE,
 ]);
 
-/** Wraps the handlers in their fencing checks. Without `fencing` they are returned unchanged. */
+/**
+ * Wraps the API handlers so that they check, before responding, that no failover has fenced this broker. If `fencing` is undefined, the
+ * handlers are returned unchanged.
+ */
 export function fenceHandlers(
   { fencing, clock }: Pick<ApiServices, "fencing" | "clock">,
   handlers: readonly ApiHandler[],
@@ -187,17 +198,18 @@ function confirmAnswers(
       if (kind !== "heartbeat" && !hasLease()) return refuse(request as never, context.apiVersion);
       const declared = await handler.handle(request, context);
       if (declared === undefined) return undefined;
-      // A response with lazy lists reads this broker's state only while it is encoded. So it is encoded now, because the fencing checks
-      // below must come after the last read.
+      // A lazy response builds its list entries only while it is encoded, and reads this broker's state then. So it is encoded now, because
+      // the check below that the broker was not fenced must come after the last such read.
       const response = isLazy(declared) ? await encodeResponse(clock, handler.api, declared, context) : declared;
       const isHarmless = kind !== "confirmed" && HARMLESS_CODES.has((response as { errorCode: number }).errorCode);
-      // A response that equals the retriable error of `refuse` is sent without a confirmation. A broker that has just handed a coordinator
-      // over may be unable to confirm anything.
+      // If the handler itself has returned the "not leader" or "not coordinator" response, it is sent without proving that this broker was
+      // not fenced. A broker that has just given up a coordinator may be unable to prove that.
       if (kind === "confirmed" && beginsAsRefusal(response)) {
         if (await isSameAsRefusal(clock, handler.api, response, refuse(request as never, context.apiVersion), context)) return response;
       }
       const isCurrent = isHarmless || (hasLease() && (await confirmations.confirm(arrival)));
-      // The lease is checked again, because the process may have been suspended since the response was built.
+      // The lease, which bounds how long ago the broker last saw that it was not fenced, is checked once more. The process may have been
+      // suspended since the response was built.
       return isCurrent && hasLease() ? response : refuse(request as never, context.apiVersion);
     },
   };

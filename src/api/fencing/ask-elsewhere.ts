@@ -90,7 +90,10 @@ import { refusePartitions, type StateRequest } from "../share/state-requests.ts"
 
 const NOT_LEADER = { errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER };
 const NOT_COORDINATOR = { errorCode: ErrorCodes.NOT_COORDINATOR };
-/** The error for requests that go to every broker. Admin clients retry it at the same broker. */
+/**
+ * The error with which a possibly fenced broker rejects requests that admin clients send to every broker, such as ListGroups. Clients retry
+ * it at the same broker.
+ */
 const LOADING = { errorCode: ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS };
 
 // --- partitions ---

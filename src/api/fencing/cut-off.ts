@@ -1,6 +1,7 @@
 /**
- * Returns whether the broker is cut off, which means that it has lost its lease and reaches no other broker. It may have been taken over,
- * so it must not name leaders or coordinators to clients. It still reports its health to Weir's own client (`isAboutBrokers`).
+ * Returns whether the broker is isolated. That is so if it can reach no other broker, and its lease has expired, which means that it has
+ * not been able to check for 10 s whether a failover has fenced it. An isolated broker must not name leaders or coordinators to clients. It
+ * still reports its health to Weir's own client (`isAboutBrokers`).
  */
 import { OWN_CLIENT_SOFTWARE } from "../../protocol/causes/error-causes.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";

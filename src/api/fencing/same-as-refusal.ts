@@ -16,8 +16,8 @@ const REFUSAL_CODES: readonly unknown[] = [
 ];
 
 /**
- * Returns whether the response begins with one of REFUSAL_CODES. Only the first entry of each list is checked. So a successful response is
- * ruled out in constant time, without building the rejection to compare it with.
+ * Returns whether the first error code in the response is a retriable "not leader" or "not coordinator" error (REFUSAL_CODES). Only the
+ * first entry of each list is checked. This is a cheap filter, which spares successful responses the full comparison in `isSameAsRefusal`.
  */
 export function beginsAsRefusal(response: object): boolean {
   if (response instanceof EncodedResponse) return REFUSAL_CODES.includes(response.errors?.[0]?.code);

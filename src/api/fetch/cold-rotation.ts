@@ -9,16 +9,19 @@ import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { ConnectionView } from "../handler.ts";
 
 /**
- * The maximum number of partitions that are prefetched. They fill four responses, which take about as long as reading an index and a block
- * from the object store.
+ * The maximum number of a fetch's partitions that are prefetched from the object store. A response has about 16 such partitions, so these
+ * fill four responses. Sending those takes about as long as reading an index and a block from the object store.
  */
 const ANNOUNCED_PARTITIONS = 64;
 /**
- * The number of a consumer's first fetches that trigger no prefetch. A consumer that wants one record sends a second fetch before it
- * leaves.
+ * This many fetches at the start of a connection trigger no prefetch from the object store. A consumer that wants only one record still
+ * sends a second fetch before it disconnects.
  */
 const UNANNOUNCED_FETCHES = 2;
-/** The maximum time for which storage may lack room for the request's first partition. After it, the response waits for that partition. */
+/**
+ * Prevents starvation of a fetch's first partition. If it could not be prefetched for this long, for lack of memory, the response waits
+ * until it has been read from the object store.
+ */
 const STARVING_MS = 500;
 
 /** The fields of a `TargetRead` that ordering and prefetching need. */
@@ -43,8 +46,9 @@ export interface ColdFetch<Read> {
 const rotationsByConnection = new WeakMap<ConnectionView, ColdRotation>();
 
 /**
- * Counts a fetch of the connection, and returns the object that orders its reads from the object store. Call it for each fetch in which
- * several partitions are not in memory. Returns undefined for a consumer's first fetches, which trigger no prefetch.
+ * Counts a fetch of the connection, and returns the object that decides in which order its partitions are prefetched and read from the
+ * object store. Call it for each fetch in which the records of several partitions are not in memory. Returns undefined for the connection's
+ * first two such fetches, which trigger no prefetch.
  */
 export function findColdRotation(connection: ConnectionView, clock: Clock): ColdRotation | undefined {
   const rotation = rotationsByConnection.get(connection) ?? new ColdRotation(clock);
@@ -87,7 +91,8 @@ class ColdRotation {
     if (!hasNoRoom) this.#firstServedMs = nowMs;
     if (hasEnough() && nowMs - this.#firstServedMs < STARVING_MS) return;
     this.#firstServedMs = nowMs;
-    // Without memory for prefetching, the partitions are at least read concurrently.
+    // The first partition has not been read yet. Wait for it, and then add the partitions whose prefetch has finished meanwhile. If there
+    // was no memory to prefetch it and the response is still too small, skip this, so that all partitions are read concurrently below.
     if (unread.has(first) && (hasEnough() || !hasNoRoom)) {
       await read([first]);
       await read([...unread].filter(isDue));
@@ -106,9 +111,9 @@ function isDue({ log, fromOffset }: ColdRead): boolean {
 }
 
 /**
- * Starts the reads, and yields to the event loop between them when needed. Reads of cached records only use the CPU and prefetch the next
- * records, so they run sequentially. Once a read has to wait, the rest run concurrently, but their starts are still spread over event-loop
- * iterations. `begin` never rejects.
+ * Calls `begin` for each read, and resolves when all have finished. It yields to the event loop between reads when needed. Reads of cached
+ * records only use the CPU, so they run one after the other. Once a read has to wait for IO, the rest run concurrently, but their starts
+ * are still spread over event-loop iterations. `begin` must never reject.
  */
 export async function beginInRotation<Read>(
   reads: readonly Read[],

@@ -12,11 +12,17 @@ import { attachReasonText } from "../applications/error-notes.ts";
 import { type AbortedStart, isSameTopic, type TargetRead } from "./fetch-read.ts";
 
 const NO_RECORDS = new Uint8Array(0);
-/** The partitions of all responses share the nested objects of this template, so these must be replaced and never mutated. */
+/**
+ * The default values of a partition in a Fetch response. All responses share its nested objects, such as `currentLeader`. So code must
+ * replace those objects, and never mutate them.
+ */
 const BLANK = newPartitionData();
 const NONE_ABORTED: AbortedTransaction[] = [];
 
-/** The errors that Kafka returns before it accesses a log. */
+/**
+ * The errors that Apache Kafka returns before it accesses a partition's log. With these, `abortedTransactions` is an empty list and not
+ * null.
+ */
 const EARLY_CODES: readonly number[] = [
   ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCodes.UNKNOWN_TOPIC_ID,
@@ -38,8 +44,8 @@ export function groupByTopic(reads: readonly TargetRead[], partitions: readonly 
 }
 
 /**
- * Explains OFFSET_OUT_OF_RANGE for operators. The log's start and end are left out on a zone proxy, which does not know them after an
- * error.
+ * Explains OFFSET_OUT_OF_RANGE for operators. The text leaves out the log's start and end offsets if this broker only forwarded the fetch
+ * to the leader, because it does not know them then.
  */
 function describeRange({ target: { fetchOffset, partition }, log }: TargetRead): string {
   const asked = `the consumer asked for offset ${fetchOffset} of partition ${partition}`;

@@ -14,11 +14,15 @@ import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { PrivateSlice } from "../../storage/stream/private-slice.ts";
 import { type FetchRead, isInLastGap } from "./fetch-read.ts";
 
-/** Clients of this Fetch version or a later one get the empty batch without waiting. */
+/**
+ * From this Fetch version on, a consumer whose remaining offsets have no records gets an empty batch at once, which moves it to the end of
+ * the log. Older versions get that batch only after their maximum wait.
+ */
 export const PASSES_GAPS_FROM_VERSION = 12;
 /**
- * The time by which the long poll of an older client is extended before it gets the empty batch. kafka-go's own deadline must have passed
- * by then, and kafka-go rounds that deadline down to get its maximum wait.
+ * The extra wait, beyond the fetch's maximum wait, before a client below Fetch v12 gets the empty batch that moves it past offsets without
+ * records. kafka-go handles that batch correctly only after its own deadline has passed, and it rounds that deadline down to get the
+ * maximum wait.
  */
 export const GAP_DELAY_MS = 5;
 

@@ -1,7 +1,8 @@
 /**
- * Lets a zone proxy (relay) read uploaded records from the object store itself. The leader returns only the ranges of segment objects that
- * hold the records, and lists the aborted transactions at the same moment. Objects never change, so the proxy reads what the leader would
- * have read. A returned range always refers to a segment object, and never to a page of metadata.
+ * Lets a zone proxy (relay), a broker that forwards fetches to a leader in another zone, read uploaded records from the object store
+ * itself. In place of the records, the leader returns their locations: ranges of segment objects. It lists the aborted transactions at the
+ * same moment. Objects never change, so the proxy reads what the leader would have read. A returned range always refers to an object with
+ * records, and never to a page, which is an object that lists old ranges.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
@@ -22,8 +23,9 @@ const RANGES_MAX = 4;
 const ABORTED_MAX = 64;
 
 /**
- * Lists the ranges of segment objects from which a zone proxy can serve a fetch at `fromOffset`. `sizeBytes` is an estimate. Returns
- * undefined if no uploaded record lies between `fromOffset` and `limits.endOffset`, or if a page of metadata must be read first.
+ * Lists the ranges of segment objects from which a broker that forwards a fetch can read the records at `fromOffset` itself. `sizeBytes` is
+ * an estimate. Returns undefined if no uploaded record lies between `fromOffset` and `limits.endOffset`. It also does so if the locations
+ * are in a page, an object that lists old ranges, which has not been loaded.
  */
 export function nameRanges(
   committed: CommittedRangesPort,
@@ -45,7 +47,8 @@ export function nameRanges(
   if (ranges.length === 0) return undefined;
   if (endOffset < limits.endOffset) prefetchPages(committed, log, endOffset);
   const aborted = isReadCommitted ? log.listAborted(fromOffset, endOffset) : [];
-  // A transaction begins with a batch, so its first offset is a border at which the read can end.
+  // If more than ABORTED_MAX aborted transactions begin in the range, it is cut at the first offset of the next one. That offset is always
+  // a batch boundary.
   const borders = aborted.map(({ firstOffset }) => firstOffset).filter((offset) => offset > fromOffset);
   endOffset = borders.sort((left, right) => left - right)[ABORTED_MAX] ?? endOffset;
   return {

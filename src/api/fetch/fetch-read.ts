@@ -34,12 +34,13 @@ type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" |
 const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
 /**
- * After one group of reads of records that are not in memory, a fetch starts another group only within these limits. The time is less than
- * an object store request takes. The bytes are a small part of the memory for such reads.
+ * A fetch reads partitions whose records are not in memory in groups of up to 16. It starts another group only if it has so far taken at
+ * most `withinMs`, and read less than `belowBytes`. The time is less than an object store request takes. The bytes are a small part of the
+ * memory for such reads.
  */
 const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
 
-/** A partition as one fetch asks for it. */
+/** One partition of a Fetch request, with its fetch offset and size limit. */
 export interface FetchTarget {
   /** The topic's name. In a request by topic id, it is the name that the id had at its last lookup, or "" before the first lookup. */
   topicName: string;
@@ -47,7 +48,7 @@ export interface FetchTarget {
   readonly partition: number;
   readonly fetchOffset: number;
   readonly maxBytes: number;
-  /** The value -1 disables the epoch check. */
+  /** The leader epoch that the client knows. The value -1 disables the check against the broker's leader epoch. */
   readonly currentLeaderEpoch: number;
   readonly lastFetchedEpoch: number;
 }
@@ -60,13 +61,22 @@ export interface TargetRead {
   errorCode: number;
   /** Whether this partition makes the fetch return at once. As in Kafka, a fetch with only an unknown topic waits like an empty one. */
   isUrgent: boolean;
-  /** True if this broker may have been taken over. The response then names no leader for the partition. */
+  /**
+   * True if this broker could not prove that it is still the leader, because a failover may have fenced it. The response then names no
+   * leader for the partition.
+   */
   isUnverified: boolean;
   log: PartitionLog | undefined;
-  /** The log's offsets as the leader reported them. A relay has them in place of `log`. */
+  /**
+   * The log's offsets as the partition's leader reported them. They are set in place of `log` if this broker forwarded the fetch to the
+   * leader.
+   */
   ends: LogEnds | undefined;
   slice: RecordsSlice | undefined;
-  /** The object ranges for a relay to read, in place of `slice`. The size is an estimate. */
+  /**
+   * The locations of the records in the object store, and an estimate of their size. They are set in place of `slice` if the fetch was
+   * forwarded by another broker, which reads the objects itself.
+   */
   named: { readonly records: NamedRanges; readonly sizeBytes: number } | undefined;
   /** The node id of the zone proxy (relay) that the client should read from. It is sent as the preferred read replica. */
   replica: number | undefined;
@@ -77,8 +87,8 @@ export interface TargetRead {
   divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
   topic: TopicView | undefined;
   /**
-   * The end of the log for this consumer (high watermark or last stable offset) at the time of this read. Before a long poll, it shows
-   * whether the log has grown since. The wait would not be woken by those records.
+   * The high watermark, or the last stable offset for read_committed, at the time of this read. Before a long poll begins, it is compared
+   * with the present value, because records that were appended in between would not wake the poll.
    */
   seenEnd: number;
 }
@@ -91,12 +101,12 @@ export interface FetchRead {
 }
 
 export interface FetchReadOptions {
-  /** The context of the request that reads. */
+  /** The context of the Fetch request: its connection, principal and API version. */
   readonly context: RequestContext;
   readonly usesTopicIds: boolean;
   readonly isReadCommitted: boolean;
   readonly maxBytes: number;
-  /** The number of bytes below which the fetch would wait. */
+  /** The request's `minBytes`. With fewer bytes, the fetch would wait for more. */
   readonly minBytes?: number;
   /** Returns the node id of the zone proxy (relay) from which the client should read this topic, if there is one. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
@@ -176,8 +186,9 @@ async function openAndRead(
 }
 
 /**
- * Repeats a read that found every fetch offset at the end of its log, without looking up each partition again. Returns undefined if that
- * read found something else, or if the lookups would now give other results.
+ * Reads the partitions again after a long poll, and reuses the topics and logs that the earlier `read` has looked up. Returns undefined if
+ * a full read is needed instead. That is so if a partition had an error or was not at the end of its log, or if its leadership, topic or
+ * ACLs have changed.
  */
 export function tryReadAgain(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> | undefined {
   let checked: TopicView | undefined;
@@ -194,7 +205,7 @@ export function tryReadAgain(services: Services, read: FetchRead, options: Fetch
 /** Reads records from the logs that `read` has found. It returns a promise only if some records are not in memory. */
 function readLogs(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> {
   const cold: TargetRead[] = [];
-  /** The first partition with records, if they are not in memory. */
+  /** The first partition of the request that has records to return, but only if those records are not in memory. */
   let first: TargetRead | undefined;
   for (const one of read.reads) {
     if (!isReadable(one)) continue;
@@ -239,8 +250,8 @@ function mayBeBehind({ topic, log, target }: TargetRead): boolean {
 }
 
 /**
- * Returns whether the offset is out of range because it lies after the log's end. If a link copies the topic from another cluster, a
- * consumer that is ahead of the copy waits instead, unless it is ahead of the source too.
+ * Returns whether a fetch offset is out of range because it lies after the log's end. A topic that a cluster link is still copying is an
+ * exception. A consumer that is ahead of the copy waits for it, unless its offset is also after the end in the source cluster.
  */
 function isBeyondEnd(log: PartitionLog, offset: number): boolean {
   return offset > log.logEndOffset && (log.copy?.readersAhead.isBeyondSource(offset) ?? true);
@@ -313,8 +324,8 @@ function findLog(services: Services, image: ImageView, one: TargetRead, topic: T
 }
 
 /**
- * Returns whether ACLs let the client read the topic. `name` is empty for a topic id that was never resolved. Such an id passes, so that it
- * is reported as unknown.
+ * Returns whether ACLs let the client read the topic. `name` is empty if the request has a topic id whose name was never found. The result
+ * is then true, so that the client gets UNKNOWN_TOPIC_ID and not an authorization error.
  */
 export function mayRead(
   services: Pick<ApiServices, "authorizer">,
@@ -426,8 +437,8 @@ export function checkLeaderEpoch(requested: number, current: number): number {
 }
 
 /**
- * Sets the preferred read replica. As in Kafka, this happens only for a valid position, because a client whose replica has rejected its
- * offset returns to the leader for the error.
+ * Sets the partition's preferred read replica, and returns whether there is one. As in Kafka, this is done only if the fetch offset is
+ * valid. A client whose offset the replica rejects returns to the leader, and must get the error there.
  */
 function trySendToReplica(one: TargetRead, { findReplica }: FetchReadOptions): boolean {
   if (findReplica === undefined || one.isUrgent || one.topic === undefined) return false;
@@ -487,8 +498,8 @@ function readCold(
   first: TargetRead | undefined,
   asked: FetchReadOptions,
 ): Promise<void> {
-  // Records that are not in memory yet may take at most half of the catch-up memory in one response. A larger response would wait for
-  // memory that it holds itself.
+  // Records that must be read from the WAL device or the object store need buffers from a limited pool (`catchUpMemoryBytes`). One response
+  // may take at most half of it. A larger response would wait for memory that it holds itself.
   const coldBytes = Math.floor(services.config.catchUpMemoryBytes / 2);
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
@@ -525,15 +536,17 @@ async function readGroups(
     const begin = (one: TargetRead, index: number) => readColdOne(services, read, one, share, hasNothing && index === 0, options);
     await (options.streamsInRotation === undefined ? Promise.all(now.map(begin)) : beginInRotation(now, begin, clock));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
-      // The first partition has no record up to its end, so the next one may now exceed the size limits by one batch (KIP-74). Otherwise it
-      // could starve, because some clients stay at such an offset until a record is appended.
+      // By KIP-74, the first partition with records gets at least one batch, even above the size limits. The first partition here turned
+      // out to have no record up to the end of its log, so the others are read again and the next one gets that right. Otherwise it could
+      // starve, because some clients stay at an offset without records until a record is appended.
       cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
     } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
   }
 }
 
 /**
- * Drops records of later partitions until the response fits `maxBytes`. They were read from memory before `first` got its complete batch.
+ * Drops records from the end of the response until it fits `maxBytes`. This is needed if later partitions were read from memory while
+ * `first` was still being read from storage, because `first` always gets one complete batch (KIP-74).
  */
 function makeRoomFor(first: TargetRead, read: FetchRead, maxBytes: number): void {
   if ((first.slice ?? first.named) === undefined) return;
@@ -573,8 +586,9 @@ async function readColdOne(
       const { fromOffset } = one;
       const { purgedEndOffset } = log;
       const slice = await log.read(fromOffset, limits, signal);
-      // Aborted transactions are forgotten below the log start and where log compaction has purged them. If either has passed the
-      // offset during the read, read_committed could see aborted records. A closed log notices neither.
+      // The log forgets aborted transactions below its start offset, and where log compaction has removed their records. If that
+      // has happened at `fromOffset` during the read, a read_committed consumer could see aborted records, so the slice is dropped. The
+      // slice of such a consumer is also dropped if the log was closed meanwhile, because a closed log no longer tracks either change.
       const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
       const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));
       const isGap = slice.sizeBytes === 0 && slice.nextOffset > fromOffset;

@@ -6,7 +6,8 @@
  * epoch orders the requests. It is checked again when the response is built, because another request may have used the session during the
  * long poll.
  *
- * The partitions of all sessions have a budget. An application that has used up its share fetches without a session.
+ * The memory for the partitions of all sessions is limited. An application that has used up its share of that memory fetches without a
+ * session.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -23,7 +24,7 @@ export interface FetchSession {
   /** The application that has opened the session. */
   readonly opener?: OwnerName | undefined;
   readonly owner: StateOwner;
-  /** What the owner is charged for the partitions. */
+  /** How much of the budget for fetch sessions is charged to `owner` for this session's partitions. */
   weight: number;
   readonly createdMs: number;
   lastUsedMs: number;
@@ -32,7 +33,7 @@ export interface FetchSession {
   readonly partitions: SessionPartitions;
 }
 
-/** The request has advanced `session` to `epoch`. */
+/** An incremental fetch. Its request has advanced the epoch of `session` to `epoch`. */
 export interface SessionFetch {
   readonly kind: "incremental";
   readonly session: FetchSession;
@@ -63,7 +64,10 @@ export const NO_SESSION = 0;
  * session.
  */
 export const MIN_EVICTION_AGE_MS = 120_000;
-/** The maximum time for which a failed search for a session to evict is cached. A session that has shrunk is noticed after it. */
+/**
+ * If the session cache is full and no session can be evicted, that result is remembered for at most this long. After that, a new search
+ * also notices sessions that have lost partitions meanwhile.
+ */
 const REFUSAL_MS = 1_000;
 
 /**
@@ -81,7 +85,7 @@ export class FetchSessions {
   readonly #random: Random;
   readonly #maxSessions: number;
   readonly #budget: StateBudget;
-  /** Least recently used first. */
+  /** The fetch sessions by id, with the least recently used one first. */
   readonly #sessions = new Map<number, FetchSession>();
   #evictions = 0;
   /**
@@ -148,7 +152,10 @@ export class FetchSessions {
     this.#budget.add(session.owner, weight, weight);
   }
 
-  /** Stale sessions are evicted first, because the session of a client that has gone would otherwise stay. */
+  /**
+   * Returns whether the budget for fetch sessions lets `owner` add partitions of this `weight`. While the budget is full, sessions that
+   * have been unused for 2 minutes are evicted first. The session of a client that has disconnected would otherwise stay.
+   */
   #admit(owner: StateOwner, weight: number): boolean {
     while (this.#budget.isFull) {
       const oldest = this.#sessions.values().next().value;
@@ -194,7 +201,7 @@ export class FetchSessions {
     }
   }
 
-  /** Returns whether there is a slot for a session with `size` partitions. */
+  /** Returns whether the cache has room for a new fetch session with `size` partitions, if necessary by evicting another. */
   hasRoom(size: number): boolean {
     return this.#sessions.size < this.#maxSessions || this.#findVictim(size, this.#clock.monotonicMs()) !== undefined;
   }
@@ -208,8 +215,8 @@ export class FetchSessions {
   }
 
   /**
-   * Picks the least recently used session if it is stale. Otherwise it picks the smallest session that is old enough and smaller than the
-   * new one.
+   * Picks a fetch session to evict in favour of a new one with `newSize` partitions. That is the least recently used session, if it has
+   * been unused for 2 minutes. Otherwise it is the smallest session that is older than 2 minutes, if that is smaller than the new one.
    */
   #findVictim(newSize: number, nowMs: number): FetchSession | undefined {
     if (nowMs < this.#refusal.untilMs && newSize <= this.#refusal.upToSize) return undefined;
@@ -226,9 +233,9 @@ export class FetchSessions {
   }
 
   /**
-   * Returns which partitions an incremental response must include, and remembers what the client receives. Returns undefined if another
-   * request has used the session meanwhile (INVALID_FETCH_SESSION_EPOCH). `results` are those of the partitions that were listed last, in
-   * order.
+   * Returns, for each of `results`, whether the incremental Fetch response must include that partition. It also remembers in the session
+   * what the client is sent. Returns undefined if another request has used the session meanwhile (INVALID_FETCH_SESSION_EPOCH). `results`
+   * must match the partitions that `listAwake` last returned, in the same order.
    */
   select(session: FetchSession, epoch: number, results: readonly PartitionResult[]): boolean[] | undefined {
     return session.epoch === epoch ? session.partitions.select(results) : undefined;

@@ -1,8 +1,10 @@
 /**
- * The long poll of a Fetch: reads this broker's partitions (`fetch-read.ts`), and waits and reads again until there is enough.
+ * The long poll of a Fetch. It reads this broker's partitions (`fetch-read.ts`), and waits and reads again until it has `minBytes` or the
+ * maximum wait has passed.
  *
- * OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its position, so they wait for a confirmation that this broker was not
- * taken over. A response without records needs the lease.
+ * A broker that a failover has fenced must not mislead consumers. OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its
+ * position, so the broker first proves that it was not fenced. A response without records only needs the broker's lease, which is valid for
+ * 10 s after it last saw that it was not fenced.
  */
 import type { Signal } from "../../base/waits/plain-signal.ts";
 import type { Awaitable } from "../../partition/waiters/fetch-waiters.ts";
@@ -35,7 +37,7 @@ export interface FetchWaitOptions extends FetchReadOptions {
   readonly maxWaitMs: number;
   /** The part of `maxWaitMs` that has passed already. */
   readonly waitedMs?: number;
-  /** Ends the wait, but not a read that has begun. It must abort when the connection closes. */
+  /** A signal that ends the long poll early. It does not cancel a read that has begun. It must fire when the connection closes. */
   readonly stopWaiting: Signal;
 }
 
@@ -60,7 +62,8 @@ export async function readWhenEnough(
     if (session !== undefined) targets = listAwake(services, session, options);
     const reading = (former && tryReadAgain(services, former, options)) ?? readTargets(services, targets, options);
     const read: FetchRead = reading instanceof Promise ? await reading : reading;
-    // A broker without its lease must return an error for every partition, so the read is repeated with the session's idle partitions too.
+    // If the broker's lease has expired, a failover may have fenced it, and every partition must get an error. A fetch session skips its
+    // idle partitions, so the read is repeated to include them.
     const needsAll = session?.hasSleepers === true && read.bytes === 0 && fencing?.hasLease() === false;
     if (needsAll) continue;
     const hasWoken = session?.hasWoken === true;
@@ -74,7 +77,8 @@ export async function readWhenEnough(
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
       if (read.bytes === 0 && fencing?.hasLease() === false)
         for (const one of read.reads) if (one.log !== undefined) rejectUnverifiedLeader(one);
-      // Clients of older Fetch versions get the empty batch only after their full wait time.
+      // If a partition's remaining offsets have no records, `coverGaps` adds an empty batch that moves the consumer to the end. Clients
+      // below Fetch v12 get it only if their wait was not cut short.
       if (!waiters.isDraining && (!stopWaiting.aborted || context.apiVersion >= PASSES_GAPS_FROM_VERSION))
         coverGaps(read, options.maxBytes, services.crc32c);
       return read;

@@ -16,7 +16,10 @@ import { SharedResponse, writeResponse } from "./shared-response.ts";
 
 type Services = FetchWaitServices & Pick<ApiServices, "metrics" | "quotas" | "storage">;
 
-/** The maximum number of cached responses with records. Only the newest are kept, because their consumers move on to other offsets. */
+/**
+ * The maximum number of cached Fetch responses that contain records. Only the newest are kept, because their consumers move on to other
+ * offsets.
+ */
 const RESPONSES_WITH_RECORDS = 64;
 
 export type RepeatedFetch = RepeatedRequest<SharedResponse>;
@@ -32,8 +35,8 @@ export interface RepeatedFetchesOptions {
 type Resolve = (answer: FetchResponse | undefined | Promise<FetchResponse | undefined>) => void;
 
 /**
- * The state of one waiting Fetch request. It is a small object and not a suspended async function, which would be much larger, because
- * thousands of them survive each garbage collection.
+ * The state of one Fetch request during its long poll. It is a small object and not a suspended async function, which would take much more
+ * memory. That matters because thousands of waiting requests survive each garbage collection.
  */
 class Poll {
   readonly #owner: RepeatedFetches;
@@ -96,11 +99,12 @@ export class RepeatedFetches {
     return new Promise((resolve) => this.check(new Poll(this, repeated, context, maxBytes, beganMs, resolve), beganMs));
   }
 
-  /** Completes the request, or lets it wait. It is public only for `Poll`. */
+  /** Responds to a Fetch request, or makes it wait for more records. It is public only so that `Poll` can call it after a wait. */
   check(poll: Poll, nowMs = this.#options.services.clock.monotonicMs()): void {
     const { repeated, context, beganMs, awaited } = poll;
     if (this.#tryShare(poll, nowMs)) return;
-    // The targets of an earlier read know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.
+    // The partitions of the earlier read are reused, because they remember the topic name of each topic id. That name decides which error
+    // the client gets if the topic was deleted during the wait.
     const targets = awaited?.copyTargets() ?? listTargets(repeated.request);
     poll.resolve(hasClosed(context.connection) ? undefined : this.#options.serve(repeated.request, context, targets, nowMs - beganMs));
   }

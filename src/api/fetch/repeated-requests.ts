@@ -15,7 +15,7 @@ import { Reader } from "../../protocol/reader.ts";
  * request repeats only a few times, and caching would cost more than it saves.
  */
 export const REPEATS = 8;
-/** The maximum size of a cached request, which is about 120 partitions. */
+/** The maximum size of a Fetch request that is cached. It is enough for about 120 partitions. */
 const MAX_REQUEST_BYTES = 4096;
 /**
  * The maximum total size of all cached requests, as encoded. Once decoded, and with its response, a request takes about 20 times as much.
@@ -23,7 +23,7 @@ const MAX_REQUEST_BYTES = 4096;
 export const MAX_KEPT_BYTES = 2 * 1024 * 1024;
 /** The interval of the cache sweep. A request is evicted if it has not arrived for one to two intervals. */
 export const UNUSED_MS = 10_000;
-/** The number of repeat counters. It must be a power of two. */
+/** The size of the hash table that counts how often each Fetch request has arrived. It must be a power of two. */
 const COUNTERS = 32_768;
 
 export interface RepeatedRequest<Kept> {

@@ -27,12 +27,18 @@ export interface PartitionResult {
   readonly isDiverging: boolean;
 }
 
-/** A partition counts once against the budget. It counts several times if its topic's name is too long to be valid. */
+/**
+ * Returns how much one partition of a fetch session counts against the budget for sessions. That is 1, plus 1 for every 256 characters of
+ * its topic's name. So only names that are too long to be valid count extra.
+ */
 export const weighPartition = (topic: string): number => 1 + (topic.length >> 8);
 
 interface SessionTopic {
   readonly members: Map<number, Member>;
-  /** The topic's metadata, for checking ACLs. It is set while some of the topic's partitions may be asleep, and so skipped by reads. */
+  /**
+   * The topic's metadata. It is set while fetches may skip some of the topic's partitions as idle, so that ACLs can still be checked for
+   * them.
+   */
   view: TopicView | undefined;
 }
 
@@ -81,22 +87,25 @@ class Member implements FetchWaiter {
 
   noteChange(): void {
     if (!this.isAwake) this.#session.wakeMember(this);
-    // No fetch is waiting, so unsubscribe from the log. The session of a client that has gone stays until it is evicted, and must not cost
-    // time at each append.
+    // The partition is already marked as changed and no fetch is waiting, so stop listening to its log. The session of a client that has
+    // disconnected stays until it is evicted, and must not cost time at each append.
     else if (this.#session.waiters.size === 0) this.follow(undefined);
   }
 }
 
 export class SessionPartitions {
-  /** Fetches that wait for any of the partitions. Owned by `fetch-waiters.ts`. */
+  /** The Fetch requests that wait for new records in any partition of this session. `fetch-waiters.ts` adds and removes them. */
   readonly waiters = new WaiterList();
   /** The isolation level of the newest fetch. */
   isReadCommitted = false;
   readonly #usesTopicIds: boolean;
   readonly #topics = new Map<string, SessionTopic>();
-  /** All awake partitions, and some that have gone to sleep since. */
+  /**
+   * The partitions that the next fetch must read ("awake"). The list may also contain partitions that have become idle since they were
+   * added.
+   */
   #awake: Member[] = [];
-  /** The partitions that `listAwake` returned last. */
+  /** The partitions that the current fetch reads, as `listAwake` last returned them. */
   #listed: readonly Member[] = [];
   #size = 0;
   #weight = 0;
@@ -113,7 +122,7 @@ export class SessionPartitions {
     return this.#size;
   }
 
-  /** The sum of `weighPartition`. */
+  /** How much the session's partitions count against the budget for fetch sessions. It is the sum of `weighPartition` over them. */
   get weight(): number {
     return this.#weight;
   }
@@ -160,7 +169,8 @@ export class SessionPartitions {
   }
 
   /**
-   * Lists the awake partitions in the order in which they are served. `settle`, `remember` and `select` take their results in this order.
+   * Lists the session's partitions that a fetch must read, in the order in which they are served. Idle partitions are left out. The lists
+   * of results that are later passed to `settle`, `remember` and `select` must have this same order.
    */
   listAwake(): FetchTarget[] {
     const listed: Member[] = [];
@@ -176,8 +186,8 @@ export class SessionPartitions {
   }
 
   /**
-   * Subscribes to the logs that a read has found, and lets unchanged partitions sleep. Returns false, without subscribing, if the session
-   * has ended.
+   * Updates the session after a fetch has read its partitions. It subscribes to changes of their logs. A partition whose consumer is fully
+   * up to date is marked as idle, so that later fetches skip it. Returns false, and does nothing, if the session has ended.
    */
   settle(reads: readonly TargetRead[]): boolean {
     if (this.#isClosed) return false;
@@ -195,7 +205,7 @@ export class SessionPartitions {
     return true;
   }
 
-  /** Records the offsets of these results as those that the client has received. */
+  /** Remembers each result's high watermark and log start offset as the values that the client has last received. */
   remember(results: readonly PartitionResult[]): void {
     results.forEach(({ highWatermark, logStartOffset }, index) => {
       const member = this.#listed[index] as Member;
@@ -218,8 +228,8 @@ export class SessionPartitions {
         known.highWatermark !== result.highWatermark ||
         known.logStartOffset !== result.logStartOffset;
       if (result.recordsBytes > 0) known.turn = this.#nextTurn++;
-      // The partition may have gone to sleep before its error was found. It must be read again, so that the client receives the next
-      // result.
+      // The partition may have been marked as idle before its error was found. It is marked for reading again, so that the client also
+      // receives its next result.
       if (result.errorCode !== 0 && !this.#isClosed) this.wakeMember(known);
       return isNews;
     });
@@ -235,7 +245,10 @@ export class SessionPartitions {
     if (this.hasSleepers) for (const topic of this.#topics.values()) this.#wakeTopic(topic);
   }
 
-  /** Unsubscribes from all logs. A fetch in progress reads all partitions from now on. */
+  /**
+   * Ends the session's subscriptions to its partitions' logs. A fetch that is in progress then reads all partitions, including the idle
+   * ones.
+   */
   close(): void {
     this.#isClosed = true;
     for (const { members } of this.#topics.values()) for (const member of members.values()) member.wake();

@@ -24,10 +24,13 @@ const MAX_RECORDS_BYTES = 32 * 1024;
  * start and end offsets.
  */
 const RECORDS_VALID_MS = 100;
-/** A response begins with its throttle time, which differs from client to client. */
+/**
+ * The size of the field `throttleTimeMs` at the start of a Fetch response. That field is not shared, because it differs from client to
+ * client.
+ */
 const THROTTLE_BYTES = 4;
 
-/** One partition as the response describes it. */
+/** One partition of a shared Fetch response, with the offsets that its log had when the response was built. */
 interface Described {
   readonly target: FetchTarget;
   readonly log: PartitionLog;
@@ -38,7 +41,7 @@ interface Described {
 }
 
 interface ResponseWithBytes extends FetchResponse {
-  /** The encoded response after its throttle time. */
+  /** The response's encoded bytes, without the leading field `throttleTimeMs`. It is set only for a shared response. */
   readonly encoded?: Uint8Array;
 }
 
@@ -117,7 +120,10 @@ export class SharedResponse {
     return true;
   }
 
-  /** Counts the records for this client, and returns its response. */
+  /**
+   * Returns the shared response with this client's own throttle time. Its records are added to the client's quota and to the fetch
+   * statistics.
+   */
   deliver(services: Services, counts: RecordCounts, context: RequestContext): ResponseWithBytes {
     for (const { log, fetched } of this.#partitions)
       if (fetched !== undefined) counts.countFetched(context, services.metadata.image.getTopicById(log.topicId), log, fetched);

@@ -47,7 +47,7 @@ export class Silenced {
     return this.listApplications(gradeTransaction(open).code).some(isUser);
   }
 
-  /** The applications of this broker for which the code is silenced. */
+  /** Lists this broker's client applications for which `findings.silenced` hides the warning with this code. */
   listApplications(code: FindingCode): readonly Application[] {
     if (!this.#names.has(`${code} application`)) return [];
     return this.#byCode.getOrInsertComputed(code, () => [
@@ -59,7 +59,10 @@ export class Silenced {
     return this.#names.get(`${code} ${scope}`)?.has(name) === true;
   }
 
-  /** A finding that names no member concerns all applications of its group. */
+  /**
+   * Returns whether a warning about a consumer group is silenced, by the group's id or by the client id of one of `members`. If `members`
+   * is empty, the client ids of all applications that use the group are checked.
+   */
   #hasGroup(code: FindingCode, group: string, members: readonly { readonly clientId: string }[]): boolean {
     if (this.#has(code, "group", group)) return true;
     if (members.length > 0) return members.some(({ clientId }) => this.hasClient(code, clientId));

@@ -1,33 +1,36 @@
 /**
- * Produce (key 0), versions 3-13. Versions 0-2 are advertised because librdkafka needs that (KAFKA-18659), but they close the connection as in Kafka.
+ * Produce (key 0), versions 3-13. Versions 0-2 are advertised because librdkafka needs that (KAFKA-18659), but they close the connection as
+ * in Kafka.
  *
- * - Acks: -1 and 1 are answered when the batch is durable in the WAL. 0 has no response, and an error closes the connection. Any other value is
- *   INVALID_REQUIRED_ACKS.
- * - Order: the next request of the connection starts as soon as this one is appended. If all partitions are open and the ring has space, the append happens
- *   before `begin` returns.
- * - Error codes: if a batch was certainly not appended because of the broker, the code is NOT_LEADER_OR_FOLLOWER. Every client then refreshes its metadata and
- *   retries. If the batch may have been appended, it is REQUEST_TIMED_OUT, which is retriable and "possibly persisted" for librdkafka. UNKNOWN_SERVER_ERROR is
- *   never returned.
+ * - Acks: -1 and 1 get their response when the batch is durable in the WAL. 0 has no response, and an error closes the connection. Any
+ *   other value is INVALID_REQUIRED_ACKS.
+ * - Order: the next request of the connection starts as soon as this one is appended. If all partitions are open and the WAL's write buffer
+ *   has space, the append happens before `begin` returns.
+ * - Error codes: if a batch was certainly not appended because of the broker, the code is NOT_LEADER_OR_FOLLOWER. Every client then
+ *   refreshes its metadata and retries. If the batch may have been appended, it is REQUEST_TIMED_OUT, which is retriable and "possibly
+ *   persisted" for librdkafka. UNKNOWN_SERVER_ERROR is never returned.
  * - New producers: if a new producer's batch is rejected for a temporary reason, later batches are rejected too until it is retried. This
  *   keeps their order (`produce/first-batch-guard.ts`).
- * - Memory: an application that keeps adding producers to a full broker gets THROTTLING_QUOTA_EXCEEDED for them (`produce/new-producers.ts`).
- * - Gaps: a batch that is out of order only because of a temporary rejection or a move gets NOT_LEADER_OR_FOLLOWER
+ * - Memory: if the memory for producer state is full, an application that keeps creating producers gets THROTTLING_QUOTA_EXCEEDED for the
+ *   new ones (`produce/new-producers.ts`).
+ * - Sequence gaps: a batch that is out of order only because of a temporary rejection or a leader change gets NOT_LEADER_OR_FOLLOWER
  *   (`produce/rejected-pipelines.ts`, `produce/other-routes.ts`).
  * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition
  *   (`produce/produce-verification.ts`). A transactional batch without a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in
  *   Kafka. Bytes that are not a batch are rejected before the coordinator is asked, a batch with invalid content after it.
  * - Bytes that are not a batch: the whole request is rejected, as in Kafka.
  * - Internal topics accept records only from the admin client (INVALID_TOPIC_EXCEPTION).
- * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that match their schema
- *   (`produce/schema-demands.ts`).
- * - Links: a batch for a copy is forwarded to its source, or gets POLICY_VIOLATION (`produce/linked-produce.ts`).
- * - Permissions come before existence. What is rejected takes no part in the transaction.
- * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
- *   without its lease appends nothing.
+ * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that
+ *   match their schema (`produce/schema-demands.ts`).
+ * - Cluster links: a batch for a topic that is copied from another cluster is forwarded to that cluster, or gets POLICY_VIOLATION
+ *   (`produce/linked-produce.ts`).
+ * - ACLs are checked before the topic's existence. A partition that fails these checks takes no part in the transaction.
+ * - Failover: a duplicate batch, and an error about a producer's sequence, epoch or transaction, are decided from memory without a write.
+ *   So the broker first proves that no failover has fenced it. A broker whose lease has expired appends nothing.
  * - Overload: a request waits until it can be durable soon (`flow/admission.ts`). Its response then carries a throttle time.
  * - Quotas: a request above its client's quota is served. Its response carries the throttle time, and the connection is paused.
  *
- * A function with a closure allocates at every call, so the rare ways that need one have functions of their own.
+ * A function that contains a closure allocates at every call. So the rare paths that need a closure are in separate functions.
  */
 
 import { UNKNOWN_OWNER } from "../../flow/state/state-owners.ts";
@@ -99,7 +102,8 @@ interface Begun {
 export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceResponse> {
   readonly kind = "pipelined";
   /**
-   * The request's buffer can be reused, because batches are copied into the WAL's ring before the response. Strings and ids are copies too.
+   * The request's buffer can be reused after the response, because its batches have been copied into the WAL's write buffer by then. The
+   * decoded strings and ids are copies too.
    */
   readonly isFrameFreeAfterAnswer = true;
   readonly api = produceApi;
@@ -227,7 +231,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     return transactionalId !== null && isAllowed(this.#services, context, PERMISSIONS[0].transaction, transactionalId);
   }
 
-  /** `name` is empty if the request has a topic id. An unknown id passes this check, so that it is reported as unknown. */
+  /**
+   * Returns whether ACLs let the client write to the topic. `name` is empty if the request has a topic id. For an unknown id the result is
+   * true, so that the client gets UNKNOWN_TOPIC_ID and not an authorization error.
+   */
   #mayWrite(topic: TopicView | undefined, name: string, context: RequestContext): boolean {
     if (topic !== undefined) return mayUseRecords(this.#services, context, PERMISSIONS[0], topic.name, topic.isInternal);
     return name === "" || isAllowed(this.#services, context, PERMISSIONS[0].topic, name);
@@ -292,8 +299,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   // --- append ---
 
   /**
-   * Appends all batches of the request, and releases the reservation. It is synchronous, so no other request runs between the first append
-   * and the last.
+   * Appends all batches of the request to their partitions, and releases the space that was reserved for them in the WAL. It is
+   * synchronous, so no other request runs between the first append and the last.
    */
   #appendAll(produce: Produce, reservation: Reservation, nowMs: number): void {
     this.#linked?.send(produce);
@@ -330,7 +337,10 @@ function unknownTopicCode(apiVersion: number): number {
   return apiVersion >= 13 ? ErrorCodes.UNKNOWN_TOPIC_ID : ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/** Scans the request's batches as Kafka does first. The scan stops at a transactional batch, or at bytes that are not a batch. */
+/**
+ * Looks at the first batch of each partition, as Kafka does before any other check. Returns "transactional" at the first transactional
+ * batch, or an error at the first bytes that are not a valid batch. Otherwise it returns "plain".
+ */
 function inspectBatches(request: ProduceRequest): "transactional" | "plain" | BatchRefusal {
   for (const topic of request.topicData) {
     for (const { records } of topic.partitionData) {

@@ -170,8 +170,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.services;
     if (fetch.kind === "incremental") {
-      // With zone proxies (relays), every fetch reads all partitions of its session. The broker that should serve a partition can then
-      // change without any event of the log that would wake the partition.
+      // A fetch normally skips the idle partitions of its session. If the cluster uses zone proxies (relays), it reads all of them. The
+      // broker that should serve a partition can then change without any change of the partition's log.
       if (services.relay?.routes.isInUse !== true) return readWhenEnough(services, fetch, options);
       fetch.session.partitions.wakeAll();
     }
@@ -179,10 +179,13 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     return this.#relayed?.tryRead(targets, options) ?? readWhenEnough(services, targets, options);
   }
 
-  /** Records the clients that this leader redirects to a relay, and redirects clients back if this broker no longer relays for them. */
+  /**
+   * Handles preferred read replicas, which in Weir are zone proxies (relays). As the leader, this broker records each client that it sends
+   * to a proxy. As a former proxy of a partition, it redirects the client away from itself.
+   */
   #followReplicas({ reads }: FetchRead, context: RequestContext, rackId: string): void {
     const { relay } = this.services;
-    // A client without a zone was never sent to a relay.
+    // A client whose zone is unknown was never redirected to a zone proxy, so there is nothing to do.
     if (relay?.routes.wasInUse !== true || this.services.zoneTraffic.clientZones.find(context, rackId) === undefined) return;
     for (const one of reads) {
       const { log, topic, target, replica, errorCode, isUnverified } = one;
@@ -198,8 +201,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   }
 
   /**
-   * Returns a function that gives the preferred read replica for a topic, which is a zone proxy. Returns undefined if the client should
-   * read all of this broker's partitions here.
+   * Returns a function that gives the preferred read replica for a topic. That replica is a zone proxy, a broker in the client's zone that
+   * forwards fetches to this leader. Returns undefined if the client should read all of this broker's partitions here.
    */
   #chooseReplicas({ rackId }: FetchRequest, context: RequestContext): FetchReadOptions["findReplica"] {
     const { relay, config } = this.services;
@@ -235,7 +238,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
     for (const { log, slice, topic } of read.reads) {
-      // Records that this broker only relays have no local log. Their leader counts them.
+      // Records that this broker has only fetched from another leader on the client's behalf have no `log`. That leader counts them.
       if (slice !== undefined && log !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice));
     }
     return response;
@@ -259,8 +262,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
 }
 
 /**
- * Returns whether this broker has read the partition as a zone proxy. `listBehind` cannot tell whether the consumer lags in such a
- * partition.
+ * Returns whether this broker has forwarded the partition's fetch to its leader. Without a local log, it cannot tell whether the consumer
+ * lags in that partition.
  */
 const isRelayed = ({ ends }: TargetRead): boolean => ends !== undefined;
 

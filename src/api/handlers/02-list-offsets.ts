@@ -159,7 +159,10 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
   }
 }
 
-/** Resolves the special timestamps that mean a position in the log, independent of the records. Returns -1 if there is no such position. */
+/**
+ * Returns the offset for the special timestamps -2, -4, -5 and -6, which need no search of the records. The offset is -1 if the log has no
+ * such position. Returns undefined for any other timestamp.
+ */
 function findPlace(log: PartitionLog, timestamp: bigint): number | undefined {
   const { logStartOffset, stream } = log;
   switch (timestamp) {

@@ -128,7 +128,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
       const topic = usesIds ? image.getTopicById(topicId) : image.getTopic(name ?? "");
       const asked = topic?.name ?? name;
       const isRefused = asked !== null && !isAllowed(this.services, context, PERMISSIONS[3].topic, asked);
-      // The response repeats only the name or id that the client sent.
+      // An authorization error repeats only the name or id that the client sent, so that it reveals nothing else about the topic.
       if (isRefused) return newMetadataResponseTopic({ errorCode: PERMISSIONS[3].topic.refusal, name: usesIds ? null : asked, topicId });
       if (topic !== undefined) return this.#describeTopic(request, replicas, topic, context);
       if (usesIds) return newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId });
@@ -146,7 +146,8 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
       const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;
       const leaderId = isWithheld ? -1 : listedId;
       const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
-      // As in Kafka, version 0 names no absent broker. Its clients look up each replica in the list of brokers.
+      // As in Kafka, version 0 lists no offline broker as a replica, because its clients look up each replica in the response's list of
+      // brokers.
       const listed = context.apiVersion === 0 && listedId >= 0 ? isrNodes : replicaNodes;
       return { errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes: listed, isrNodes, offlineReplicas };
     });

@@ -63,7 +63,8 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
       if (typeof found === "number") return { groupId: group.groupId, topics: [], errorCode: found };
       return { groupId: group.groupId, topics: found, errorCode: ErrorCodes.NONE };
     };
-    // A consumer asks for one group. Awaiting it here costs less than awaiting it inside the lazy list.
+    // A consumer asks for exactly one group. In that case the group is looked up now, which costs less than awaiting it later while the
+    // response is encoded.
     const only = request.groups.length === 1 ? await describe(request.groups[0]!) : undefined;
     return { ...newOffsetFetchResponse(), groups: lazyList(request.groups, (group) => only ?? describe(group)) };
   }
@@ -121,7 +122,10 @@ export function refuseOffsetFetch(
   return { ...newOffsetFetchResponse(), groups: lazyList(groups, ({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) };
 }
 
-/** A client without a member id is an admin client, or a consumer from before KIP-848. It may read the offsets. */
+/**
+ * Returns the group member whose epoch must be checked before offsets are returned. Returns undefined if the request has no member id and
+ * no epoch. It then comes from an admin client or a consumer from before KIP-848, which may read the offsets without that check.
+ */
 function fetcherOf(memberId: string | null, memberEpoch: number): OffsetFetcher | undefined {
   return memberId === null && memberEpoch < 0 ? undefined : { memberId: memberId ?? "", memberEpoch };
 }
@@ -149,7 +153,10 @@ function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic
   return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode) };
 }
 
-/** As in Kafka, COORDINATOR_NOT_AVAILABLE is avoided, because consumers before 3.9 treat it as fatal here. */
+/**
+ * Returns the error code of a group in an OffsetFetch response. As in Kafka, NOT_COORDINATOR replaces COORDINATOR_NOT_AVAILABLE, because
+ * consumers before 3.9 treat that code as fatal in this API.
+ */
 function fetchErrorCode(error: GroupError): number {
   return error === "not-available" ? ErrorCodes.NOT_COORDINATOR : groupErrorCode(error);
 }

@@ -1,10 +1,10 @@
 /**
  * Heartbeat (key 12), versions 0-4.
  *
- * Behaviour: Kafka's classic group. While the group's partition is loading, a heartbeat is accepted without checks, as in Kafka. The
- * members cannot be known yet, and the sender gets a full session timeout after the load.
+ * It implements Kafka's classic group protocol. While the group's partition of __consumer_offsets is loading, a heartbeat is accepted
+ * without checks, as in Kafka. The members are not known yet, and the sender gets a full session timeout after the load.
  *
- * A group of the consumer protocol answers its classic members too (KIP-848 migration).
+ * A group that uses the consumer protocol also serves this request for its classic members (KIP-848 migration).
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -23,8 +23,8 @@ export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, He
   /** The request's buffer can be reused after the response. Only unknown tagged fields refer to it, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
   /**
-   * Heartbeats may overlap other requests, because they arrive between asynchronous offset commits. Otherwise a commit after a heartbeat
-   * would wait until the commits before it are durable.
+   * A heartbeat may begin before the connection's earlier requests are durable. Consumers send heartbeats between asynchronous offset
+   * commits. Without the overlap, a commit after a heartbeat would wait until the commits before that heartbeat are durable.
    */
   readonly mayOverlap = true;
 

@@ -1,10 +1,10 @@
 /**
  * SyncGroup (key 14), versions 0-5.
  *
- * Behaviour: Kafka's classic group. The leader's assignment is sent to all members when it is durable; protocol type and name are checked
- * from v5 (KIP-559).
+ * It implements Kafka's classic group protocol. The group leader's assignment is sent to all members once it is durable. The protocol type
+ * and name are checked from v5 (KIP-559).
  *
- * A group of the consumer protocol answers its classic members too (KIP-848 migration).
+ * A group that uses the consumer protocol also serves this request for its classic members (KIP-848 migration).
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

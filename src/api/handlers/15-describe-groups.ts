@@ -1,8 +1,8 @@
 /**
  * DescribeGroups (key 15), versions 0-6.
  *
- * Behaviour: a group that is not there, or is not a classic group, is "Dead", from v6 with GROUP_ID_NOT_FOUND (KIP-1043). Metadata of
- * members is returned while the group is Stable.
+ * A group that does not exist, or is not a classic group, is reported with the state "Dead". From v6 it also gets GROUP_ID_NOT_FOUND
+ * (KIP-1043). The members' metadata is returned only while the group is Stable.
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -6,8 +6,9 @@
  * (KIP-511). Client software names are checked as in Kafka. A v5 client that expects another cluster or node gets REBOOTSTRAP_REQUIRED
  * (KIP-1242).
  *
- * A broker without `node.id` often has the address of a broker that has stopped. A client that expects the stopped broker is served, and
- * learns from its next request where the partition or the coordinator is now. A new bootstrap would cost it all its connections.
+ * There is one exception to that error. A broker that starts without a configured `node.id` often gets a new id, but the address of a
+ * broker that has stopped. A client that expects the stopped broker is served, and learns from its next request where the partition or the
+ * coordinator is now. Bootstrapping again would cost it all its connections.
  */
 import { isRunning } from "../../metadata/broker-status.ts";
 import { SUPPORTED_FEATURES } from "../../metadata/features.ts";
@@ -30,8 +31,9 @@ type Services = Pick<ApiServices, "config" | "fencing" | "metadata">;
 export const IDENTITY_CHECK_CLIENT_ID = "weir-start";
 
 /**
- * The time after which a connection that was meant for a stopped broker is closed. The expected node id may return at another address, and
- * a client keeps using the connection that it has for that id.
+ * A client may reach this broker at an address where it expects another node id, that of a stopped broker. It is served, but its connection
+ * is closed after this time. Otherwise the client would keep using the connection for that node id, even if the id returns at another
+ * address.
  */
 const STAND_IN_MS = 5_000;
 const PRODUCE_KEY = 0;
@@ -71,8 +73,8 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
         return newApiVersionsResponse({ errorCode: ErrorCodes.INVALID_REQUEST });
       if (this.#isMeantForAnother(request)) {
         const isServed = context.clientId !== IDENTITY_CHECK_CLIENT_ID && this.#hasEnded(request, connection.listenerName);
-        // The broker closes the connection itself. After REBOOTSTRAP_REQUIRED, Java 4.4 does not close a connection to a coordinator, and
-        // waits on it for ever.
+        // The client expected another broker, so this broker closes the connection itself. After REBOOTSTRAP_REQUIRED, the Java client 4.4
+        // does not close a connection to a coordinator, and would wait on it for ever.
         connection.endAfter?.(isServed ? STAND_IN_MS : 0);
         if (!isServed) return newApiVersionsResponse({ errorCode: ErrorCodes.REBOOTSTRAP_REQUIRED });
       }
@@ -112,7 +114,7 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
       .sort((a, b) => a.apiKey - b.apiKey);
     const response = newApiVersionsResponse({ apiKeys: this.#apiKeys, finalizedFeaturesEpoch: BigInt(image.slot) });
     for (const { name, min, max } of SUPPORTED_FEATURES) {
-      // Clients of v3 refuse a minimum of 0 (KAFKA-17011).
+      // A feature whose minimum level is 0 is left out before v4, because v3 clients reject such a response (KAFKA-17011).
       if (min > 0 || apiVersion >= 4) response.supportedFeatures.push({ name, minVersion: min, maxVersion: max });
     }
     for (const [name, level] of image.getFinalizedFeatures()) {

@@ -61,9 +61,12 @@ type Services = Pick<
 const STRICT_SINCE = 6;
 
 interface Plan extends NewTopic {
-  /** Whether the topic is a fork that has not inherited the configs of its source. */
+  /** True if the new topic is a fork, which starts with the records of another topic, but has not inherited that topic's configs. */
   readonly isWithheld?: boolean;
-  /** The mode of the source topic's table, if the client may see it and the fork has no table. */
+  /**
+   * Set if the new topic is a fork of a topic that has an Iceberg table, and gets no table itself. The value is the source's table mode. It
+   * is left out if the client may not see the source's configs.
+   */
   readonly leftTable?: string | undefined;
 }
 
@@ -147,7 +150,8 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
       mayAdopt: () => mayAdoptSchemas(this.services, context, topic.name),
     };
     if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, permissions);
-    // An internal topic cannot be forked or undeleted into, because its coordinator would mistake the records for its own state.
+    // An internal topic must not be created as a fork or by an undelete. It would start with another topic's records, which its coordinator
+    // would mistake for its own state.
     if (isInternalTopicName(topic.name)) {
       return {
         code: ErrorCodes.INVALID_TOPIC_EXCEPTION,

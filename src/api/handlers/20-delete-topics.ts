@@ -111,7 +111,10 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return [...resolved.values()];
   }
 
-  /** Returns undefined if the client may delete the topic, or if the topic does not exist and the client may know that. */
+  /**
+   * Checks ACLs for one topic, and returns the response entry with TOPIC_AUTHORIZATION_FAILED if they deny the deletion. Returns undefined
+   * if the client may delete the topic, or if the topic does not exist and the client may know that.
+   */
   #refuse(ref: TopicRef, topic: TopicView | undefined, context: RequestContext): DeletableTopicResult | undefined {
     const name = topic?.name ?? ref.name;
     if (name === null) return undefined;
@@ -123,8 +126,8 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
   }
 
   /**
-   * Deletes the topics, and adds the results to `responses`. `purged` holds the request's topic names if nothing must be retained for an
-   * undelete.
+   * Deletes the topics, and adds the results to `responses`. If `purged` is undefined, their records are retained so that `weir topic
+   * undelete` can restore them. Otherwise nothing is retained, and `purged` has the topic names of the request.
    */
   async #delete(
     topics: readonly TopicView[],
@@ -153,8 +156,8 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
   }
 
   /**
-   * Deletes the topics and all that was retained of them for an undelete (hidden forks). The hidden forks are removed last, because a
-   * concurrent deletion may create another one meanwhile.
+   * Deletes the topics for good, together with the hidden copies that earlier deletions retained for `weir topic undelete`. The hidden
+   * copies are removed last, because a concurrent deletion may create another one meanwhile.
    */
   async #purge(topics: readonly TopicView[], purged: ReadonlySet<string>, deadlineMs: number): Promise<readonly TopicOutcome[]> {
     const { metadata } = this.services;

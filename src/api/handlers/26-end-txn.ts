@@ -1,8 +1,9 @@
 /**
  * EndTxn (key 26), versions 0-5.
  *
- * Behaviour: answered when the decision is durable; the markers follow. From v5 (transaction.version 2) the response names the producer id
- * and epoch of the next transaction, and an empty transaction can be aborted too. A retried request gets the same response as the first.
+ * The response is sent when the decision to commit or abort is durable. The transaction markers are written afterwards. From v5
+ * (transaction.version 2), the response has the producer id and epoch for the next transaction, and an empty transaction can be aborted
+ * too. A retried request gets the same response as the first.
  */
 
 import { type EndTxnRequest, type EndTxnResponse, endTxnApi, newEndTxnResponse } from "../../protocol/messages/end-txn.ts";

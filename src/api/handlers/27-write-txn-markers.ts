@@ -77,7 +77,10 @@ export function refuseMarkers({ markers }: WriteTxnMarkersRequest, errorCode: nu
   return newWriteTxnMarkersResponse({ markers: markers.map((marker) => describeMarker(marker, () => errorCode)) });
 }
 
-/** `nextCode` is called for each partition, in order. */
+/**
+ * Builds the response entry for one transaction marker. `nextCode` is called for each of its partitions in order, and returns that
+ * partition's error code.
+ */
 function describeMarker({ producerId, topics }: WritableTxnMarker, nextCode: () => number): WritableTxnMarkerResult {
   const results = topics.map(({ name, partitionIndexes }) => ({
     name,

@@ -35,7 +35,8 @@ export class CreateAclsHandler extends BaseHandler<Services, CreateAclsRequest, 
   async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
     const { metadata } = this.services;
-    // Another broker may have created the topic or the tenant, or deleted the same ACL, a moment ago.
+    // Catch up with the metadata log first. A moment ago, another broker may have created the topic or tenant that an ACL names, or deleted
+    // the same ACL.
     await metadata.readOn();
     const scope = new AccessScope(this.services, context, PERMISSIONS[30]);
     const acls = request.creations.map((creation) => scope.toStored(toAcl(creation)));
@@ -73,7 +74,7 @@ function findAclError(acl: Acl): ApiError | undefined {
   if (!isKnown(Operation, operation)) return invalidRequest(`Invalid operation ${nameOf(Operation, operation)}`);
   if (permission !== Permission.DENY && permission !== Permission.ALLOW)
     return invalidRequest(`Invalid permissionType ${nameOf(Permission, permission)}`);
-  // Kafka accepts such principals, and fails later when it compares them.
+  // Weir rejects a principal that is not of the form TYPE:NAME. Apache Kafka accepts it here, and fails later when it compares principals.
   if (!/^[^:]+:./s.test(principal)) return invalidRequest(`Invalid principal ${principal}: it must be TYPE:NAME, as in User:alice`);
   const hostError = findAclHostError(host);
   return hostError === undefined ? undefined : invalidRequest(hostError);

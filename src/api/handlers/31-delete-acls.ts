@@ -37,7 +37,8 @@ export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, 
     await this.services.metadata.readOn();
     // After a concurrent ACL change, the callback runs again. ACLs that an earlier attempt deleted are reported too.
     const failure = await changeAcls(this.services, context, async (present) => {
-      // The deletion goes on if its client leaves meanwhile.
+      // The ACLs are matched against the filters over several event-loop iterations. This is not cancelled if the client disconnects
+      // meanwhile.
       await runSteps(
         this.services.clock,
         context.apiName,

@@ -54,12 +54,12 @@ const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([
   [SHARE_STATE_TOPIC, "share.coordinator.state.topic.min.isr"],
 ]);
 
-/** What the entries of one response share. */
+/** The state that is shared while one DescribeConfigs response is built. */
 interface Listing {
   readonly request: DescribeConfigsRequest;
   readonly context: RequestContext;
   readonly image: ImageView;
-  /** Computed when the first topic is described. */
+  /** The entries for a topic that overrides no config. They are computed when the first topic of the request is described. */
   defaults?: TopicDefaults;
   readonly topicLists: TopicConfigLists<DescribeConfigsResourceResult>;
 }

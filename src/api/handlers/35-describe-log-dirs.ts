@@ -1,7 +1,9 @@
 /**
- * DescribeLogDirs (key 35), versions 1-5: the partitions that list this broker as a replica. The object store is the one log directory, and
- * has no size that could be reported. Only the leader reports the bytes of a partition, so that the sum over all brokers is what is stored.
- * Records that lie only in the WAL are not counted.
+ * DescribeLogDirs (key 35), versions 1-5.
+ *
+ * It lists the partitions that have this broker as a replica. The object store is reported as the only log directory, without a total size.
+ * Only the leader reports a partition's size, so that the sum over all brokers equals the stored bytes. Records that are only in the WAL,
+ * and not uploaded yet, are not counted.
  */
 
 import type { TopicView } from "../../metadata/cluster-metadata.ts";

@@ -1,8 +1,8 @@
 /**
  * SaslAuthenticate (key 36), versions 0-2.
  *
- * Behaviour: one message of the mechanism that SaslHandshake has chosen. The last response of an authentication says when the client must
- * re-authenticate (KIP-368). Errors are in Kafka's words, because clients show them to people.
+ * Each request carries one message of the SASL mechanism that SaslHandshake has chosen. The last response of an authentication says when
+ * the client must re-authenticate (KIP-368). The error messages are Kafka's, because clients show them to people.
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -118,14 +118,14 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
     const factor = getReplicationFactor(image, topic);
     if (assignments === null) {
       if (factor === topic.replicationFactor) return growth;
-      // A reassignment has changed the factor. New partitions get that of partition 0, as in Kafka.
+      // A reassignment has changed the topic's replication factor. As in Kafka, new partitions get the replication factor of partition 0.
       return { ...growth, assignments: Array<readonly number[]>(additional).fill(Array<number>(factor).fill(ANY_BROKER)) };
     }
     const listed = new Replicas(image, this.services).describe(topic, 0).replicaNodes.length;
     const owners: number[] = [];
     for (const { brokerIds } of assignments) {
-      // An assignment has as many brokers as the replication factor, or as Metadata lists in a smaller cluster, or it names only the
-      // leader.
+      // A replica assignment may have one of three lengths: the replication factor, 1 (only the leader), or the number of replicas that
+      // Metadata lists. The last is lower than the factor if the cluster has too few brokers.
       const error = findAssignmentError(image, brokerIds, [1, factor].includes(brokerIds.length) ? undefined : listed);
       if (error !== undefined) return error;
       const owner = findOwner(image, brokerIds);
@@ -136,8 +136,9 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
   }
 
   /**
-   * Uploads the WAL records of topics with an upsert table, before partitions are added. Afterwards a key may go to another partition. The
-   * metadata records that for the table only if the topic has uploaded records (`metadata/maps/topic-history.ts`).
+   * Before partitions are added to a topic whose Iceberg table is updated by key, this uploads the topic's records from the WALs. With more
+   * partitions, a key may go to another partition, and the table must know that. The metadata notes such a change only for a topic that has
+   * uploaded records (`metadata/maps/topic-history.ts`).
    */
   async #uploadKeyed(growths: readonly Growth[], deadlineMs: number): Promise<void> {
     const { admin, clock, metadata } = this.services;

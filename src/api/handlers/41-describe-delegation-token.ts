@@ -1,9 +1,9 @@
 /**
  * DescribeDelegationToken (key 41), versions 1-3 (KIP-48, KIP-373).
  *
- * Behaviour: tokens that the client owns, has asked for or can renew, and those of others that it has a permission to see. The request's
- * owner filter also matches owners, requesters and renewers. Anyone who sees a token sees its HMAC, and can authenticate with it. An
- * expired token is listed until it is removed.
+ * It lists the tokens that the client owns, has requested or can renew, and other tokens that ACLs let it see. The request's owner filter
+ * matches a token's owner, requester and renewers. Anyone who sees a token sees its HMAC, and can authenticate with it. An expired token is
+ * listed until it is removed.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

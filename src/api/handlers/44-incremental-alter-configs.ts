@@ -25,7 +25,7 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata">;
 
-/** AlterConfigOp.OpType. */
+/** The values of `configOperation` in an IncrementalAlterConfigs request, as in Kafka's AlterConfigOp.OpType. */
 const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 const OPERATION_NAMES = ["SET", "DELETE", "APPEND", "SUBTRACT"] as const;
 

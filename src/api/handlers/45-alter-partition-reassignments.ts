@@ -38,7 +38,7 @@ import { findAssignmentError } from "../topics/topic-creation.ts";
 type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 interface Reassignment extends MoveRequest {
-  /** Null cancels the ongoing reassignment. */
+  /** The partition's new replica list. Null cancels the ongoing reassignment. */
   readonly replicas: readonly number[] | null;
 }
 
@@ -86,9 +86,9 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
   }
 
   /**
-   * Stores the replica lists, starts or cancels the moves, and returns each one's error. A list is stored before its move begins, and takes
-   * effect with the move. A cancelled list is removed only after its move has stopped, because a move whose hand-over has begun completes
-   * anyway.
+   * Stores the new replica lists, starts or cancels the leader changes, and returns each partition's error. A new list is stored before its
+   * leader change begins, and takes effect with that change. For a cancellation, the order is the reverse. The pending list is removed only
+   * after the leader change has stopped, because a change in its last step completes anyway.
    */
   async #reassign(
     plans: readonly Reassignment[],
@@ -167,7 +167,7 @@ function findTargetError(image: ImageView, toNodeId: number | undefined, ownerNo
     code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT,
     message: `The manual partition assignment begins with broker ${toNodeId}, but that broker is ${status}`,
   });
-  // The current leader would cancel a move to a broker whose WAL is not open yet.
+  // A target broker that is still starting is rejected now. Its WAL is not open yet, so the current leader would cancel the move anyway.
   if (statusOf(target) === "starting") return reject("still starting.");
   if (isLeaving(image, target)) return reject("leaving.");
   // A broker that is cordoned because of a fault would not serve the partition, or would hand it back at once.
@@ -198,7 +198,10 @@ function editAssignment(image: ImageView, plan: Reassignment, isOwnerOnly: boole
     : { topicId, partition, leaderEpoch, replicas, target };
 }
 
-/** Makes `nodeId` the first replica. A list that begins with the placeholder ANY_BROKER is returned unchanged. */
+/**
+ * Makes `nodeId` the first entry of a replica list. A list that begins with ANY_BROKER, the placeholder for a broker that Weir chooses, is
+ * returned unchanged.
+ */
 function putFirst(replicas: readonly number[], nodeId: number): readonly number[] {
   if (replicas[0] === ANY_BROKER) return replicas;
   return [nodeId, ...(replicas.includes(nodeId) ? replicas.filter((other) => other !== nodeId) : replicas.slice(1))];

@@ -57,7 +57,7 @@ export class ListPartitionReassignmentsHandler extends BaseHandler<
   }
 }
 
-/** As in Kafka, the replicas are those of the target, followed by those that are being removed. */
+/** Describes one ongoing reassignment. As in Kafka, `replicas` has the target replicas, followed by the replicas that are being removed. */
 function describeMove(
   image: ImageView,
   replicas: Replicas,

@@ -35,7 +35,10 @@ const MAX_INT = 2 ** 31 - 1;
 /** The maximum distance from an integer at which a quota's value still counts as an integer, as in Kafka. */
 const WHOLE_WITHIN = 1e-6;
 
-/** The maximum of each quota that must be an integer. A quota with undefined can be any number. */
+/**
+ * Maps each quota of users and client ids to its maximum, if the quota must be an integer. Undefined means that it can be any positive
+ * number.
+ */
 const CLIENT_KEYS: ReadonlyMap<string, number | undefined> = new Map([
   [QuotaKey.PRODUCER_BYTE_RATE, MAX_LONG],
   [QuotaKey.CONSUMER_BYTE_RATE, MAX_LONG],
@@ -115,7 +118,7 @@ function checkEntity(named: ReadonlyMap<string, string | null>): Map<QuotaEntity
 function findValueError(keys: ReadonlyMap<string, number | undefined>, { key, value, remove }: OpData): ApiError | undefined {
   if (remove) return undefined;
   if (!keys.has(key)) return invalidRequest(`Invalid configuration key ${key}`);
-  // This also rejects NaN.
+  // The comparison is negated, and not written as `value <= 0`, so that NaN is rejected too.
   if (!(value > 0)) return invalidRequest(`Quota ${key} must be greater than 0`);
   const max = keys.get(key);
   if (max === undefined) return undefined;

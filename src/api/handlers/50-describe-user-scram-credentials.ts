@@ -1,7 +1,8 @@
 /**
  * DescribeUserScramCredentials (key 50), version 0.
  *
- * Behaviour: mechanisms and iterations of the named users, or of all; never a salt or a key. Errors are in Kafka's words.
+ * It returns the SCRAM mechanisms and iteration counts of the named users, or of all users. It never returns a salt or a key. The error
+ * messages are Kafka's.
  */
 
 import { sortInSteps } from "../../base/work/steps.ts";

@@ -29,7 +29,10 @@ import { AccessScope } from "../tenants/access-scope.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata" | "tokens">;
 
-/** The maximum size of a salt from a tenant's administrator. Salts are stored, and a tenant must not fill the metadata image. */
+/**
+ * The maximum size of a SCRAM salt that a tenant's administrator may set. Salts are stored in the cluster metadata, which every broker
+ * holds in memory and which a tenant must not fill.
+ */
 const MAX_TENANT_SALT_BYTES = 512;
 
 type Planned = CredentialChange | (ApiError & { readonly user: string });
@@ -118,7 +121,10 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<
   }
 }
 
-/** As in Kafka, returns the error of the user's first change, or else the error for a duplicate. */
+/**
+ * Returns the error for a user who is named more than once in a request. As in Kafka, it is the error of the user's first change if that is
+ * invalid, and otherwise DUPLICATE_RESOURCE.
+ */
 function firstError(planned: readonly Planned[], user: string): ApiError {
   const first = planned.find((each) => each.user === user);
   if (first !== undefined && "code" in first) return first;

@@ -1,7 +1,9 @@
 /**
- * DescribeQuorum (key 55), versions 0-2 (KIP-595, KIP-836, KIP-853): who writes the metadata log, and how far the others have read it.
- * Offsets are entry numbers. Every running broker can become the controller, so all of them are voters, and nobody is an observer. There is
- * no vote: the object store decides who writes an entry.
+ * DescribeQuorum (key 55), versions 0-2 (KIP-595, KIP-836, KIP-853).
+ *
+ * It reports which broker writes the metadata log, and how far the others have read it. The offsets are the numbers of that log's entries.
+ * Every running broker can become the controller, so all are listed as voters, and there are no observers. No actual voting takes place,
+ * because the object store lets only one broker create each entry.
  */
 
 import type { BrokerReport } from "../../cluster/cluster-admin.ts";

@@ -88,7 +88,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     const format = featureUpdates.find(({ feature }) => feature === FORMAT_FEATURE);
     if (format === undefined) return [];
     const { metadata, config } = this.services;
-    // Another broker may have stored an ACL a moment ago.
+    // Catch up with the metadata log first. A moment ago, another broker may have stored an ACL whose effect changes with the new format.
     await metadata.readOn();
     return listFormatEffects(metadata.image, config, format.maxVersionLevel);
   }
@@ -124,8 +124,8 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     if (level < FIRST_FORMAT || level > NEWEST_FORMAT) return invalid(`This release supports ${FIRST_FORMAT}-${NEWEST_FORMAT}.`);
     if (upgradeType !== UpgradeType.UPGRADE) return invalid("It never goes back.");
     const { metadata, admin, logger } = this.services;
-    // The controller makes the binding check for brokers of older releases. This earlier check can name them, and is the only one in a dry
-    // run.
+    // The format cannot be raised while a broker runs a release that does not support it. The controller enforces that. It is also checked
+    // here, so that the error can name those brokers, and so that a dry run finds them.
     const older = (await admin.describeBrokers(ASK_BROKERS_WITHIN_MS))
       .filter(({ condition, formatLevel = level }) => condition !== "stopped" && condition !== "left" && formatLevel < level)
       .map(({ nodeId }) => nodeId);

@@ -1,8 +1,9 @@
 /**
  * DescribeProducers (key 61), version 0 (KIP-664).
  *
- * Behaviour: the producers that a partition remembers, idempotent and transactional, in no promised order; where a transaction is open, the
- * offset it began at. A name that no topic can have is INVALID_TOPIC_EXCEPTION. Waits for nothing but the partition's opening.
+ * It lists the idempotent and transactional producers for which a partition has state, in no particular order. For an open transaction, it
+ * gives the transaction's first offset. An invalid topic name gets INVALID_TOPIC_EXCEPTION. The request waits only if the partition's log
+ * must be opened first.
  */
 
 import { whenDone } from "../../base/work/steps.ts";
@@ -40,7 +41,8 @@ export class DescribeProducersHandler extends BaseHandler<Services, DescribeProd
     const topics = nestedList(request.topics, {
       listInner: ({ partitionIndexes }) => partitionIndexes,
       makerOf: ({ name }) => this.#describerOf(name, image, context),
-      // An array may hold only plain entries, and a partition's producers may be a lazy list.
+      // A partition's producers are a lazy list, whose entries are built while the response is encoded. The encoder does not allow a lazy
+      // list inside a plain array, so the array of partitions is converted to a lazy list too.
       wrap: ({ name }, partitions) => ({ name, partitions: Array.isArray(partitions) ? lazyList(partitions, (each) => each) : partitions }),
     });
     return { ...newDescribeProducersResponse(), topics };
@@ -67,7 +69,8 @@ function describePartition(topic: TopicView | undefined, partitionIndex: number,
     const errorMessage = topic === undefined ? (errorInfo(found.errorCode)?.message ?? null) : null;
     return newPartitionResponse({ partitionIndex, errorCode: found.errorCode, errorMessage });
   }
-  // The producers can change between event-loop iterations, so the list is copied now.
+  // The response is encoded over several event-loop iterations, during which the partition's producers can change. So the list is copied
+  // now.
   const producers = found.listProducers();
   const activeProducers = indexedList(producers.length, (index) => describeProducer(producers.get(index)));
   return { partitionIndex, errorCode: ErrorCodes.NONE, errorMessage: null, activeProducers };

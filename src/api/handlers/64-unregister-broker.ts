@@ -1,6 +1,8 @@
 /**
- * UnregisterBroker (key 64), version 0. It removes a broker that has left the cluster from the metadata. The request is rejected if the
- * broker is running, or if partitions wait for it. Kafka removes such a broker too, and leaves its partitions without a leader.
+ * UnregisterBroker (key 64), version 0.
+ *
+ * It removes a broker that has left the cluster from the metadata. The request is rejected if the broker is running, or if partitions still
+ * depend on it. Apache Kafka accepts the request in those cases, and leaves the broker's partitions without a leader.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -19,7 +21,7 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "admin" | "logger" | "metadata">;
 
-/** The deadline of the operation. The request has no timeout field, and clients wait for 30 s by default. */
+/** The time limit for removing the broker. The request has no timeout field, and clients wait for 30 s by default. */
 const DEADLINE_MS = 20_000;
 
 export class UnregisterBrokerHandler extends BaseHandler<Services, UnregisterBrokerRequest, UnregisterBrokerResponse> {

@@ -43,8 +43,8 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
   /** The request's buffer can be reused after the response. Only unknown tagged fields refer to it, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
   /**
-   * Heartbeats may overlap other requests, because they arrive between asynchronous offset commits. Otherwise a commit after a heartbeat
-   * would wait until the commits before it are durable.
+   * A heartbeat may begin before the connection's earlier requests are durable. Consumers send heartbeats between asynchronous offset
+   * commits. Without the overlap, a commit after a heartbeat would wait until the commits before that heartbeat are durable.
    */
   readonly mayOverlap = true;
   readonly #assignors = readConsumerAssignors(this.services.config.get("group.consumer.assignors"));
@@ -97,7 +97,8 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
 
   #describeViewer(context: RequestContext): Viewer {
     const { principal, host, groups } = context.connection;
-    // These fields are copied, because the group keeps the result for longer than the connection lives.
+    // The group uses the returned object later, to check ACLs for topics that match the member's pattern. It may outlive the connection, so
+    // it gets a copy of the client's identity and not the connection itself.
     const asker = { connection: { principal, host, groups }, apiName: context.apiName };
     return {
       key: JSON.stringify([principal, host, groups]),

@@ -18,7 +18,7 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "random">;
 
-/** The accepted compression codecs. A client uses the first one that it supports. */
+/** The compression codecs that the broker accepts for pushed client metrics. A client uses the first one that it supports. */
 const ACCEPTED_CODECS = [Codec.zstd, Codec.lz4, Codec.gzip, Codec.snappy];
 
 export class GetTelemetrySubscriptionsHandler extends BaseHandler<

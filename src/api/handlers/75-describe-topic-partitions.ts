@@ -29,7 +29,7 @@ import { Replicas } from "../topics/replicas.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata">;
 
-/** The partitions of one topic that fit into the response, from `first` to below `end`. */
+/** The partitions of one topic that fit into the response, from `first` (inclusive) to `end` (exclusive). */
 interface PagePart {
   readonly name: string;
   readonly topic: TopicView | undefined;

@@ -80,7 +80,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
     });
   }
 
-  /** Runs the checks in Kafka's order. These errors have no message. */
+  /** Checks ACLs and the member id in Kafka's order. Returns the error code of the first failed check. These errors have no message. */
   #findRefusal({ groupId, memberId, subscribedTopicNames }: ShareGroupHeartbeatRequest, context: RequestContext): number | undefined {
     const { group, topic } = PERMISSIONS[76];
     if (!isAllowed(this.services, context, group, groupId)) return group.refusal;

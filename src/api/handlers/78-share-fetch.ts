@@ -43,10 +43,15 @@ import { type RecordCountServices, RecordCounts } from "../topics/record-counts.
 
 type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "clientState" | "clock" | "logger" | "quotas" | "waiters">;
 
-/** The maximum number of unknown partitions in a session. A session keeps them, because they may just have been created. */
+/**
+ * The maximum number of partitions in a share session that this broker's metadata does not have. The session keeps such partitions, because
+ * they may just have been created.
+ */
 const MAX_UNKNOWN_PARTITIONS = 1_000;
 
-/** The partition error for each failure. All these codes are ones that the Java client does not treat as fatal. */
+/**
+ * The error that a partition gets in a ShareFetch response, for each kind of failure. The Java client treats none of these codes as fatal.
+ */
 const FAILURES: Readonly<Record<ShareFailure | "forbidden" | "loading", ApiError>> = {
   ended: NOT_LEADER,
   loading: { code: ErrorCodes.NOT_LEADER_OR_FOLLOWER, message: "The state of the share-partition is not available yet." },
@@ -86,7 +91,8 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     if (isMalformedRenewal(request) || (epoch === OPENING_EPOCH && acknowledges)) return refuse(errorOf(ErrorCodes.INVALID_REQUEST));
     const owner = services.clientState.identify(context.connection, context.clientId);
     const session = shares.sessions.enter(member.groupId, member.memberId, epoch, context.connection, owner);
-    // The error is delayed, as in Kafka, because an immediate retry would not find room for a session either.
+    // The broker has no room for another share session. As in Kafka, the error is delayed by the request's maximum wait, because an
+    // immediate retry would not find room either.
     if (session === "too-many") await services.waiters.wait([], 1, Math.max(0, request.maxWaitMs), context.connection.closed);
     if (typeof session === "string") return refuse(SESSION_ERRORS[session]);
     if (epoch !== CLOSING_EPOCH && !this.#update(session, request)) {
@@ -134,7 +140,8 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     if (session.turn !== fetch.turn) return;
     const served = listed.filter((one) => !errors.has(one));
     const isNoneServed = served.length === 0;
-    // A partition error that the client cannot act on at once does not end the wait for the other partitions.
+    // The request skips its long poll only if a partition's leader has changed, because the client can act on that at once. Other partition
+    // errors do not end the wait for the remaining partitions.
     const isUrgent = answer.hasMoved || errors.values().some(({ code }) => code === ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     if (served.length > 0 && this.#getMaxBytes(fetch) !== undefined) {
       const results = await services.shares.fetch(session, {
@@ -188,8 +195,8 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
   }
 
   /**
-   * Returns the maximum size of the records that the client may acquire now. Returns undefined if it is above its quota, or if this broker
-   * may have been taken over.
+   * Returns the maximum size of the records that the client may acquire now. Returns undefined if the client is above its quota. It also
+   * does so if this broker's lease has expired, because a failover may then have fenced it.
    */
   #getMaxBytes(fetch: Fetch): number | undefined {
     const { quotas, fencing } = this.services;

@@ -1,6 +1,8 @@
 /**
- * RemoveRaftVoter (key 81), version 0 (KIP-853): rejected as by Kafka with a fixed quorum. Every broker can become the controller, so there
- * are no voters to change.
+ * RemoveRaftVoter (key 81), version 0 (KIP-853).
+ *
+ * The request is always rejected, in the way that Kafka rejects it with a static quorum. Every Weir broker can become the controller, so
+ * there is no set of voters to change.
  */
 import {
   newRemoveRaftVoterResponse,

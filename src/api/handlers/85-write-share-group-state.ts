@@ -35,7 +35,8 @@ export class WriteShareGroupStateHandler extends BaseHandler<Services, WriteShar
     return answerPartitions(request, newPartitionResult, async (key, asked) => {
       const change = findNegative("leader epoch", asked.leaderEpoch) ?? findNegative("state epoch", asked.stateEpoch) ?? readChange(asked);
       if ("errorCode" in change) return change;
-      // A state's version includes its creation time, which the request lacks. So the creation time of the stored state is used.
+      // A write to a share-partition's state must name the state's version, which is its creation time and its state epoch. The request has
+      // no creation time, so that is taken from the stored state.
       const stored = await shareCoordinator.summarize(key);
       if (typeof stored === "string") return toErrorFields(stored, "Write");
       const version = { createdMs: stored.createdMs, stateEpoch: Math.min(asked.stateEpoch, stored.stateEpoch) };

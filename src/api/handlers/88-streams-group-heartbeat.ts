@@ -39,8 +39,8 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
   readonly minVersion = 0;
   readonly maxVersion = 1;
   /**
-   * Heartbeats may overlap other requests, because they arrive between the consumer's offset commits. Those would otherwise wait for the
-   * heartbeat's write.
+   * A heartbeat shares WAL writes with the requests around it on the connection. Heartbeats arrive between the consumer's offset commits,
+   * which would otherwise have to wait until the heartbeat's write is durable.
    */
   readonly mayOverlap = true;
   readonly #topics = new StreamsTopics(this.services);

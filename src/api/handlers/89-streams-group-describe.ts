@@ -1,8 +1,8 @@
 /**
  * StreamsGroupDescribe (key 89), versions 0-1 (KIP-1071).
  *
- * Behaviour: streams groups with their topology, their members, and each member's current and target assignment. Version 1 adds the
- * assignor and, on request, the description of the topology (KIP-1331). A group of another type is GROUP_ID_NOT_FOUND.
+ * It describes streams groups with their topology, their members, and each member's current and target assignment. Version 1 adds the
+ * assignor and, on request, the description of the topology (KIP-1331). A group of another type gets GROUP_ID_NOT_FOUND.
  */
 import { isRefusal } from "../../group/members/member-types.ts";
 import type { DescribedStreamsMember } from "../../group/streams/shard-streams-groups.ts";

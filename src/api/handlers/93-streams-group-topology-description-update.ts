@@ -1,7 +1,7 @@
 /**
  * StreamsGroupTopologyDescriptionUpdate (key 93), version 0 (KIP-1331).
  *
- * Behaviour: a member sends the nodes of its topology, for StreamsGroupDescribe to show. Served if
+ * A member of a streams group sends the nodes of its topology, so that StreamsGroupDescribe can show them. The request is served only if
  * `group.streams.topology.description.plugin.class` names Kafka's in-memory plugin. The coordinator keeps the description in memory.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -23,7 +23,7 @@ type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata
 const SOURCE = 1;
 const PROCESSOR = 2;
 const SINK = 3;
-/** The maximum length of a description as JSON. It bounds the memory of a group. */
+/** The maximum length of a Kafka Streams topology description, as JSON. It bounds the memory that one group takes. */
 const MAX_DESCRIPTION_LENGTH = 2 ** 21;
 
 export class StreamsGroupTopologyDescriptionUpdateHandler extends BaseHandler<Services, UpdateRequest, UpdateResponse> {

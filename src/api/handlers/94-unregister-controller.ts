@@ -1,6 +1,8 @@
 /**
- * UnregisterController (key 94), version 0: rejected for every broker, because each of them can become the controller. UnregisterBroker
- * removes one that has left.
+ * UnregisterController (key 94), version 0.
+ *
+ * The request is always rejected, because every Weir broker can become the controller. To remove a broker that has left the cluster, use
+ * UnregisterBroker.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

@@ -27,7 +27,7 @@ export class EncodedResponse implements WrittenMessage {
   }
 }
 
-/** The maximum size of a response writer that is reused. */
+/** The buffer in which a response was encoded is reused for the next response only if it has not grown beyond this size. */
 export const KEPT_WRITER_BYTES = 256 * 1024;
 const scratch = new ScratchWriter(KEPT_WRITER_BYTES);
 
@@ -49,7 +49,8 @@ export function encodeResponse(
   const finish = (written: WrittenMessage): EncodedResponse => {
     const throttleTimeMs = countSplitTime(context);
     if (throttleTimeMs > ((response as { throttleTimeMs?: number }).throttleTimeMs ?? Number.POSITIVE_INFINITY)) {
-      // The throttle time has a fixed size and precedes the lists, so it can be overwritten in place.
+      // Encoding took so long that the request quota demands a higher throttle time. That field has a fixed size and precedes the lists, so
+      // it can be overwritten in the encoded bytes.
       writeTop({ ...response, throttleTimeMs });
       written.pieces[0]!.set(writer.cutFrom(0).subarray(0, writer.deferred?.[0]?.at));
     }
@@ -75,7 +76,10 @@ export function encodeResponse(
   );
 }
 
-/** Whether a handler's response has to pass `encodeResponse` or `toPlainResponse` before its lists can be read. */
+/**
+ * Returns whether a handler's response is already encoded, or has lists whose entries are not built yet. Code that wants to read the lists
+ * of such a response must call `toPlainResponse` first.
+ */
 export function isListing(response: unknown): response is object {
   return response instanceof EncodedResponse || isLazy(response as object);
 }

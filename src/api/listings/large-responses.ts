@@ -8,7 +8,7 @@
 import type { PieceGate } from "../../protocol/lists/write-lists.ts";
 
 export const MAX_LARGE_RESPONSES = 4;
-/** The number of encoded pieces from which a response counts as large. That is 256 KiB. */
+/** A response counts as large once this many pieces of 64 KiB have been encoded. That is 256 KiB. */
 const LARGE_FROM_PIECES = 4;
 
 export class LargeResponses {
@@ -16,8 +16,8 @@ export class LargeResponses {
   #count = 0;
 
   /**
-   * Returns the gate through which one response acquires its permit. Once `enter` has returned a promise, `leave` must be called at the
-   * end.
+   * Returns the object through which one response acquires and releases its permit to be encoded as a large response. If its `enter` has
+   * returned a promise, `leave` must be called at the end.
    */
   open(): PieceGate {
     let hasPlace = false;

@@ -2,7 +2,10 @@
 import { ELEMENTS_IN_STEP, type Steps, visitInSteps } from "../../base/work/steps.ts";
 import type { ListOffsetsTopic } from "../../protocol/messages/list-offsets.ts";
 
-/** The number of partitions that are checked in one step. Checking a partition costs much less than building a response entry. */
+/**
+ * The number of partitions that are checked for duplicates before the loop may yield to the event loop. It is larger than the usual step,
+ * because this check costs much less than building a response entry.
+ */
 const PARTITIONS_IN_STEP = 8 * ELEMENTS_IN_STEP;
 
 /** Returns the partitions that are listed more than once, by topic name. A topic without such partitions is absent. */
@@ -10,7 +13,9 @@ export function* findRepeatedPartitions(topics: readonly ListOffsetsTopic[]): St
   const byName = new Map<string, ListOffsetsTopic[]>();
   yield* visitInSteps(topics, (topic) => byName.getOrInsert(topic.name, []).push(topic));
   const repeated = new Map<string, Set<number>>();
-  /** For each partition index, the last topic that had it. One map serves all topics. */
+  /**
+   * Maps each partition number to the name of the last topic in which it was seen. Seeing it again with the same name means a duplicate.
+   */
   const lastNames = new Map<number, string>();
   let count = 0;
   for (const same of byName.values()) {

@@ -1,6 +1,6 @@
 /**
- * Spreads the long parts of a request over event-loop iterations. They stop when the connection closes, and their time counts for
- * `request_percentage`.
+ * Runs a long computation of a request over several event-loop iterations. The computation stops if the connection closes. Its time counts
+ * towards the client's `request_percentage` quota.
  */
 import type { Clock } from "../../base/clock.ts";
 import { runSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
@@ -18,7 +18,10 @@ export function runSplit<Result>(clock: Clock, context: RequestContext, steps: S
   return runSteps(clock, context.apiName, steps, { signal, onTime });
 }
 
-/** Visits all elements over several event-loop iterations, for a handler that must see all of them before it can declare its list. */
+/**
+ * Calls `visit` for each element, over several event-loop iterations. It is for a handler that must go through a long list before it can
+ * begin to build its response.
+ */
 export function visitAll<Element>(
   clock: Clock,
   context: RequestContext,
@@ -40,7 +43,7 @@ export function unlessEmpty<Element, Inner, Outer>(
   wrap: (list: Inner[] | LazyList<Inner>) => Outer,
 ): Made<Outer> {
   const first: Inner[] = [];
-  /** Returns false at the end of the source. */
+  /** Builds up to SHORT_LENGTH more elements into `first`. Returns false if it has reached the end of `source`. */
   const makeSome = (): boolean => {
     for (let count = 0; count < SHORT_LENGTH; count++) {
       const next = source.next();

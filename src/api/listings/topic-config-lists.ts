@@ -4,13 +4,19 @@
  */
 import { RepeatedList } from "../../protocol/lists/lazy-list.ts";
 
-/** The maximum number of cached combinations. Further ones are described for each topic. */
+/**
+ * The maximum number of different topic configurations whose DescribeConfigs entries are cached. Further ones are built again for each
+ * topic.
+ */
 const MAX_COMBINATIONS = 64;
 
 export class TopicConfigLists<Entry> {
   readonly #known = new Map<string, RepeatedList<Entry>>();
 
-  /** `configs` are the topic's own settings, and `keys` those that the client asks for. */
+  /**
+   * Returns a topic's DescribeConfigs entries from the cache, or builds them with `describe`. `configs` are the configs that the topic
+   * overrides. `keys` are the config names that the client asks for, or null for all.
+   */
   get(configs: ReadonlyMap<string, string>, keys: readonly string[] | null, describe: () => Entry[]): RepeatedList<Entry> | Entry[] {
     const combination = configs.size === 0 && keys === null ? "" : JSON.stringify([keys, ...configs]);
     const known = this.#known.get(combination);

@@ -1,4 +1,4 @@
-/** Reports the state, WAL and cordons of every broker, for `weir cluster brokers`. */
+/** Reports every broker's state, its WAL, and whether it is cordoned, for `weir cluster brokers`. */
 
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
@@ -14,7 +14,10 @@ type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
 /** The time to wait for a broker's report. A broker that does not respond within it is shown as silent. */
 const REPORT_WITHIN_MS = 1_000;
-/** Caches the partition counts of each image. An image never changes, and an open console polls every two seconds. */
+/**
+ * Caches the number of partitions that each broker leads, for each snapshot of the cluster metadata (`ImageView`). A snapshot never
+ * changes, and an open web console asks for the counts every two seconds.
+ */
 const countsOfImage = new WeakMap<ImageView, Promise<ReadonlyMap<number, number>>>();
 
 export const BROKERS_SERVICE: OwnService<Services, null, readonly BrokerReportFields[]> = {

@@ -1,4 +1,4 @@
-/** Serves `weir cluster report` with what only this broker knows. */
+/** Returns the parts of a bug report (`weir cluster report`) that only this broker knows: its process, its metrics and its connectors. */
 import { REPORT_CALL, type ReportPart, type ReportParts } from "../../protocol/bug-report-call.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";

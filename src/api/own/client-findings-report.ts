@@ -23,12 +23,15 @@ import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "config" | "decompress" | "metadata" | "partitions">;
 
-/** The permission to see how a topic is written. If a tenant shares the topic, the other tenants that read it lack this permission. */
+/**
+ * The permission to see who produces to a topic, and how the records are spread. If a tenant shares its topic with other tenants, they do
+ * not get this permission.
+ */
 const DESCRIBE_OWN_TOPIC: Right = { ...PERMISSIONS[60].topic, isNeverShared: true };
 const WRITERS_MAX = 5;
 /**
- * The time limit for sampling record keys, for all partitions of a request together. A sample that takes longer is cached for the next
- * request.
+ * The time limit for sampling record keys, for all partitions of a request together. A sample that is not ready in time is left out of the
+ * response. It is still completed and cached, so that the next request gets it.
  */
 const SAMPLES_WITHIN_MS = 500;
 
@@ -80,7 +83,8 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
       uneven: takeFirst(uneven.filter(isWanted)),
       isWorking: (request.applications ?? []).map((name) => maySee(name) && applications.find(name)?.isWorking === true),
       writes: (request.topics ?? []).flatMap((name) => {
-        // To silence `topic-uneven`, this broker omits the topic's write counts. The finding needs the counts of all brokers.
+        // If the hot-partition warning `topic-uneven` is silenced for a producer of this topic, this broker omits the topic's record
+        // counts. That suppresses the warning, which needs the counts of all brokers.
         const topic = isUnevenSilenced(name) ? undefined : findTopic(name);
         return (topic && reportWrites(applications, topic)) ?? [];
       }),

@@ -1,10 +1,11 @@
 /**
- * Serves the applications of this broker to `weir cluster clients` and the console.
+ * Reports this broker's client applications to `weir cluster clients` and the console.
  *
- * DESCRIBE on the cluster shows all applications. A tenant's administrator sees those of the tenant's members. Everybody sees those of
- * their own user. A failed login counts for the user that was tried, because its owner must repair the password or learn of the attempt.
+ * A user with DESCRIBE on the cluster sees all applications. A tenant's administrator sees those of the tenant's users. Every user sees its
+ * own. A failed login is listed under the user name that was tried, because that user must fix the password or learn of the attempt.
  *
- * Names that the asker may not describe are removed before the filters apply, so a filter cannot find them. Denials are not logged.
+ * Topics, groups and transactional ids that the requester may not describe are removed before the request's filters apply, so a filter
+ * cannot reveal them. ACL denials are not logged.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -83,7 +84,10 @@ function pickOwn(services: Services, context: RequestContext, all: readonly Appl
   });
 }
 
-/** The owner of shared topics sees who reads them and how much, but nothing else that the application does. */
+/**
+ * Reduces an application of another tenant to what the owner of shared topics may see. That is who reads those topics and how much, and
+ * nothing else that the application does.
+ */
 function showReader(
   { principal, clientId, software, firstMs, connections }: ApplicationFields,
   topics: ApplicationFields["topics"],

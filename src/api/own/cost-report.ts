@@ -48,7 +48,7 @@ export async function reportCosts(
   return { ...reportStoreUsage(services), topics, ...(zones === undefined ? {} : { zones }) };
 }
 
-/** Bytes of record batches in the bucket, of the partitions that this broker owns. */
+/** Returns the bytes of record batches that a topic has in the bucket. Only the partitions that this broker leads are counted. */
 export function sumStoredBytes({ partitions, ranges }: Pick<ApiServices, "partitions" | "ranges">, topic: TopicView): number {
   const { topicId, partitionCount } = topic;
   let storedBytes = 0;

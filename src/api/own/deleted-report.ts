@@ -45,5 +45,8 @@ export const DELETED_TOPICS_SERVICE: OwnService<Services, null, DeletedTopics> =
 const hasLostRecords = ({ logStartOffset, compactedEndOffset = 0 }: HiddenTopic["partitions"][number]): boolean =>
   logStartOffset > 0 || compactedEndOffset > 0;
 
-/** The latest date that is reported. The configured time may be longer than a Date can hold. */
+/**
+ * The latest expiry date that is reported for a deleted topic. The configured time for an undelete may reach beyond what a JavaScript Date
+ * can hold.
+ */
 const LAST_DATE_MS = Date.UTC(9999, 0);

@@ -1,4 +1,4 @@
-/** Reports the gaps in a topic's offsets to a client that may describe the topic. It opens no partition. */
+/** Reports the ranges of offsets in a topic that have no records, to a client that may describe the topic. It opens no partition's log. */
 import { findGaps } from "../../partition/offset-gap.ts";
 import { GAPS_CALL, type GapsReport, type GapsRequest } from "../../protocol/lag/gaps-call.ts";
 import type { ApiServices } from "../services.ts";

@@ -1,4 +1,7 @@
-/** Reports consumer lag and open transactions. ACLs are checked before anything is summed, and denials are not logged. */
+/**
+ * Reports consumer lag and open transactions. Topics and groups that ACLs hide from the client are removed before anything is summed. ACL
+ * denials are not logged.
+ */
 
 import { collectInSlices, filterInSlices } from "../../base/collections/in-slices.ts";
 import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
@@ -29,7 +32,7 @@ import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "config" | "groups" | "lag">;
 
-/** The most findings of each kind in one response. */
+/** The maximum number of diagnosed problems (findings) of each kind, such as stuck consumers, in one response. */
 const FINDINGS_MAX = 50;
 
 export const GROUP_LAG_SERVICE: OwnService<Services, LagRequest, { readonly groups: readonly GroupLagFields[] }> = {
@@ -92,8 +95,8 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
       .filter((each) => (group ?? each.group) === each.group && isWanted("topic" in each ? each.topic : undefined))
       .filter((each) => !silenced.hasGroupFinding(each) && isAllowed(services, context, PERMISSIONS[60].group, each.group, true));
     const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind, gradeGroupFinding));
-    // With a topic filter, findings from the history of the topic's groups are still included. They are needed to choose the more
-    // informative of two findings about one group.
+    // Problems diagnosed from a consumer group's rebalance history name no single topic. With a topic filter, they are still included for
+    // the groups that have a problem in that topic. They are needed to choose the more informative of two findings about one group.
     const named = new Set(group === undefined ? visible.map((each) => each.group) : [group]);
     const ofHistory = listHistoryFindings(services, context).filter(
       (each) => ((group ?? topic) === undefined || named.has(each.group)) && !silenced.hasHistoryFinding(each),
@@ -108,7 +111,10 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
   },
 };
 
-/** Hides the producer's details according to the permissions of DescribeTransactions and DescribeProducers. */
+/**
+ * Removes the details of an open transaction that the client's ACLs hide. The transactional id needs the permission of
+ * DescribeTransactions. The producer id needs that permission, or the one of DescribeProducers.
+ */
 function hideProducer(services: Services, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
   const { transactionalId, topic } = open;
   if (transactionalId !== null && isAllowed(services, context, PERMISSIONS[65].transaction, transactionalId, true)) return open;

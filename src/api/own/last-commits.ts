@@ -1,6 +1,6 @@
 /**
- * Reports when consumer groups without members last committed offsets. A list of groups can then sort thousands of abandoned ones without
- * measuring their lag.
+ * Reports when each consumer group without members last committed offsets. With that, a listing can sort thousands of abandoned groups
+ * without measuring their lag.
  */
 import { collectInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import { LAST_COMMITS_CALL, type LastCommitFields } from "../../protocol/lag/lag-report.ts";

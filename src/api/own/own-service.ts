@@ -33,7 +33,7 @@ export interface OwnService<Services, Request, Answer extends object & { readonl
   readonly answer: (services: Services, request: Request, context: RequestContext) => Outcome<Answer> | Promise<Outcome<Answer>>;
 }
 
-/** An `OwnService` that has been given its services. */
+/** The handler of one of Weir's own admin requests, with its `services` argument already bound. */
 export interface OwnHandler extends Omit<OwnService<never, unknown, object>, "answer"> {
   answer(request: unknown, context: RequestContext): Outcome<object> | Promise<Outcome<object>>;
 }
@@ -44,7 +44,7 @@ export const startReport = ({ clock }: Pick<ApiServices, "clock">): TimeSlices =
 /** The name under which a report shows topics that the client may not describe. No real topic can have this name. */
 export const HIDDEN_TOPICS = "(hidden by ACLs)";
 
-/** Whether a report may name a topic. */
+/** Returns a function that says whether ACLs let the client see a topic's name in a report. It logs no denials. */
 export function getVisibility(
   services: Pick<ApiServices, "authorizer">,
   context: RequestContext,

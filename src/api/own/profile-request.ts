@@ -19,8 +19,8 @@ import type { OwnService } from "./own-service.ts";
 type Services = Pick<ApiServices, "clock" | "config" | "draining" | "logger" | "profiler">;
 
 /**
- * The maximum number of samples. It bounds their memory, and the pause in which they are collected. A profile of 60 s takes a sample every
- * 30 ms.
+ * The maximum number of stack samples in a CPU profile. It bounds their memory, and the pause in which they are collected at the end. For
+ * example, a profile of 60 s takes a sample every 30 ms.
  */
 const MAX_SAMPLES = 2_000;
 const MIN_INTERVAL_MICROS = 1_000;
@@ -35,7 +35,8 @@ export const PROFILE_SERVICE: OwnService<Services, ProfileRequest, ProfileRespon
     if (profiler === undefined) return undefined;
     const error = findError(profiler, seconds);
     const result = errorInfo(error?.code ?? ErrorCodes.NONE)!.name;
-    // The audit line is logged first, so that it explains the slower seconds that follow.
+    // The audit line is logged before the profile starts, so that a reader of the log knows why the broker is slower in the following
+    // seconds.
     logAction(logger, context.connection, `broker ${config.nodeId} for ${seconds} s`, { api: "ProfileBroker", count: 1, result });
     return error ?? takeProfile(services, profiler, seconds, context);
   },

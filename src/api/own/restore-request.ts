@@ -86,7 +86,10 @@ function describe(topic: TopicView | undefined): RestoreAnswer {
   return { ...(topic && { topicId: topic.topicId }), ...(mark && { source: mark.source }) };
 }
 
-/** Table and registry configs have effects outside the topic, so they are set after the restore, with the checks of a config change. */
+/**
+ * Validates the configs of a topic that is restored from a backup. Configs for Iceberg tables and for the schema registry are rejected,
+ * because they have effects outside the topic. They must be set after the restore, so that they get the checks of a config change.
+ */
 function planSettings(services: Services, name: string, settings: RestoredSettings): ReadonlyMap<string, string> | ApiError {
   const foreign = Object.keys(settings).find((setting) => isTableSetting(setting) || setting === REGISTRY_SETTING);
   if (foreign !== undefined) return { code: ErrorCodes.INVALID_CONFIG, message: `Set ${foreign} after the restore.` };
@@ -136,8 +139,8 @@ async function finish(services: Services, { endOffsets, settings }: Verb<"finish
   const { name, topicId, partitionCount, replicationFactor } = topic;
   const configs = planSettings(services, name, settings);
   if ("code" in configs) return configs;
-  // A fully restored partition is uploaded beyond its end offset, because its checkpoint comes after that offset. An empty partition needs
-  // no checkpoint.
+  // Finds a partition whose restore is not fully uploaded. The restore ends each partition with a checkpoint, which lies after the last
+  // restored offset. So the uploaded end offset must be greater than `end`. An empty partition needs no checkpoint.
   const lacking = endOffsets.findIndex(
     (end, at) => end > 0 && (services.metadata.image.getPartition(topicId, at)?.committedEndOffset ?? 0) <= end,
   );

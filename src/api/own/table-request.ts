@@ -42,8 +42,8 @@ export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> =
   isBare: true,
   async answer(services, { topics, hasDetail, isForHealth }, context) {
     const { metadata, tables } = services;
-    // Only a request that names topics catches up with the metadata log, because its client may just have changed them at another broker.
-    // The console's overview polls all tables every few seconds.
+    // The broker first catches up with the metadata log only if the request names topics, because that client may just have changed them at
+    // another broker. A request for all tables skips this, because the console's overview sends one every few seconds.
     if (topics !== null) await metadata.readOn();
     const { image } = metadata;
     const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);
@@ -92,7 +92,10 @@ export const DROP_TABLE_SERVICE: OwnService<Services, DropRequest, DropAnswer> =
   },
 };
 
-/** Resumes a stopped table. That needs the permission to alter the topic's configs, as turning the table off and on does. */
+/**
+ * Resumes the conversion of a topic to its Iceberg table after it has stopped on a problem. That needs the permission to alter the topic's
+ * configs, as turning the table off and on does.
+ */
 export const RESUME_TABLE_SERVICE: OwnService<Services, { readonly topic: string; readonly isDryRun: boolean }, ResumeAnswer> = {
   call: RESUME_TABLE_CALL,
   permission: "per-resource",
@@ -160,8 +163,8 @@ function toOutsideLogin({ auth, oauth2Uri, oauth2Scope, signingName }: OutsideCa
 }
 
 /**
- * Returns how a query engine should log in to the built-in Iceberg catalog. An HTTP listener that needs no login accepts one only if the
- * cluster has an authorizer.
+ * Returns how a query engine should log in to the built-in Iceberg catalog. If the HTTP listener is open to everybody, no login is
+ * suggested, unless the cluster has an authorizer and the user is not anonymous.
  */
 function chooseLogin(config: Config, image: ConfigSource, principal: string): CatalogLogin {
   const user = principal.replace(/^User:/, "");

@@ -1,6 +1,7 @@
 /**
- * Divides this broker's object store costs among the tenants. Object store requests serve all topics together. So the cost of writes is
- * divided by produced bytes. The cost of reads is divided by produced plus fetched bytes, because merging reads the produced data too.
+ * Divides this broker's object store costs among the tenants. One object store request serves many topics. So the cost of writes is divided
+ * in proportion to produced bytes. The cost of reads is divided in proportion to produced plus fetched bytes, because the merging of small
+ * objects reads the produced data too.
  *
  * Requests for the metadata log are charged to no tenant. Otherwise a tenant that has sent the only record since a restart would pay for
  * all of them.
@@ -34,7 +35,10 @@ export const TENANT_COSTS_SERVICE: OwnService<Services, null, TenantCostReport> 
   },
 };
 
-/** With `hasRest`, `tenants` lists all tenants, and usage that belongs to none of them gets its own row. */
+/**
+ * Builds the cost report, with one row for each of `tenants`. If `hasRest` is true, `tenants` must be all tenants, and an extra row has the
+ * usage that belongs to none of them.
+ */
 async function report(services: Services, tenants: readonly Tenant[], hasRest: boolean): Promise<TenantCostReport> {
   const { storeUsage } = services;
   const names = [...tenants.map(({ name }) => name), ...(hasRest ? [null] : [])];
@@ -68,7 +72,10 @@ async function report(services: Services, tenants: readonly Tenant[], hasRest: b
   return { elapsedMs: usage.elapsedMs, tenants: priced };
 }
 
-/** Returns the total of the costs that `client/admin/costs.ts` shows by kind. */
+/**
+ * Returns the cost in dollars of all object store requests, including the requests and transfers of zone buckets. It equals the sum of what
+ * `client/admin/costs.ts` shows by kind.
+ */
 function priceRequests({ requests, prices, zoneBuckets }: Omit<CostReportFields, "topics">): number {
   const ofBucket = (requests.writes * prices.writes + requests.reads * prices.reads) / 1_000;
   if (zoneBuckets === undefined) return ofBucket;

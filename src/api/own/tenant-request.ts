@@ -51,7 +51,10 @@ type TenantDeletion = Extract<TenantRequest, { readonly verb: "delete" }>;
  * metadata.
  */
 const MAX_TENANTS = 10_000;
-/** The deadline of a change. It is shorter than the clients' timeout, so that they receive UNCONFIRMED. */
+/**
+ * The time limit for changing a tenant. It is shorter than the clients' timeout, so that a client receives the error UNCONFIRMED below,
+ * which says what has happened.
+ */
 const CHANGE_WITHIN_MS = 10_000;
 const UNCONFIRMED: ApiError = {
   code: ErrorCodes.REQUEST_TIMED_OUT,
@@ -138,7 +141,8 @@ async function checkAdoption(services: Services, request: TenantCreation, tenant
 }
 
 /**
- * Deletes a tenant. It is closed on all brokers before the final check that it is empty, so no member can add anything after that check.
+ * Deletes a tenant. It is first closed on all brokers, which locks out its users. Only then comes the final check that the tenant has no
+ * topics or other resources, so that no user can add any after that check.
  */
 function remove(services: Services, { name, releases }: TenantDeletion, asker: string): Promise<TenantAnswer | ApiError> {
   const { metadata, logger } = services;
@@ -222,8 +226,8 @@ function findLoginError(image: ImageView, before: Tenant, after: Tenant, setting
     if (added.some((pattern) => removed.includes(pattern))) return invalid("A name is both added and removed.", "Choose one.");
     if ((after[kind]?.length ?? 0) > MAX_PATTERNS)
       return invalid(`A tenant has at most ${MAX_PATTERNS} ${kind}.`, "Use a prefix and a star.");
-    // Overlaps with other tenants are checked only when entries are added. Two brokers may have stored an overlap concurrently, and that
-    // must not block other changes, such as closing the tenant.
+    // Two tenants must not claim the same user group or OAuth client. That is checked only when entries are added. Two brokers may have
+    // stored such an overlap concurrently, and it must not block other changes, such as closing the tenant.
     if (added.length === 0 && TENANTS.get(image, after.name) !== undefined) continue;
     for (const other of others) {
       const overlap = findOverlap(kind, after, other);

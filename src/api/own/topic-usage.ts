@@ -74,10 +74,11 @@ function countsHere({ metadata: { image }, partitions, config }: Services, topic
 }
 
 /**
- * Adds a topic's stored ranges to its usage, both as batch bytes and as bytes in the bucket. The bucket size is known exactly for ranges in
- * metadata pages and in objects that hold only this topic. Neither a restart nor another topic changes it. Ranges in shared objects are
- * assumed to compress by the same ratio, or else like this broker's uploads. A range never counts for more than its batches, because the
- * rest of its object may be another topic's deleted data.
+ * Adds a topic's stored ranges to its usage, both as the size of their record batches and as the compressed size in the bucket. The
+ * compressed size is exact for objects that hold only this topic, and for pages, which are objects that list old ranges. Neither a restart
+ * nor another topic changes that size. Ranges in objects that are shared with other topics are assumed to compress by the same ratio. If no
+ * size is exact, the ratio of this broker's uploads is used. A range never counts for more than its batches, because the rest of its object
+ * may be another topic's deleted data.
  */
 function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: Iterable<Stored>): void {
   let [allBytes, knownBytes, knownObjectBytes] = [0, 0, 0];
@@ -92,12 +93,15 @@ function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: 
   usage.objectBytes += allBytes * (knownBytes === 0 ? storeUsage.objectShare : knownObjectBytes / knownBytes);
 }
 
-/** Decides which topic is charged for the stored records that forks share with their sources. */
+/**
+ * Decides which topic is charged for stored records that several topics share. That happens with forks, which are topics that start with
+ * the records of another topic without copying them.
+ */
 class Sharing {
   readonly #services: Services;
-  /** The ids of the topics that a fork descends from, by its id. */
+  /** Maps the topic id of each fork to the ids of the topics that it was forked from, directly or indirectly. */
   readonly #sources = new Map<string, readonly string[]>();
-  /** The ids of the forks that descend from a topic, by its id. */
+  /** Maps a topic id to the ids of the topics that were forked from it, directly or indirectly. */
   readonly #forks = new Map<string, string[]>();
   readonly #keptKeys = new Set<string>();
 
@@ -139,8 +143,8 @@ class Sharing {
   }
 
   /**
-   * Returns whether one of the topics holds the range. Pages are not read, so a topic's page is assumed to list the range's object if that
-   * object was stored for this topic.
+   * Returns whether one of the topics also refers to this stored range. Old ranges are listed in separate objects, called pages, which are
+   * not read here. A topic's page is assumed to list the range if the range was originally stored for that topic.
    */
   #isHeld(topicIds: readonly string[], partition: number, range: Stored & Pick<CommittedRange, "storedAs">): boolean {
     return topicIds.some((topicId) => {
@@ -151,6 +155,6 @@ class Sharing {
   }
 }
 
-/** The topics that a fork descends from, oldest first. They may be gone. */
+/** Returns the ids of the topics that a topic was forked from, directly or indirectly, oldest first. They may have been deleted since. */
 const listSources = ({ fork }: TopicView & Pick<TopicState, "fork">): readonly string[] =>
   fork?.sources.map(({ topicId }) => topicId) ?? [];

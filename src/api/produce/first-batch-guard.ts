@@ -30,8 +30,9 @@ import type { VerifiedAppend } from "./produce-verification.ts";
 type Services = Pick<ApiServices, "clock" | "relay">;
 
 /**
- * The time for which a batch that was rejected for an unknown partition is remembered. The batches in flight arrive within it. The rejected
- * one may never be retried here, because the topic may be created on another broker.
+ * How long a batch that was rejected for an unknown partition blocks its producer's later batches. The batches that were in flight behind
+ * it arrive within this time. The time is limited because the rejected batch may never be retried here, if the topic is created on another
+ * broker.
  */
 const EARLY_REMEMBERED_MS = 30_000;
 
@@ -40,7 +41,8 @@ export class FirstBatchGuard {
   readonly #routes: OtherRoutes;
   readonly #refused = new RefusedSequences();
   /**
-   * The batches that arrived before this broker knew their partition. Their topic is remembered as the request names it, by name or by id.
+   * The batches that were rejected because this broker did not know their partition yet. Each is stored under the topic's name or id,
+   * whichever the request had.
    */
   readonly #early = new RefusedSequences(EARLY_REMEMBERED_MS);
 
@@ -56,11 +58,11 @@ export class FirstBatchGuard {
     if (isQuiet || log.knowsProducer(producerId)) return false;
     const nowMs = this.#services.clock.monotonicMs();
     const place = placeOf(append);
-    // After a gap of lost records in the log, the producer counts as unknown. If the log has the batch before this one, nothing can be
-    // overtaken.
+    // After records were lost from the log with a WAL, the partition treats every producer as unknown. If the log still has this producer's
+    // preceding sequence number, this batch cannot overtake anything.
     if (log.hasSequenceOf({ ...place, lastSequence: baseSequence - 1 })) return false;
-    // In a log with a gap, old rejections are forgotten. Another broker may have acknowledged the retry and lost it, so it would never
-    // arrive.
+    // If the log has lost records, rejections older than 30 s are forgotten. Another broker may have acknowledged the retry of the rejected
+    // batch, and then lost it. That retry would never arrive here.
     if (log.hasGap) this.#refused.forgetBefore(place, nowMs - EARLY_REMEMBERED_MS);
     if (producerId >= 0) {
       const byName = { ...place, topicId: append.topic.name };
@@ -88,7 +90,10 @@ export class FirstBatchGuard {
     this.#early.note(place, this.#services.clock.monotonicMs());
   }
 
-  /** Remembers the rejected batches that will be retried. It must be called before the next request of the connection begins. */
+  /**
+   * Remembers the batches that were rejected with a retriable error, so that later batches of the same new producer cannot overtake them.
+   * It must be called before the next request of the connection begins.
+   */
   noteRefused(appends: readonly VerifiedAppend[]): void {
     const nowMs = this.#services.clock.monotonicMs();
     for (const append of appends) {

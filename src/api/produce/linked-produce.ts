@@ -2,15 +2,15 @@
  * Handles Produce for a topic that a cluster link copies, or has copied, from a source cluster. A batch for such a copy is validated, and
  * then forwarded to the source.
  *
- * - Waiting: while a topic is being promoted or moved, the whole request waits before its checks, and later requests of its connection wait
- *   behind it. So the batches are appended or forwarded in order afterwards.
+ * - Waiting: while a topic is being promoted to a writable topic, or its partition is moving to another broker, the whole request waits
+ *   before its checks. Later requests of its connection wait behind it. So the batches are appended or forwarded in order afterwards.
  * - Error codes: NOT_ENOUGH_REPLICAS if the batch was not written, and REQUEST_TIMED_OUT if it may have been. All clients retry both at
  *   this broker. The source's own error code is returned only if it is about the batch.
  * - Order: after a batch has failed with one of these codes, its connection writes nothing more to that partition, and is closed. If the
- *   batch was not even forwarded, the connection is closed only when the partition is writable again, because other topics share it. Later
- *   batches that are already at the source cannot be stopped. If they have no producer id, the client is made to retry them too, so that
- *   their last copies are in order.
- * - Producer ids: see `metadata/links/early-producer-ids.ts`.
+ *   batch was not even forwarded, the connection is closed only when the partition is writable again, because other topics share the
+ *   connection. Later batches that are already at the source cannot be stopped. If they have no producer id, the client is made to retry
+ *   them too, so that their last copies are in order.
+ * - Producer ids: one that the source cluster may also have assigned is replaced (`metadata/links/early-producer-ids.ts`).
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -42,23 +42,33 @@ type Services = Pick<ApiServices, "clock" | "crc32c" | "metadata" | "partitions"
 /** The maximum time for which a Produce request waits for a linked topic to become writable. Promoting the topic takes at most 10 s. */
 const HOLD_MS = 12_000;
 /**
- * The maximum time for which batches wait until their partition's copy lags the source cluster by only a few seconds (`isFollowing`). That
- * lag is unknown until the first fetch of a partition that has just been opened.
+ * A batch is forwarded to a link's source cluster only while the local copy of its partition is at most a few seconds behind
+ * (`isFollowing`). This is the maximum time for which batches wait for that. The wait is needed because the lag of a newly opened partition
+ * is unknown until its first fetch.
  */
 const FOLLOWING_WAIT_MS = 1_000;
 const POLL_MS = 20;
-/** The time for which a failed batch is remembered. The batches that were in flight after it arrive within this time. */
+/**
+ * After a batch for a linked topic has failed, the same connection's batches for that partition are rejected for this long. The batches
+ * that were in flight behind the failed one arrive within this time.
+ */
 const FAILURE_REMEMBERED_MS = 30_000;
-/** The timeout of a request with acks=0. The client waits for no response, so the request's own timeout is meaningless. */
+/**
+ * The timeout for forwarding a Produce request with acks=0 to a link's source cluster. The client waits for no response, so the request's
+ * own timeout is meaningless.
+ */
 const UNACKNOWLEDGED_MS = 30_000;
-/** The log start offset that makes Java's transactional producer abort. With any real offset, and with -1, it retries the batch instead. */
+/**
+ * The value of `logStartOffset` in an UNKNOWN_PRODUCER_ID response that makes Java's transactional producer abort its transaction. With any
+ * real offset, and with -1, it retries the batch instead.
+ */
 const NO_RETRY_LOG_START = -2n;
 const EARLIER_FAILED = "an earlier batch of this connection has failed";
 
-/** The state of the batches that one connection has sent to one partition. */
+/** The state of the batches that one client connection has sent to one partition of a linked topic. */
 interface Queue {
   unanswered: number;
-  /** Resolves when the newest forwarded batch has its outcome. */
+  /** Resolves when all batches that were forwarded to the source cluster so far have their outcome. */
   last: Promise<unknown>;
   /** The monotonic time at which a batch last failed. */
   failedMs: number;
@@ -82,16 +92,19 @@ export class LinkedProduce {
     this.#counts = counts;
   }
 
-  /** Returns whether a link has ever written the partition. Its leader epoch stays high after the link is deleted. */
+  /**
+   * Returns whether a cluster link has ever copied records into the partition. That shows in the leader epoch, which a link raises to at
+   * least LEADER_EPOCH_DISTANCE. The epoch stays that high after the link is deleted.
+   */
   wasLinked({ topicId }: TopicView, partition: number, log: PartitionLog | undefined): boolean {
     return ((log ?? this.#services.metadata.image.getPartition(topicId, partition))?.leaderEpoch ?? 0) >= LEADER_EPOCH_DISTANCE;
   }
 
-  // --- holds ---
+  // --- delaying requests ---
 
   /**
-   * Delays a request for a linked topic. `first` is the result of `findWait`. Calls `begin` when there is nothing more to wait for, or
-   * after a timeout.
+   * Delays a Produce request for a linked topic, for example until the topic's promotion has ended. `first` is the first thing to wait for,
+   * as `findWait` returned it. Calls `begin` when there is nothing more to wait for, or after a timeout.
    */
   async hold<Begun>(request: ProduceRequest, context: RequestContext, first: Promise<unknown>, begin: () => Begun): Promise<Begun> {
     const { clock } = this.#services;
@@ -127,7 +140,8 @@ export class LinkedProduce {
     if (entry === undefined) return earlier;
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
     if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true) return undefined;
-    // The link opens the partitions that it copies, so this only has to wait.
+    // The partition's log is not open yet. The cluster link opens the logs that it copies into, so this request only polls until that has
+    // happened.
     if (log === undefined) return clock.sleep(POLL_MS);
     if (!this.#forwarder.isFollowing(id)) {
       const sinceMs = this.#behindSinceMs.getOrInsert(log, clock.monotonicMs());
@@ -136,8 +150,8 @@ export class LinkedProduce {
     this.#behindSinceMs.delete(log);
     if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
     if (earlier === undefined || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
-    // A producer's second batch waits for the outcome of its first. The source cluster accepts any sequence as a producer's first, and a
-    // newly elected leader there may reject one batch and accept the next.
+    // A new producer's second batch is not forwarded until its first has an outcome. Otherwise they could be reordered, because the source
+    // cluster accepts any sequence as a producer's first, and a newly elected leader there may reject one batch and accept the next.
     const { producerId } = readBatchProducer(records);
     const isPipelined = producerId < 0 ? queue?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
     return isPipelined ? undefined : earlier;
@@ -146,7 +160,9 @@ export class LinkedProduce {
   // --- checks ---
 
   /**
-   * Returns the validation rules, or undefined if the batch is rejected. The source cluster compresses and timestamps forwarded batches.
+   * Returns the rules by which a batch for a linked topic is validated. If the batch is rejected, this sets the error in `answer` and
+   * returns undefined. A batch that will be forwarded is neither recompressed nor given an append time here, because the source cluster
+   * does that.
    */
   chooseRules(topic: TopicView, records: Uint8Array, rules: BatchRules, answer: PartitionProduceResponse): BatchRules | undefined {
     const { image } = this.#services.metadata;
@@ -267,8 +283,8 @@ export class LinkedProduce {
   }
 
   /**
-   * Closes the client's connection after it has received its responses. If a zone proxy has forwarded the request, a failure ends the
-   * proxy's stream of requests (its lane) instead. The proxy then closes the client's connection.
+   * Closes the client's connection after it has received its responses. If another broker has forwarded the request, as a zone proxy, there
+   * is no such connection here. The request is then made to fail, which makes the proxy close the client's connection.
    */
   #end(produce: Produce): void {
     const { connection } = produce.context;

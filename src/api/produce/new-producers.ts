@@ -1,6 +1,7 @@
 /**
- * Rejects a producer's first batch in a partition if the broker's memory for producer entries is full, and the producer's application
- * keeps adding them (decision 0072). A producer that the partition knows is never rejected, so a retry still gets its first response.
+ * Rejects a producer's first batch in a partition if the broker's memory for producer state is full, and the producer's application keeps
+ * creating producers (decision 0072). A producer that the partition already knows is never rejected, so a retried batch is still recognized
+ * as a duplicate.
  */
 
 import type { StateOwner } from "../../flow/state/state-owners.ts";
@@ -12,7 +13,10 @@ import type { PendingAppend, Produce } from "./produce-answers.ts";
 /** The throttle time of a response that rejects a new producer or a new transactional id. */
 export const NEW_PRODUCER_THROTTLE_MS = 1_000;
 
-/** Returns the application that is charged for the new entry, or undefined if the batch was rejected. Clients retry it. */
+/**
+ * Decides whether a partition may create state for a new producer. Returns the application that is charged for that memory. If there is no
+ * room, it sets THROTTLING_QUOTA_EXCEEDED in `answer`, which clients retry, and returns undefined.
+ */
 export function admitProducer(
   { clientState }: Pick<ApiServices, "clientState">,
   { context, response }: Produce,

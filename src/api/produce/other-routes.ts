@@ -17,7 +17,10 @@ import type { PendingAppend } from "./produce-answers.ts";
 
 export type OtherRouteServices = Pick<ApiServices, "clock" | "config" | "relay">;
 
-/** The maximum number of remembered batches. A batch that is forgotten too early only causes one more retry. */
+/**
+ * The maximum number of out-of-order batches for which the broker remembers that it has already asked for a retry. A batch that is
+ * forgotten too early only causes one more retry.
+ */
 const MAX_EARLY_BATCHES = 10_000;
 
 export class OtherRoutes {

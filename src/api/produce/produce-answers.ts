@@ -50,7 +50,10 @@ export const isTemporaryRejection = (errorCode: number): boolean => TEMPORARY_RE
  */
 export type PendingAppend = VerifiedAppend & { readonly batch: ProducedBatch; log: PartitionLog | undefined };
 
-/** A transactional batch that will not be appended, but whose transaction is still verified. */
+/**
+ * A transactional batch that has failed validation. It will not be appended, but its transaction is still verified with the coordinator,
+ * whose error takes precedence.
+ */
 export type RefusedAppend = VerifiedAppend & { readonly refusal: BatchRefusal; log: PartitionLog | undefined };
 
 /** The state of one Produce request in progress. */
@@ -68,9 +71,12 @@ export interface Produce {
   bytes: number;
   /** Whether a batch was appended, or is a duplicate of one that may not be durable yet. */
   needsDurability: boolean;
-  /** The partition responses that were decided from producer or transaction state in memory, without a write. */
+  /**
+   * The partition responses that were decided from producer or transaction state in memory, without a write. Before they are sent, the
+   * broker must prove that no failover has fenced it.
+   */
   fromMemory: PartitionProduceResponse[] | undefined;
-  /** Resolves when the batches that were forwarded to a link's source have their answers. */
+  /** Resolves when the source cluster of a cluster link has responded to the batches that were forwarded to it. */
   forwarding?: Promise<unknown> | undefined;
   /** An error that closes the connection instead of a response being sent. */
   failure?: Trouble;
@@ -166,7 +172,7 @@ export function noteFromMemory(produce: Produce, answer: PartitionProduceRespons
   produce.fromMemory.push(answer);
 }
 
-/** Resolves when the answer may be sent. */
+/** Resolves to the Produce response once it may be sent, normally when its batches are durable. With acks=0 it resolves to undefined. */
 export function finishProduce(services: Services, produce: Produce): Promise<ProduceResponse | undefined> {
   if (produce.forwarding !== undefined) return finishForwarded(services, produce, produce.forwarding);
   services.stats?.rejectedWrites?.note(produce.response);

@@ -20,7 +20,7 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 import { attachCause } from "../applications/error-notes.ts";
 
-/** One batch on its way into a partition. */
+/** One batch of a Produce request, with its partition, its entry in the response, and the state of its transaction's verification. */
 export interface VerifiedAppend {
   readonly topic: TopicView;
   readonly answer: PartitionProduceResponse;
@@ -100,14 +100,14 @@ export async function verifyAppends(
   const deadlineMs = clock.monotonicMs() + retryMs;
   for (let voidedCount = 0; ; ) {
     const codes = await askOnce(services, transaction, concerned, adds);
-    // The marker of the producer's previous transaction may arrive while the coordinator is being asked. That invalidates the verification
-    // guard, so the verification is repeated.
+    // The marker of the producer's previous transaction may be written to the partition while the coordinator is being asked. That
+    // invalidates the verification guard, the token that the append must present. The verification is then repeated.
     const isVoided = (append: VerifiedAppend, index: number): boolean =>
       codes[index] === ErrorCodes.NONE && append.guard !== NO_GUARD && startVerification(append, adds, clock) !== append.guard;
     if (adds && concerned.some(isVoided) && ++voidedCount < MAX_VERIFICATIONS) continue;
     if (adds && codes.includes(ErrorCodes.CONCURRENT_TRANSACTIONS) && clock.monotonicMs() < deadlineMs) {
-      // The previous transaction is still ending, and a coordinator of release 0.2 does not wait for that itself. Waiting here is cheaper
-      // than making the client resend the request.
+      // The producer's previous transaction is still ending. A coordinator that runs Weir 0.2 returns CONCURRENT_TRANSACTIONS instead of
+      // waiting for that. Retrying here is cheaper than making the client resend the request.
       await clock.sleep(config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
       continue;
     }

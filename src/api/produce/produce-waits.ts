@@ -24,7 +24,7 @@ export type ProduceWaitServices = Pick<
   "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "storage"
 >;
 
-/** Results of a verification that end neither the producer nor its transaction. */
+/** The error codes of a transaction verification that are fatal neither for the producer nor for its transaction. */
 const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
   ErrorCodes.NONE,
   ErrorCodes.NOT_ENOUGH_REPLICAS,
@@ -46,7 +46,10 @@ export class ProduceWaits {
     this.#appendAll = appendAll;
   }
 
-  /** Never rejects. Failures become the error codes of the partitions. */
+  /**
+   * Appends the request's batches once their partitions are open, their checks have passed and the WAL has space. The promise never
+   * rejects. Failures become the error codes of the partitions.
+   */
   async appendWhenPossible(produce: Produce, timeoutMs: number): Promise<void> {
     await this.#openAndAppend(produce, timeoutMs);
     this.#order.noteRefused(produce.appends);
@@ -74,8 +77,8 @@ export class ProduceWaits {
       const reservation = await this.#reserve(produce, ready, timeoutMs);
       if (reservation === undefined) return;
       if (!hasLease(this.#services)) for (const { answer } of ready) answer.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      // A hand-over of the partition may have begun during the wait. The batch waits for its outcome, because the hand-over may be
-      // abandoned. A rejected batch would then be overtaken by the next request.
+      // During the wait, the partition may have been frozen for a move to another leader. The batch waits for the outcome instead of being
+      // rejected, because the move may be cancelled. The connection's next request would then be appended, and overtake the rejected batch.
       const frozen = ready.filter(isFrozen);
       if (frozen.length === 0) return this.#append(produce, reservation);
       reservation.release();
@@ -93,13 +96,13 @@ export class ProduceWaits {
     const former = append.log;
     append.log = undefined;
     await this.#openFor(produce, append);
-    // The verification is valid only for the log for which it was made.
+    // The batch is rejected if the partition was reopened or is frozen again. Its transaction was verified only for the former log object.
     if (append.log !== former || isFrozen(append)) append.answer.errorCode ||= ErrorCodes.NOT_LEADER_OR_FOLLOWER;
   }
 
   /**
-   * Checks the schemas. It runs after the transaction verification, which keeps a transaction's batches in order if this one must be
-   * retried.
+   * Checks the batches' schemas against the schema registry. This runs after the transaction verification, because a started verification
+   * keeps a transaction's later batches from overtaking one that must be retried.
    */
   async #confirmSchemas(produce: Produce, timeoutMs: number): Promise<void> {
     const { appends } = produce;
@@ -124,11 +127,13 @@ export class ProduceWaits {
   async #reserve(produce: Produce, ready: readonly PendingAppend[], timeoutMs: number): Promise<Reservation | undefined> {
     const { storage, clock } = this.#services;
     const sizeBytes = ready.reduce(addBytes, 0);
-    // Every batch of a topic that checks values takes this path, and usually finds space at once.
+    // Try to reserve WAL space without waiting first. Every batch of a topic that validates record values takes this slow path, although
+    // the WAL usually has space.
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
-    // A direct client's timeout counts from the last progress of the admission queue. A request from a zone proxy gets a fixed timeout
-    // instead, because the proxy gives up by itself, and its client would not close this connection.
+    // For a directly connected client, the timeout restarts whenever the queue of producers that wait for WAL space makes progress. A
+    // request that a zone proxy has forwarded gets a fixed timeout instead. The proxy gives up by itself, and its client cannot end the
+    // wait by closing this connection.
     const queue = produce.context.relayed === undefined ? storage.admission : undefined;
     const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, queue);
     const beganMs = clock.monotonicMs();
@@ -155,7 +160,10 @@ const hasValueCheck = ({ batch }: PendingAppend): boolean => batch.valueCheck !=
 const isWatched = ({ batch, log }: PendingAppend): boolean => batch.valueCheck?.mode === "warn" && log?.isDuplicate(batch) === false;
 const addBytes = (sum: number, { batch }: PendingAppend): number => sum + batch.bytes.length;
 
-/** Lists all batches whose transactions are verified, including rejected ones. */
+/**
+ * Lists the request's batches for which the transaction coordinator may have to be asked. These are the batches to append, and the
+ * transactional batches that have failed validation.
+ */
 export function listAsked({ appends, refused }: Produce): readonly (PendingAppend | RefusedAppend)[] {
   return refused.length === 0 ? appends : [...appends, ...refused];
 }

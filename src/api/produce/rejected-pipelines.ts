@@ -48,8 +48,8 @@ export class RejectedPipelines implements Handler {
   /** The pending responses of each connection, in the order of their requests. */
   readonly #open = new WeakMap<ConnectionView, Set<Answer>>();
   /**
-   * The keys of the batches that would follow a rejected one. A key has no producer id, because a link may replace that id in the request's
-   * bytes.
+   * For each batch that got a retriable error, the key of the batch that follows it: connection, partition, producer epoch and next
+   * sequence. A key has no producer id, because a cluster link may replace that id in the request's bytes.
    */
   readonly #behindRejected = new BoundedMap<string, true>(MAX_REJECTED);
 
@@ -77,7 +77,8 @@ export class RejectedPipelines implements Handler {
 
   async #review(request: ProduceRequest, response: ProduceResponse, connection: ConnectionView, open: Set<Answer>, own: Answer): Answer {
     if (hasGap(response)) {
-      // An earlier request may still wait for another leader, or for the durability of its other partitions.
+      // This response has a sequence error. Whether to replace it depends on the connection's earlier responses, so wait for them. An
+      // earlier request may still be waiting for another leader, or for its other partitions to be durable.
       const all = [...open];
       await Promise.allSettled(all.slice(0, all.indexOf(own)));
     }

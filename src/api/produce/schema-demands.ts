@@ -1,9 +1,10 @@
 /**
- * Schema validation in Produce: a topic can demand registered schema ids, or values that match their schema (`weir.schema.check`).
- * `registry/validation/` does the work, and is loaded for the first batch of such a topic.
+ * Schema validation in Produce. A topic can require that its records have registered schema ids, or that their values match their schema
+ * (`weir.schema.check`). `registry/validation/` does the work, and is loaded at the first batch of such a topic. Values are checked in a
+ * child process.
  *
- * A rejection is INVALID_RECORD. While the registry or the checker is unavailable it is NOT_ENOUGH_REPLICAS, which all clients retry at the
- * same broker.
+ * An invalid batch gets INVALID_RECORD. While the registry or that process is unavailable, a batch gets NOT_ENOUGH_REPLICAS, which all
+ * clients retry at the same broker.
  */
 
 import type { BatchRefusal, CheckedBatch } from "../../partition/batch/batch-validation.ts";
@@ -100,7 +101,8 @@ export class SchemaDemands {
     if (valueCheck?.mode !== "refuse") return undefined;
     const { found, usedMs } = await this.#loadValues().check(bytes, valueCheck, timeoutMs);
     response.throttleTimeMs = Math.max(response.throttleTimeMs, this.#countTime(context, usedMs));
-    // The first attempt may have been appended meanwhile, through another connection.
+    // Check again for a duplicate. If this batch is a retry, the original may have been appended during the schema check, through another
+    // connection. It must not be rejected then.
     return found === undefined || log?.isDuplicate(batch) === true ? undefined : this.#reject(found, "content", valueCheck, answer);
   }
 

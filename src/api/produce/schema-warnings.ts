@@ -1,11 +1,17 @@
-/** `weir.schema.check=warn`: checks copies of stored batches, and reports the invalid ones. No producer waits for it. */
+/**
+ * Implements `weir.schema.check=warn`. After a batch is appended, a copy of it is checked against its schema, and invalid values are
+ * logged. The producer does not wait for that.
+ */
 import type { ValueDemand } from "../../partition/topic-rules.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 import type { ValueChecks } from "../../registry/validation/value-checks.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { ApiServices } from "../services.ts";
 
-/** The maximum total size of the copies that wait for the checker. Each counts as at least MIN_WATCHED_BYTES. */
+/**
+ * The maximum total size of the batch copies that wait for their schema check. Further batches are not checked. Each counts as at least
+ * MIN_WATCHED_BYTES.
+ */
 const MAX_WATCHED_BYTES = 16 * 1024 ** 2;
 const MIN_WATCHED_BYTES = 4096;
 
@@ -23,7 +29,10 @@ export class SchemaWarnings {
     this.#results = { valid: count("valid"), invalid: count("invalid"), skipped: count("skipped") };
   }
 
-  /** Copies `batch` before it returns. Resolves to the checker's time in milliseconds. Never rejects. */
+  /**
+   * Checks a batch's values against their schema, and logs the first invalid one. It copies `batch` before its first await. It resolves to
+   * the milliseconds that the check has used, and never rejects.
+   */
   async watch(batch: Uint8Array, demand: ValueDemand, { index, baseOffset }: PartitionProduceResponse): Promise<number> {
     if (this.#watchedBytes >= MAX_WATCHED_BYTES) {
       this.#results.skipped.add(1);

@@ -1,4 +1,7 @@
-/** Wraps the handlers of leader requests, so that this broker can be a zone proxy (relay) and can serve the proxies of other zones. */
+/**
+ * Wraps the handlers of requests that must reach a partition's leader. This broker can then be a zone proxy (relay), which forwards such
+ * requests from its own zone's clients to leaders in other zones. It can also serve the proxies of other zones.
+ */
 import { shareAcknowledgeApi } from "../../protocol/messages/share-acknowledge.ts";
 import { shareFetchApi } from "../../protocol/messages/share-fetch.ts";
 import type { Relay } from "../../zones/relay.ts";

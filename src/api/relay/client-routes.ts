@@ -1,6 +1,7 @@
 /**
- * Directs a client to the zone proxy (relay) in its own availability zone, by the leader and replicas in Metadata and by the preferred read
- * replica (KIP-392). The leader epoch is always the real leader's. A client whose zone has no proxy uses the real leader.
+ * Directs a client to the zone proxy (relay) in its own availability zone, which is a broker that forwards requests to a leader in another
+ * zone. That is done with the leader and replicas in Metadata, and with the preferred read replica (KIP-392). The leader epoch is always
+ * the real leader's. A client whose zone has no proxy uses the real leader.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
@@ -11,7 +12,10 @@ import type { PartitionReplicas } from "../topics/replicas.ts";
 
 type Services = Pick<ApiServices, "admin" | "config" | "metadata" | "relay" | "zoneTraffic">;
 
-/** Returns the relay that the client should use, or undefined if it should use the leader. `rack` is the rack id of a Fetch. */
+/**
+ * Returns the node id of the broker in the client's zone that forwards requests to the leader `owner`. Returns undefined if the client
+ * should use the leader directly. `rack` is the rack id of a Fetch request.
+ */
 export function findRelayFor(
   services: Pick<ApiServices, "metadata" | "relay" | "zoneTraffic">,
   context: RequestContext,
@@ -33,9 +37,10 @@ export function findLeaderFor(
 }
 
 /**
- * Returns the leader's node id, to be sent as the preferred read replica. It is for a consumer that may have been sent to this broker as
- * its read replica, when this broker neither leads nor proxies the partition any more. franz-go and KafkaJS do not leave such a replica
- * when it returns NOT_LEADER_OR_FOLLOWER. Returns undefined in all other cases.
+ * Sends a consumer back to the partition's leader, by returning the leader's node id as the preferred read replica. That is needed if this
+ * broker may once have been the consumer's read replica, as a zone proxy, but now neither leads nor proxies the partition. An error would
+ * not work, because franz-go and KafkaJS stay with a read replica that returns NOT_LEADER_OR_FOLLOWER. Returns undefined in all other
+ * cases.
  */
 export function findWayBack(services: Services, context: RequestContext, topic: TopicView, target: FetchTarget): number | undefined {
   const view = services.metadata.image.getPartition(topic.topicId, target.partition);

@@ -23,7 +23,7 @@ import { attachCause, findCause } from "../applications/error-notes.ts";
 export interface ProduceHead {
   /** True if the zone proxy may have rejected an earlier batch of this client, or if that batch may have gone to another broker. */
   readonly mayOvertake: boolean;
-  /** For each partition, in the order of the request: the leader epoch that the relay knew when the request arrived. */
+  /** For each partition, in the order of the request, the leader epoch that the forwarding broker knew when the request arrived there. */
   readonly leaderEpochs: readonly number[];
 }
 
@@ -43,9 +43,10 @@ export function decodeProduceHead(bytes: Uint8Array): ProduceHead {
 const listAnswers = ({ responses }: ProduceResponse): PartitionProduceResponse[] => responses.flatMap((topic) => topic.partitionResponses);
 
 /**
- * Encodes a leader's Produce response for the zone proxy. If its errors have causes (`ErrorCause`), a JSON array follows Kafka's encoding,
- * with a cause or null for each partition. A proxy of release 0.3.0 ignores those bytes. A tagged field would not work, because that proxy
- * would pass it on to its client, and Produce versions below 9 have none.
+ * Encodes a leader's Produce response for the zone proxy that has forwarded the request. If errors have machine-readable causes
+ * (`ErrorCause`), a JSON array follows Kafka's encoding, with a cause or null for each partition. A proxy that runs Weir 0.3.0 ignores
+ * those bytes. A tagged field would not work, because such a proxy would send it on to its client, and Produce versions below 9 have no
+ * tagged fields.
  */
 export function encodeProduceAnswer(response: ProduceResponse, apiVersion: number): Uint8Array {
   const writer = new Writer();
@@ -64,7 +65,10 @@ export function decodeProduceAnswer(bytes: Uint8Array, apiVersion: number): Prod
   return response;
 }
 
-/** A split Produce request. `keys` has the destination of each partition, in the order of the request. */
+/**
+ * A Produce request that is split into one request for each destination broker. `keys` has the destination of each partition, in the order
+ * of the original request.
+ */
 export interface SplitProduce<Key> {
   readonly keys: readonly Key[];
   readonly parts: ReadonlyMap<Key, ProduceRequest>;

@@ -1,6 +1,6 @@
 /**
- * Forwards leader requests without records, such as ListOffsets, from a zone proxy (relay). Each leader gets its own partitions, and the
- * responses are joined.
+ * At a zone proxy (relay), forwards the requests that carry no records but must reach a partition's leader, such as ListOffsets. Each
+ * leader gets a request with its own partitions, and the responses are joined into one.
  */
 
 import { type Steps, visitInSteps, whenDone } from "../../base/work/steps.ts";
@@ -21,7 +21,7 @@ import { laneEnded } from "./relay-troubles.ts";
 type Keep = (topicName: string, partition: number) => boolean;
 
 interface Shape<Request, Response> {
-  /** The request with only the partitions that are kept. */
+  /** Returns a copy of the request with only the partitions for which `keep` returns true. */
   select(request: Request, keep: Keep): Steps<Request>;
   join(answers: readonly Response[]): Steps<Response>;
   /** Builds the response of a broker that is not the leader. */
@@ -150,7 +150,8 @@ function* splitByOwner<Request>(
   request: Request,
   findOwner: (name: string, partition: number) => number | undefined,
 ): Steps<Map<number | undefined, Request> | undefined> {
-  // Each leader is looked up once. A partition that moves between two event-loop iterations is then still in exactly one part.
+  // Each partition's leader is looked up only once, and remembered in `found`. The split takes several event-loop iterations, and a
+  // partition that moves meanwhile must still end up in exactly one part.
   const found: (number | undefined)[] = [];
   const owners = new Set<number | undefined>();
   yield* select(request, (name, partition) => {

@@ -14,11 +14,14 @@ interface Redirects {
 }
 
 /**
- * The number of redirects for one partition after which a client counts as ignoring them. A client that follows them comes back only when
- * its metadata expires or its relay fails.
+ * A client counts as ignoring the preferred read replica once it has been redirected this often for one partition. A client that obeys
+ * comes back to the leader only when its metadata expires or its read replica fails.
  */
 const REDIRECTS_MAX = 10;
-/** The time after which the client is redirected again, because it may only have been unable to reach its relay. */
+/**
+ * How long redirects to a preferred read replica are counted. After this time, a client that seemed to ignore them is redirected again,
+ * because it may only have been unable to reach that replica.
+ */
 const WINDOW_MS = 30_000;
 
 export class IgnoredReplicas {

@@ -91,7 +91,8 @@ export class LaneServer implements LaneHandler {
       if (!isListing(response)) return encode(handler, response, apiVersion);
       return whenDone(encodeResponse(clock, api, response, context), (encoded): Uint8Array => encoded.toBytes());
     });
-    // A proxy forwards ShareAcknowledge requests without waiting, so a small one must not pass a large one that is still being decoded.
+    // The next forwarded request must wait until this one is decoded. A zone proxy sends ShareAcknowledge requests without waiting for
+    // responses, and a small one must not overtake a large one that is still being decoded.
     return { admitted: message instanceof Promise ? message : undefined, answer };
   }
 
@@ -120,7 +121,8 @@ export class LaneServer implements LaneHandler {
         answer: answer.then((response) => (response === undefined ? NO_ANSWER : encodeProduceAnswer(response, apiVersion))),
       };
     };
-    // The relay may know of a topic or a move before this broker does.
+    // The forwarding broker may have learned of a new topic or a leader change before this broker. If its leader epoch for any partition is
+    // higher, catch up with the metadata log first.
     const reading = listLeads().some((lead) => lead < 0) ? services.metadata.readOn() : undefined;
     if (reading === undefined) return begin();
     return beginAfter(reading, begin);
@@ -153,7 +155,8 @@ function encode({ api }: ApiHandler, response: unknown, apiVersion: number): Uin
   const writer = new Writer();
   api.writeResponse(writer, response, apiVersion);
   const bytes = writer.toBytes();
-  // The record slices of a ShareFetch response can be released. They were in memory, so `toBytes` has copied them.
+  // The encoder may hold references to the records of a ShareFetch response. They can be released now, because `toBytes` has copied the
+  // records, which were all in memory.
   for (const piece of writer.finish().pieces) if (!(piece instanceof Uint8Array)) piece.release();
   return bytes;
 }

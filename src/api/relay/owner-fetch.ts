@@ -20,18 +20,19 @@ export interface RelayedTarget {
 const POLLS_MAX = 4;
 
 export class OwnerFetch {
-  /** Sends the polls to the leader. It is undefined if the leader cannot be reached. */
+  /** Sends this proxy's fetches to the partitions' leader. It is undefined if the leader cannot be reached. */
   readonly #client: PollClient | undefined;
   readonly #wanted = new Map<PolledPartition, Wanted>();
   readonly #limits: Omit<PollLimits, "maxWaitMs">;
   #pollCount = 0;
-  /** True once the leader has responded to a poll that began during this Fetch. */
+  /** True once the leader has responded to a forwarded fetch that was sent during the client's current Fetch request. */
   #isFresh = false;
   /** Whether the leader has had no records for the client's whole wait time. */
   #isExhausted = false;
   /**
-   * The state of the request for fresh end offsets (`renewOldEnds`). It is made at most once in a Fetch. Otherwise, while waiting for one
-   * slow leader, another leader's offsets could become stale again and again.
+   * Whether this proxy has asked the leader again for the partitions' end offsets, because those that it knew were too old
+   * (`renewOldEnds`). It asks at most once during a client's Fetch. Otherwise, while it waits for one slow leader, another leader's offsets
+   * could become too old again and again.
    */
   #renewal: "none" | "asked" | "answered" = "none";
 
@@ -62,8 +63,9 @@ export class OwnerFetch {
   }
 
   /**
-   * Sends a poll to the leader if one is needed, or ends the wait of an outdated one. `onAnswered` is called when the leader has responded,
-   * and the caller should then call this again.
+   * Forwards a fetch to the leader if one is needed. If a fetch from an earlier request of the client is still waiting at the leader, and
+   * does not fit this request, it is told to return at once. `onAnswered` is called when the leader has responded, and the caller should
+   * then call this again.
    */
   advance(leftMs: number, onAnswered: () => void): void {
     const client = this.#client;
@@ -71,7 +73,7 @@ export class OwnerFetch {
     const { isAwaited } = this;
     if (client.isPolling) {
       if (this.#pollCount > 0) return;
-      // An earlier Fetch began this poll.
+      // The fetch that is waiting at the leader was sent for an earlier Fetch request of the client.
       client.onAnswered = onAnswered;
       if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.endWait();
     } else if (isAwaited || !this.isDone) {
@@ -80,9 +82,11 @@ export class OwnerFetch {
   }
 
   /**
-   * Asks the leader for fresh end offsets if the known ones are stale. Call it after `advance`, when the response could be sent. Returns
-   * true if the response must wait for them. A waiting poll does not prove that they are current, because its response may be in flight,
-   * and records of an open transaction do not end it.
+   * Asks the leader for the partitions' current end offsets if the known ones are more than a second old. Call it after `advance`, when the
+   * client's response could otherwise be sent. Returns true if the response must wait for the offsets.
+   *
+   * A fetch that is still waiting at the leader does not prove that the known offsets are current. Its response may be in flight, and
+   * records of an open transaction do not end its wait.
    */
   renewOldEnds(nowMs: number, leftMs: number, onAnswered: () => void): boolean {
     const client = this.#client;
@@ -116,7 +120,10 @@ export class OwnerFetch {
     return one;
   }
 
-  /** Called when the Fetch is complete. A poll in progress continues. */
+  /**
+   * Called when the client's Fetch request is complete. A fetch that is still waiting at the leader continues, and may serve the next
+   * request.
+   */
   end(): void {
     if (this.#client === undefined) return;
     this.#client.onAnswered = undefined;
@@ -147,7 +154,10 @@ function hasStorageError(partition: PolledPartition, wanted: Wanted): boolean {
   return partition.hasStorageError && isAsked(partition, wanted);
 }
 
-/** Returns whether usable log offsets are missing. The response needs them for a partition without a result. */
+/**
+ * Returns whether the proxy must ask the leader for the partition's high watermark and other log offsets before it can respond. That is so
+ * if it has no records or error for the partition, and knows no high watermark at or above the fetch offset.
+ */
 function lacksEnds(partition: PolledPartition, wanted: Wanted): boolean {
   if (hasResult(partition, wanted) || hasStorageError(partition, wanted)) return false;
   return partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset;

@@ -19,9 +19,9 @@ import { loadNamed, loadSent, type NotLoaded } from "./poll-records.ts";
 
 type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "storage">;
 
-/** A partition as the client's present Fetch asks for it. */
+/** One partition of the client's current Fetch request, with its fetch position and size limit. */
 export interface Wanted extends StreamId, Omit<PollPosition, "ownerReads"> {
-  /** The leader epoch in the relay's metadata image. */
+  /** The partition's leader epoch according to this broker's cluster metadata. */
   readonly leaderEpoch: number;
   readonly isReadCommitted: boolean;
 }
@@ -58,7 +58,7 @@ export interface PolledPartition {
 }
 
 export const RESULT_KEPT_MS = 1_000;
-/** The time after a failure of the bucket in which records are sent over the connection instead. */
+/** After this proxy has failed to read from the bucket, it asks the leader to send records over the connection for this long. */
 const DIRECT_MS = 5_000;
 const NO_HEAD = new Uint8Array(0);
 
@@ -75,7 +75,10 @@ export class PollClient {
   readonly #relay: Relay;
   readonly #partitions = new Map<string, PolledPartition>();
   readonly #byHandle: PolledPartition[] = [];
-  /** The handles of deleted topics. The leader's table has no position for them, and accepts another partition under the same handle. */
+  /**
+   * The partition handles that can be reused, because their topics were deleted. A handle is the number by which proxy and leader refer to
+   * a partition. The leader has no fetch position for these, so it accepts another partition under the same number.
+   */
   readonly #freeHandles: number[] = [];
   #state: "idle" | "polling" | "ending" | "failed" = "idle";
   #expiry: TimerHandle | undefined;
@@ -118,7 +121,10 @@ export class PollClient {
     this.lane.endWait();
   }
 
-  /** Sends a poll, and drops unused results. It must not be called while a poll is in progress. */
+  /**
+   * Sends a fetch for the `wanted` partitions to the leader, and drops the unused results of the previous one. It must not be called while
+   * a fetch is in progress.
+   */
   poll(wanted: ReadonlyMap<PolledPartition, Wanted>, { apiVersion, maxWaitMs, ...limits }: PollLimits): void {
     this.#dropResults();
     const changes = this.#byHandle.flatMap((partition) => change(partition, wanted.get(partition)) ?? []);

@@ -13,8 +13,8 @@ import type { AbortedStart, FetchTarget, LogEnds, TargetRead } from "../fetch/fe
 
 export interface PollPosition extends Pick<FetchTarget, "fetchOffset" | "maxBytes" | "currentLeaderEpoch" | "lastFetchedEpoch"> {
   /**
-   * True if the leader must read uploaded records itself, instead of returning their object ranges. The zone proxy has found no records in
-   * those ranges, or could not read them.
+   * True if the leader must read uploaded records itself, instead of returning their locations in the bucket. The zone proxy sets it after
+   * it has found no records at those locations, or could not read them.
    */
   readonly ownerReads: boolean;
 }
@@ -30,14 +30,17 @@ export interface PollChange {
 
 export interface Poll {
   readonly isReadCommitted: boolean;
-  /** Records come over the connection, because the relay cannot read the bucket. */
+  /** True if the leader must send records over the connection and not through the bucket, because the zone proxy cannot read the bucket. */
   readonly isDirect: boolean;
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly changes: readonly PollChange[];
 }
 
-/** The batches from `firstOffset` to below `nextOffset`. `content` has their bytes, or their places in temporary objects (parcels). */
+/**
+ * The batches that a leader returns to a zone proxy, from `firstOffset` (inclusive) to `nextOffset` (exclusive). `content` has their bytes,
+ * or their locations in temporary objects in the bucket (parcels).
+ */
 export interface SentRecords {
   readonly firstOffset: number;
   readonly nextOffset: number;
@@ -73,7 +76,7 @@ export function encodePoll(poll: Poll): Uint8Array {
   return w.view();
 }
 
-/** Throws DamagedBytes. */
+/** Decodes a fetch that a zone proxy has sent to this leader. Throws DamagedBytes if it is malformed. */
 export function decodePoll(bytes: Uint8Array): Poll {
   const r = new ByteReader(bytes);
   const limits = { isReadCommitted: r.boolean(), isDirect: r.boolean(), minBytes: r.varint(), maxBytes: r.varint() };
@@ -113,7 +116,7 @@ export function encodePollAnswer(answer: readonly PollNews[]): Uint8Array {
   return w.view();
 }
 
-/** Throws DamagedBytes. */
+/** Decodes a leader's response to a zone proxy's fetch. Throws DamagedBytes if it is malformed. */
 export function decodePollAnswer(bytes: Uint8Array): readonly PollNews[] {
   const r = new ByteReader(bytes);
   const readEnds = (): LogEnds => {
@@ -180,7 +183,10 @@ function readStream(r: ByteReader): StreamId {
   return { topicId: r.uuid(), partition: r.varint() };
 }
 
-/** Writes a number that a client may have chosen. It is clamped to the encodable range, which does not change its meaning. */
+/**
+ * Writes a number that can be -1, as a varint of the number plus 1. A client may have chosen it, so it is clamped first. Values below -1
+ * mean the same as -1, and values near 2^53 are out of range either way.
+ */
 function writeFromMinusOne(w: ByteWriter, value: number): void {
   w.varint(Math.min(Math.max(value, -1) + 1, Number.MAX_SAFE_INTEGER));
 }

@@ -33,7 +33,10 @@ export async function loadSent(relay: Relay, records: SentRecords): Promise<Reco
   return slice;
 }
 
-/** Returns a read function that releases the memory of the leader's response when it is called. */
+/**
+ * Returns a function that copies `content` into its target, and can be called only once. It then drops its reference, so that the leader's
+ * response can be garbage-collected.
+ */
 function makeSingleRead(content: Uint8Array, offsets: Offsets): (target: Uint8Array) => Promise<boolean> {
   const pieces = [content];
   return async (target) => {
@@ -82,8 +85,8 @@ export async function loadNamed(
 }
 
 /**
- * Checks that `bytes` holds complete batches in ascending order, from the first offset to the last. Their content is protected by the
- * parcel's checksum or by TLS.
+ * Checks that `bytes` holds complete batches in ascending order, which fit the range from `firstOffset` to `nextOffset`. Their content is
+ * not checked here, because TLS or the checksum of the temporary object that carried them protects it.
  */
 function hasOffsets(bytes: Uint8Array, { firstOffset, nextOffset }: Offsets): boolean {
   let offset = firstOffset;
@@ -91,8 +94,8 @@ function hasOffsets(bytes: Uint8Array, { firstOffset, nextOffset }: Offsets): bo
   while (at + BATCH_HEADER_BYTES <= bytes.length) {
     const baseOffset = Number(batchBaseOffset(bytes, at));
     const lastOffset = baseOffset + batchLastOffsetDelta(bytes, at);
-    // The first batch may begin before `firstOffset`, because a batch that merging has trimmed to the log start keeps its base offset. A
-    // batch that a link has copied may begin after a gap in the offsets.
+    // The first batch may begin before `firstOffset`, because a batch whose records below the log start were removed keeps its base offset.
+    // A later batch may begin after a gap in the offsets, if a cluster link has copied it.
     const isInPlace = at === 0 ? offset <= lastOffset : baseOffset >= offset;
     if (!isInPlace || batchSizeBytes(bytes, at) < BATCH_HEADER_BYTES) return false;
     offset = lastOffset + 1;

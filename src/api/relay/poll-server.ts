@@ -18,11 +18,14 @@ export type PollServices = FetchWaitServices & RecordCountServices;
 
 interface PolledTarget extends FetchTarget, PollPosition {
   readonly handle: number;
-  /** The log offsets that the relay last received for this position. */
+  /** The high watermark, last stable offset and log start offset that were last sent to the zone proxy for this fetch position. */
   told: LogEnds | undefined;
 }
 
-/** The maximum size of the records in one poll response. A larger one would need several parcels, and gains nothing. */
+/**
+ * The maximum size of the records in one response to a zone proxy's fetch. A larger response would need several temporary objects in the
+ * bucket, and would gain nothing.
+ */
 const POLL_BYTES_MAX = 16 * 1024 * 1024;
 
 export class PollServer {
@@ -32,9 +35,9 @@ export class PollServer {
   readonly #shipper: TailShipper;
   readonly #streams = new Map<number, StreamId>();
   /**
-   * The fetch positions by partition handle, in the order in which they are served. Only the first partition may exceed its size limit, so
-   * a partition moves to the end when its fetch offset changes. Having returned object ranges is not enough for that, because their first
-   * batch may have been too large for the zone proxy's response.
+   * The zone proxy's fetch positions by partition handle, in the order in which they are served. Only the first partition may exceed its
+   * size limit (KIP-74). For fairness, a partition moves to the end when its fetch offset changes. It does not move merely because the
+   * locations of its records were returned, because their first batch may not have fitted into the proxy's response to its client.
    */
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
@@ -85,7 +88,7 @@ export class PollServer {
   async #read(isDirect: boolean, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.#services;
     const targets = [...this.#targets.values()];
-    // The relay may know of a move before this broker does.
+    // The zone proxy may have learned that a partition has moved here before this broker has. So catch up with the metadata log first.
     if (targets.some(({ topicId, partition }) => services.partitions.find(topicId, partition) === "not-owner"))
       await services.metadata.readOn();
     const read = await readWhenEnough(services, targets, options);

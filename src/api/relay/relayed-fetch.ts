@@ -15,8 +15,8 @@ import { PollClient } from "./poll-client.ts";
 type Services = FetchWaitServices & Pick<ApiServices, "storage">;
 
 /**
- * How long a zone proxy waits for slow leaders beyond the client's maximum wait, before it responds without them. That is enough to recover
- * from a failed transfer through the bucket (a parcel).
+ * How long a zone proxy waits for slow leaders beyond the client's maximum wait, before it responds without them. That is enough time to
+ * fetch records again after their transfer through the bucket has failed.
  */
 const LATE_MS = 5_000;
 
@@ -47,7 +47,10 @@ export class RelayedFetch {
     return this.#read(targets, owners, options);
   }
 
-  /** Groups the relayed partitions by leader. Partitions that the client may not read stay at this broker, which rejects them. */
+  /**
+   * Groups the partitions for which this broker is the zone proxy by the node id of their leader. Partitions that ACLs do not let the
+   * client read are left out, so that the local read rejects them.
+   */
   #listRelayed(
     targets: readonly FetchTarget[],
     { context, usesTopicIds, isReadCommitted }: FetchWaitOptions,
@@ -99,7 +102,10 @@ export class RelayedFetch {
     return { reads: targets.map((target) => reads.get(target)!), bytes, isUrgent: false };
   }
 
-  /** Resolves with the time at which the answer can be sent. */
+  /**
+   * Waits until the Fetch response can be sent, because a leader has data or the maximum wait has passed. Resolves to the monotonic time of
+   * that moment.
+   */
   async #wait(
     owners: readonly OwnerFetch[],
     local: Promise<FetchRead> | undefined,

@@ -28,7 +28,7 @@ type Services = Pick<ApiServices, "authorizer" | "clock" | "metadata" | "partiti
 type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
 type Begun = ReturnType<Handler["begin"]>;
 
-/** The key of the partitions that are not forwarded. */
+/** The destination of the partitions that this broker handles itself. The other destinations are the node ids of leaders. */
 const HERE = -1;
 /** The timeout of a request with acks=0. The client waits for no response, so the request's own timeout is meaningless. */
 const UNACKNOWLEDGED_MS = 30_000;
@@ -43,7 +43,10 @@ export class RelayedProduce implements Handler {
   readonly #services: Services;
   readonly #relay: Relay;
   readonly #own: Handler;
-  /** When this broker last refused a batch of the connection that it might have forwarded a moment later. */
+  /**
+   * For each connection, the monotonic time at which this broker last rejected a batch without forwarding it, for example because it did
+   * not know the topic yet. The connection's next batches may be forwarded, and so overtake that one.
+   */
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
   readonly #broken = new WeakSet<ConnectionView>();
 
@@ -64,8 +67,9 @@ export class RelayedProduce implements Handler {
   }
 
   /**
-   * Returns whether a partition that this broker leads lacks the previous batch. Another broker may have sent the producer here because of
-   * a change that this broker has not read yet, while that batch is still at a relay.
+   * Returns whether a partition that this broker leads lacks the batch that precedes the producer's batch in this request. The preceding
+   * batch may still be at a zone proxy. Another broker may have sent the producer here because of a metadata change that this broker has
+   * not read yet.
    */
   #lacksPreviousBatch({ topicData }: ProduceRequest, context: RequestContext): boolean {
     const { routes } = this.#relay;
@@ -79,8 +83,8 @@ export class RelayedProduce implements Handler {
           const producer = tryReadIdempotentProducer(records);
           if (typeof log === "string" || producer === undefined || producer.baseSequence <= 0) return false;
           const { producerId, producerEpoch, baseSequence } = producer;
-          // A topic that a link copies gets a batch only after the source cluster has stored it, so it always lacks the batches in flight.
-          // Only an unknown producer counts there.
+          // A partition that a cluster link copies gets a batch only after the source cluster has stored it, so it always lacks the batches
+          // in flight. For such a partition, only a completely unknown producer counts as a missing batch.
           if (log?.isCopy === true) return !log.knowsProducer(producerId);
           return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;
         });
@@ -97,7 +101,8 @@ export class RelayedProduce implements Handler {
     if (isKnown && !(routes.isInUse && request.topicData.some(isRelayed))) return this.#own.begin(request, context);
     const mayForward = this.#mayForward(request, context);
     const { keys, parts } = splitProduce(request, (data, partition) => (mayForward ? this.#findOwner(data, partition, context) : HERE));
-    // Encoding can throw, so it happens first. Otherwise requests could begin whose responses nobody awaits.
+    // All parts are encoded before any of them begins, because encoding can throw. Otherwise some parts could be under way, and nobody
+    // would await their responses.
     const forwarded = [...parts].flatMap(([owner, part]) =>
       owner === HERE ? [] : { owner, part, body: encode(part, context, this.#relay.buffers) },
     );

@@ -1,10 +1,11 @@
 /**
- * Serves ShareFetch and ShareAcknowledge at a zone proxy (relay). With `weir.zone.relay=all`, Metadata names the proxy as the leader, so
- * share consumers come here too. Their requests and records cross zones over the network.
+ * Serves ShareFetch and ShareAcknowledge at a zone proxy (relay), a broker that forwards requests to leaders in other zones. With
+ * `weir.zone.relay=all`, Metadata names the proxy as the leader, so share consumers come here too. Their requests and records cross zones
+ * over the network, and not through the bucket.
  *
- * The local handler gets every request, with only this broker's partitions, and so checks the member and the session. The records in a
- * leader's response are locked for the member, so the response cannot be kept for a later request. So when one broker has records or an
- * error to report, the others stop waiting, and the client gets all their responses together.
+ * The local handler gets every request, reduced to this broker's partitions, so that it checks the member and the session. The records in a
+ * leader's response are locked for the member, so that response cannot be kept for a later request. When one broker has records or an error
+ * to report, the others therefore stop waiting, and the client gets all their responses together.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -61,7 +62,10 @@ export class RelayedShares {
     return this.#services.shares.sessions.find(groupId ?? "", memberId ?? "");
   }
 
-  /** Splits the request by leader. Every leader with a `ShareLeg` gets a part. Returns undefined if only this broker is involved. */
+  /**
+   * Splits a share request by the leaders of its partitions. Every remote leader at which this proxy already has a session for the client
+   * gets a part, even an empty one. Returns undefined if only this broker is involved.
+   */
   #split(request: Request, context: RequestContext, wanted: Iterable<PartitionPlace>): Map<number, SharePart> | undefined {
     const session = this.#findSession(request);
     const parts = new Map<number, SharePart>();
@@ -78,7 +82,10 @@ export class RelayedShares {
     return owner !== undefined && checkPartition(this.#services, context, place) === undefined ? owner : HERE;
   }
 
-  /** Calls the local handler. If `legs` is undefined, that handler has rejected the request, and nothing is forwarded. */
+  /**
+   * Starts this broker's own part of a share request by calling `begin`, and prepares a share session at each remote leader in `owners`.
+   * Those sessions are returned as `legs`. It is undefined if the local handler has rejected the request, and nothing is forwarded then.
+   */
   #beginOwn<Answer>(request: Request, context: RequestContext, owners: Iterable<number>, begin: () => Answer) {
     const before = this.#findSession(request);
     const turn = before?.turn;

@@ -17,7 +17,10 @@ interface SessionFields {
   readonly maxWaitMs?: number;
 }
 
-/** The time allowed for storing an acknowledgement, in addition to the client's wait for records. */
+/**
+ * How long a share request that is forwarded to a leader may take beyond the client's maximum wait. The leader needs that time to store
+ * acknowledgements.
+ */
 const ANSWER_WITHIN_MS = 10_000;
 const NO_HEAD = new Uint8Array(0);
 
@@ -40,8 +43,8 @@ export class ShareLeg {
   }
 
   /**
-   * Sets the lane, which carries the client's forwarded requests to this leader. Call it before each request, because the session at the
-   * leader ends with its lane.
+   * Sets the lane, which is the stream of this client's forwarded requests to the leader. Call it before each request. If the lane has
+   * changed, the leader has ended the old share session, so the next request opens a new one.
    */
   use(lane: RelayLane | undefined): void {
     if (lane !== this.#lane) this.#forget();

@@ -11,7 +11,7 @@ export interface NamedPartition extends PartitionPlace {
   readonly batches: Batches;
 }
 
-/** What one broker serves of the client's session. */
+/** The part of a client's share request and session that goes to one broker. */
 export interface SharePart {
   /** The partitions that the broker's session should have after this request. */
   readonly wanted: Places;
@@ -39,7 +39,10 @@ export function toTopics(named: readonly NamedPartition[]): AcknowledgeTopic[] {
   );
 }
 
-/** The fields of a ShareFetch that take a session from the partitions `known` to those of `part`, with its acknowledgements. */
+/**
+ * Builds the `topics` and `forgottenTopicsData` of a forwarded ShareFetch. They change the leader's share session from the partitions in
+ * `known` to those in `wanted`, and carry the client's acknowledgements.
+ */
 export function describeChange(
   known: ReadonlyMap<StreamKey, PartitionPlace>,
   { wanted, named }: SharePart,
@@ -55,8 +58,8 @@ export function describeChange(
 }
 
 /**
- * Returns the `index`-th of `count` parts of a limit. `turn` decides which parts get the remainder, so a limit of one record is given out
- * round-robin.
+ * Divides `limit` into `count` nearly equal parts, and returns part number `index`. `turn` decides which parts get the remainder. For
+ * example, a limit of one record goes to a different part with each turn.
  */
 export function divide(limit: number, count: number, index: number, turn: number): number {
   return limit <= 0 ? limit : Math.floor(limit / count) + ((index + turn) % count < limit % count ? 1 : 0);

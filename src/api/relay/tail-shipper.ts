@@ -1,9 +1,9 @@
 /**
- * Writes records that are not uploaded yet into temporary objects (parcels), from which the proxies of other zones read them. A batch goes
- * into one parcel, however many consumers and zones fetch it.
+ * Writes records that are still only in the WAL into temporary objects in the bucket (parcels). Brokers in other zones read them from
+ * there, to serve their own consumers. A batch is written into only one parcel, however many consumers and zones fetch it.
  *
- * Invariant: a parcel is reused for other consumers only if its batches are not uploaded yet. Those never change within one leader epoch,
- * whereas log compaction may change uploaded ones.
+ * Invariant: a parcel is reused for other consumers only while its batches are not uploaded to segment objects. Such batches never change
+ * within one leader epoch, whereas log compaction may change uploaded ones.
  */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
@@ -18,7 +18,7 @@ import type { SentRecords } from "./poll-messages.ts";
 
 type Services = Pick<ApiServices, "clock" | "ranges">;
 
-/** Consecutive batches in one parcel. */
+/** Consecutive batches of one partition that were written into the same temporary object (parcel). */
 interface Piece {
   readonly key: string;
   /** The base offset of each batch, and the offset after the last. */
@@ -28,7 +28,7 @@ interface Piece {
   readonly place: Promise<ParcelPlace | undefined>;
   readonly expiresMs: number;
   /**
-   * An exclusive upper bound of the offsets in this piece and in all older pieces of its partition. It lets a search skip the older pieces,
+   * All offsets in this piece, and in all older pieces of its partition, are below this offset. That lets a search skip the older pieces,
    * of which a partition may have thousands.
    */
   readonly reachOffset: number;
@@ -51,7 +51,7 @@ const SHARED_MS = 10_000;
 export class TailShipper {
   readonly #services: Services;
   readonly #relay: ShipperParts;
-  /** The reusable pieces by partition and leader epoch, oldest first. */
+  /** The runs of batches that are already in temporary objects and can be reused, by partition and leader epoch, oldest first. */
   readonly #pieces = new Map<string, Piece[]>();
   readonly #byAge = new Set<Piece>();
 
@@ -65,8 +65,8 @@ export class TailShipper {
   }
 
   /**
-   * Returns the records' places in parcels, or the bytes themselves if `isDirect` is set or a parcel fails. Rejects with a Trouble if the
-   * records cannot be read.
+   * Makes the records available to a broker in another zone. Returns their locations in temporary objects (parcels). It returns the bytes
+   * themselves if `isDirect` is set, or if a parcel could not be written. Rejects with a Trouble if the records cannot be read.
    */
   async ship(log: PartitionLog, slice: RecordsSlice, isDirect: boolean): Promise<SentRecords> {
     const { firstOffset, nextOffset } = slice;
@@ -81,8 +81,8 @@ export class TailShipper {
     const { places, sizeBytes } = this.#findShipped(log, slice);
     if (sizeBytes === slice.sizeBytes) return places;
     const { bytes: rest, giveBack } = this.#relay.buffers.take(slice.sizeBytes - sizeBytes);
-    // Records in memory are copied without an await. So the piece is registered before the next consumer that was woken in this event-loop
-    // iteration looks for it.
+    // Records in memory are copied without an await. So they are registered as shipped before the next consumer that was woken in this
+    // event-loop iteration looks for them, and are not written twice.
     if (!tryCopyEnd(slice, rest)) await loadAndCopyEnd(slice, rest);
     const place = this.#relay.writer.add(READERS_SECTION, rest);
     void place.then(giveBack);

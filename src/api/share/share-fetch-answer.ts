@@ -13,7 +13,10 @@ import { type Acknowledged, type LeaderHints, NO_HINT, type PartitionPlace } fro
 const NO_RECORDS = new Uint8Array(0);
 
 export class ShareFetchAnswer {
-  /** Whether the client must find a new leader, so that the fetch does not wait. */
+  /**
+   * True if a partition has got NOT_LEADER_OR_FOLLOWER. The ShareFetch then skips its long poll, so that the client finds the new leader at
+   * once.
+   */
   hasMoved = false;
   readonly #hints: LeaderHints;
   readonly #topics = new Map<string, Map<number, PartitionData>>();

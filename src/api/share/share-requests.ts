@@ -128,11 +128,15 @@ async function acknowledgeOne(
     return partitions.find(place.topicId, place.partition) === "not-owner" ? NOT_LEADER : errorOf(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
   }
   const result = await shared.acknowledge(memberId, runs);
-  // The share coordinator rejects writes from a replaced broker, so a stored result needs no lease. Any other result comes from memory.
+  // A stored acknowledgement proves that this broker is still the leader, because the share coordinator rejects writes from a replaced one.
+  // Any other result comes from memory. It is returned only while the broker's lease says that no failover has fenced it.
   return result === "stored" || fencing?.hasLease() !== false ? ACKNOWLEDGE_ERRORS[result] : NOT_LEADER;
 }
 
-/** Converts the batches to runs of one acknowledgement type. Returns undefined if they are malformed. */
+/**
+ * Converts a request's acknowledgement batches to offset ranges that each have a single type, such as ACCEPT. Returns undefined if the
+ * batches are malformed.
+ */
 function readAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew: boolean): Acknowledgement[] | undefined {
   const maxType = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const runs: Acknowledgement[] = [];
@@ -154,8 +158,8 @@ function readAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew
 }
 
 /**
- * The value of `currentLeader` for every error without a known leader. The field's default names broker 0. After any error, franz-go would
- * go to that broker and stay there.
+ * The value of `currentLeader` in a share response for an error without a known leader. It must be set explicitly, because the field's
+ * default names broker 0. After any error, franz-go would go to that broker and stay there.
  */
 export const NO_HINT: LeaderIdAndEpoch = { leaderId: -1, leaderEpoch: -1 };
 

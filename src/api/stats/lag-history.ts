@@ -26,11 +26,11 @@ export class LagHistory {
   readonly #table = new StepTable(TOPIC_TIERS, 2);
   /** The row in `#table` for each group id and topic id. */
   readonly #rows = new Map<string, Map<string, number>>();
-  /** The time of each row's last sample, in steps of STEP_MS. */
+  /** The time of each row's last sample, as the wall-clock time divided by STEP_MS (10 s). */
   readonly #lastSteps: number[] = [];
   /**
-   * The time at which each group was deleted, in steps of STEP_MS. It is reported because an earlier coordinator may still have history
-   * from before the deletion.
+   * The time at which each consumer group was deleted, as the wall-clock time divided by STEP_MS (10 s). It is reported so that lag history
+   * from before the deletion, which an earlier coordinator may still have, can be ignored.
    */
   readonly #deletionSteps = new BoundedMap<string, number>(DELETIONS_MAX);
   #sweptStep = 0;
@@ -71,8 +71,8 @@ export class LagHistory {
       let [lag, lagMs, isSampled, isPartial] = [0, -1, false, false];
       for (const row of rows) {
         if (get(row, RECORDS) === 0) {
-          // The sum is partial if a topic has no sample, which happens while one of its partitions is unavailable. FINE_STEPS after its
-          // last sample, the group is assumed to have stopped reading the topic.
+          // The group's total lag is marked as partial if one of its topics has no sample, which happens while a partition is unavailable.
+          // Five minutes (FINE_STEPS) after a topic's last sample, the group is assumed to have stopped reading that topic.
           isPartial ||= begun.has(row) && firstStep <= this.#lastSteps[row]! + FINE_STEPS;
           continue;
         }
@@ -81,7 +81,8 @@ export class LagHistory {
         lag += get(row, RECORDS) - 1;
         lagMs = Math.max(lagMs, get(row, MS) - 1);
       }
-      // The time lag is unknown if there is lag in records, but only topics without lag have a known time.
+      // `lagMs` is the highest lag in time among the topics for which that is known. If it is 0 although the group lags in records, the
+      // lagging topics have no known time, so the group's lag in time is unknown.
       const isTimeKnown = lagMs > 0 || (lagMs === 0 && lag === 0);
       return isSampled ? [{ firstStep, endStep, lag, lagMs: isTimeKnown ? lagMs : null, isPartial }] : [];
     });

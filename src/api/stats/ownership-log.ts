@@ -23,13 +23,14 @@ interface Entry {
 }
 
 export class OwnershipLog {
-  /** The numbers of partitions that were gained or lost, by time step and topic, oldest first. */
+  /** How many partitions this broker has gained or lost as their leader, for each 10 s time step and topic, oldest first. */
   readonly #entries: Entry[] = [];
   #firstStep: number;
 
   constructor({ clock, metadata, ownership }: OwnershipLogOptions) {
     this.#firstStep = Math.floor(clock.wallMs() / STEP_MS);
-    // The listener of `ownership` runs before that of `metadata`. So it sees the metadata from before the change in `before`.
+    // The `ownership` listener below is called before this `metadata` listener. So while it runs, `before` still holds the metadata from
+    // before the change.
     let before = metadata.image;
     metadata.onChange(() => {
       before = metadata.image;

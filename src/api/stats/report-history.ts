@@ -1,4 +1,4 @@
-/** This broker's part of the traffic history of topics, for the console's charts. */
+/** Reports this broker's share of the traffic history of topics, for the web console's charts. */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
 import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
@@ -18,8 +18,8 @@ export async function reportTopicHistory(
   isTotal: boolean,
   asked: HistorySpan | undefined,
 ): Promise<HistoryFields> {
-  // A client of an earlier release requests no time span, and treats each row as one time step. So it gets only the span that is kept at
-  // full resolution.
+  // A client of an earlier release sends no time span, and assumes that each row covers 10 s. So it gets only the recent history, which is
+  // kept at that resolution.
   const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
   const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
   // The list of gained and lost partitions must match `image`, so it is read before the first await.

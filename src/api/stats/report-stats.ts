@@ -160,7 +160,7 @@ async function reportHistory(asked: Asked, name: string | null, span: HistorySpa
     return topic && report([topic.topicId]);
   }
   const { topicIds, hasHidden } = await asked.survey();
-  // The broker's totals include deleted topics, so they need DESCRIBE on the cluster.
+  // The broker's total traffic includes deleted topics, whose ACLs cannot be checked. So it is shown only with DESCRIBE on the cluster.
   if (!hasHidden && asked.mayDescribeCluster) return report(topicIds, true);
   return topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX ? undefined : report(topicIds);
 }

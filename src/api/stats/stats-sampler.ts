@@ -8,7 +8,7 @@ import { type Cell, StepTable, type Tier } from "./step-table.ts";
 
 const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
-/** The number of time steps of a topic's history that are kept at full resolution. That is five minutes. */
+/** The number of 10 s time steps for which a topic's traffic history is kept at full resolution. That is five minutes. */
 export const FINE_STEPS = 30;
 const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS + FINE_STEPS };
 const HOURS: Tier = { cellSteps: HISTORY_STEPS, keptSteps: DAY_STEPS };
@@ -18,7 +18,7 @@ const TOTAL_TIERS = [
   { cellSteps: 1, keptSteps: HISTORY_STEPS },
   { cellSteps: 30, keptSteps: DAY_STEPS },
 ];
-/** The interval, in sampling steps, at which the rows of deleted topics are freed. */
+/** The traffic history of deleted topics is freed once in this many 10 s time steps. */
 export const SWEEP_STEPS = 60;
 
 export interface StatsSamplerOptions extends PeriodicOptions {
@@ -59,7 +59,10 @@ export class StatsSampler {
   /** Each topic's row in `#topics`. The key is the topic id, so a recreated topic starts with an empty history. */
   readonly #rows = new Map<string, number>();
   readonly #internalRows = new Set<number>();
-  /** Incremented whenever a row is freed. That invalidates the row numbers that the partitions' counters have cached. */
+  /**
+   * Incremented whenever a topic's row in `#topics` is freed. Each partition's traffic counter caches its topic's row number, and looks it
+   * up again when this has changed.
+   */
   #rowEpoch = 0;
   #sweptStep = 0;
   #recent: Sample[] = [];
@@ -80,7 +83,10 @@ export class StatsSampler {
     options.flows.onActive(() => this.#task.wake());
   }
 
-  /** For the last sampling interval: rates by topic id, and the Produce requests in each latency bucket. */
+  /**
+   * Returns the traffic of the last 10 s. `rates` has each topic's rates per second, by topic id. `latencies` has the number of Produce
+   * requests in each latency bucket.
+   */
   readRecent(): { readonly rates: ReadonlyMap<string, readonly number[]>; readonly latencies: readonly number[] } {
     const rates = new Map<string, number[]>();
     const latencies: number[] = [];

@@ -16,7 +16,7 @@ export interface StatsSources {
   readonly faults?: Pick<PartitionFaults, "list" | "close">;
   readonly rejectedWrites?: RejectedWrites;
   getVitals(): Omit<VitalFields, "latencies" | "moves">;
-  /** Bytes of a partition that are not uploaded yet. */
+  /** Returns the bytes of a partition that are only in the WAL, and not uploaded to the bucket yet. */
   getTailBytes(id: StreamId): number;
   listHandOvers(): readonly HandOverNote[];
   /** Lists the partition moves that clients have requested, and that have not ended yet. */

@@ -8,9 +8,11 @@
 import type { HistorySpan } from "../../protocol/stats-report.ts";
 
 /**
- * One resolution of the history. Each cell covers `cellSteps` time steps, and the last `keptSteps` are kept.
- * Tiers are listed from fine to coarse, and a cell's length is a multiple of the finer ones. A tier must reach further back than the finer
- * one by at least one cell of the next coarser tier. So it always has a cell border at which that tier can continue.
+ * One resolution of a time series. Each stored value (cell) covers `cellSteps` time steps, and the last `keptSteps` time steps are kept.
+ *
+ * A table lists its tiers from fine to coarse. A tier's `cellSteps` must be a multiple of that of the finer tiers. A tier must reach
+ * further back than the next finer one, by at least one cell of the next coarser tier. So it always has a cell border at which that coarser
+ * tier can continue.
  */
 export interface Tier {
   readonly cellSteps: number;
@@ -20,14 +22,20 @@ export interface Tier {
 export interface Cell {
   readonly firstStep: number;
   readonly endStep: number;
-  /** Returns one value of the cell. It is undefined if no row has a value in this cell. */
+  /**
+   * Returns the value that a row and column have in this time interval. The function is undefined if no row has a value in the interval.
+   */
   readonly get: ((row: number, column: number) => number) | undefined;
 }
 
-/** The number of extra cells in a ring. They cover the cell in which a span begins, and a client whose clock is behind. */
+/**
+ * The number of time intervals (cells) that are stored beyond those that a tier must keep. One is for a requested span that begins in the
+ * middle of an interval, and one for a client whose clock is behind.
+ */
 const SPARE_CELLS = 2;
 
-// A packed value is a 32-bit float without its sign, with 6 bits of exponent and 10 of mantissa.
+// Scratch space for `pack` and `unpack`. A packed value is a 32-bit float cut down to 16 bits, with no sign, 6 bits of exponent and 10 of
+// mantissa.
 const float = new Float32Array(1);
 const bits = new Uint32Array(float.buffer);
 const BITS_OF_HALF = 126 << 23;
@@ -49,7 +57,7 @@ function unpack(packed: number): number {
 class Ring {
   readonly tier: Tier;
   readonly #cells: ({ firstStep: number; readonly values: Uint16Array } | undefined)[];
-  /** The newest cell is not packed, because values are still added to it. */
+  /** The values of the current time interval. They are kept as 32-bit floats and not packed into 16 bits, because they still change. */
   open = new Float32Array(0);
   #openStep: number | undefined;
 
@@ -58,7 +66,10 @@ class Ring {
     this.#cells = new Array(tier.keptSteps / tier.cellSteps + SPARE_CELLS).fill(undefined);
   }
 
-  /** Makes `open` the cell that contains `step`, after packing the previous cell. `length` is the number of values in use. */
+  /**
+   * Makes `open` hold the time interval that contains `step`. If it held another interval, that one is first packed and stored in the ring.
+   * `length` is the number of values in use.
+   */
   advanceTo(step: number, length: number): void {
     const firstStep = step - (step % this.tier.cellSteps);
     if (firstStep === this.#openStep) return;
@@ -86,8 +97,8 @@ class Ring {
   }
 
   /**
-   * Returns a function that reads the cell that begins at `firstStep`. Values of the newest cell are rounded like packed ones, so that they
-   * do not change when that cell is packed.
+   * Returns a function that reads the values of the time interval that begins at `firstStep`, or undefined if that interval is not stored.
+   * Values of the current interval are rounded to 16 bits like stored ones, so that they do not change when the interval ends.
    */
   getReader(firstStep: number, width: number): Cell["get"] {
     if (firstStep === this.#openStep) return (row, column) => unpack(pack(this.open[row * width + column]!));
@@ -141,7 +152,10 @@ export class StepTable {
     for (const { open } of this.#rings) if (value > open[at]!) open[at] = value;
   }
 
-  /** The finest cells that cover a span without overlap, oldest first. Their borders depend only on the span and the tiers. */
+  /**
+   * Lists the time intervals (cells) that cover a span without overlap, oldest first, each at the finest resolution that is still kept.
+   * Their borders depend only on the span and the table's resolutions.
+   */
   listCells({ endStep, steps }: HistorySpan): Cell[] {
     const cells: Cell[] = [];
     let end = endStep;

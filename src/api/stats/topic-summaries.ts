@@ -16,7 +16,10 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "config" | "metadata" | "partitions">;
 
-/** Topics without a partition at this broker are left out. */
+/**
+ * Returns each topic's number of records and cleanup policy, counting only the partitions that this broker leads. A topic without such a
+ * partition is left out.
+ */
 export function summarizeTopics(
   services: Services,
   context: RequestContext,

@@ -23,7 +23,10 @@ export interface TopicSurvey {
  * Caches each partition's uploaded bytes. The key is a token that is replaced whenever the partition's ranges in the object store change.
  */
 const bytesOfRanges = new WeakMap<object, number>();
-/** The cached survey of each connection. ACLs are in the metadata log, so an ACL change invalidates a survey too. */
+/**
+ * Caches the topic totals that were last computed for each connection. An entry is valid until the metadata log changes. ACLs are stored in
+ * that log, so an ACL change invalidates it too.
+ */
 const surveys = new WeakMap<object, TopicSurvey>();
 
 export function countUploadedBytes({ ranges }: Surveyed, { topicId, partitionCount }: TopicView): number {

@@ -32,8 +32,8 @@ type Services = Pick<ApiServices, "authorizer" | "credentials" | "metadata">;
 const MAX_NAME_LENGTH = 512;
 
 /**
- * The ACLs and users that are being added right now, for each broker's services. Each request has a list with one tenant name for each new
- * entry.
+ * The ACLs and users that requests are adding right now, so that they count towards their tenant's limit before they are stored. The key is
+ * the broker's `Services` object. Each request contributes one list, which repeats a tenant's name once for each new entry.
  */
 const UNDER_WAY = new WeakMap<Services, Set<readonly string[]>>();
 
@@ -115,16 +115,16 @@ export class AccessScope {
       if (sharing === undefined || this.#tenants === undefined) return [[acl, true]];
       if (!this.#tenants.has(sharing.owner)) return this.#mayAccept(acl) ? [[acl, true]] : [];
       if (this.#tenants.has(sharing.reader)) return [[acl, true]];
-      // A READ share is accepted at once if its principal already has an accepted one from the same tenant. A consumer would fail on a
-      // listed topic that it may only describe.
+      // A tenant's offer to share a topic for READ needs no acceptance if the same principal has already accepted a share from that tenant.
+      // Otherwise the topic could be listed for a consumer that may only describe it, and that consumer would fail.
       const isExpected = acl.operation === Operation.READ && isFromAcceptedOwner(image, acl);
       return [[acl, ACLS.get(image, acl) ?? (isExpected ? true : OFFERED)]];
     });
   }
 
   /**
-   * Calls `add`, and passes it an error if the new ACLs and users would exceed their tenant's limit. They count towards that limit for
-   * other requests until `add` has finished.
+   * Checks that the new ACLs and users fit within their tenant's limit, and calls `add`. The argument of `add` is undefined if they fit,
+   * and otherwise the error to return. Until `add` has finished, they count towards that limit for other requests.
    */
   async withRoom<Result>(
     { acls = [], users = [] }: { readonly acls?: readonly Acl[]; readonly users?: readonly string[] },

@@ -1,7 +1,8 @@
 /**
  * Checks the topic names inside the subscriptions and assignments of a tenant's classic consumer groups. As in Kafka, ACLs do not apply to
- * these names. But a group that uses the consumer protocol looks them up, and its assignments would reveal topics outside the tenant, with
- * their ids and partition counts. The subscription of a user from outside the tenant who has joined the group would reveal such topics too.
+ * these names. Without a check, they could reveal topics outside the tenant in two ways:
+ * - A group that uses the consumer protocol looks the names up, and its assignments show the topics' ids and partition counts.
+ * - A user from outside the tenant may join the group, and the other members can see its subscription.
  */
 
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
@@ -35,8 +36,8 @@ function findTopicFilter({ authorizer, metadata }: Services, { connection }: Req
 }
 
 /**
- * Returns whether a tenant's user names a topic outside its tenant in a subscription or an assignment. It checks only clients that use full
- * names. For clients that omit the tenant's prefix, `short-names.ts` has already removed such topics.
+ * Returns whether a tenant's user names a topic outside its tenant in a subscription or an assignment. It checks only clients that write
+ * topic names with their tenant's prefix. For the other clients, `short-names.ts` has already removed such topics.
  */
 export function namesForeignTopic(services: Services, context: RequestContext, request: JoinGroupRequest | SyncGroupRequest): boolean {
   const isKnown = context.connection.namePrefix ? undefined : findTopicFilter(services, context);
@@ -65,8 +66,8 @@ export function hideForeignTopics(
 const RENAMERS = { subscription: renameSubscription, assignment: renameAssignment };
 
 /**
- * Returns a function that converts a member's subscription or assignment for DescribeGroups. It removes the topics outside the client's
- * tenant, and removes the tenant's prefix if the client uses short names.
+ * Returns a function that converts a group member's subscription or assignment for DescribeGroups. It removes the topics outside the
+ * client's tenant. If the client uses names without its tenant's prefix, it also removes that prefix.
  */
 export function showEmbeddedTopics(
   services: Services,

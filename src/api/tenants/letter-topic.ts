@@ -1,6 +1,7 @@
 /**
- * Checks that a tenant's share group names its dead-letter topic without the tenant's prefix. Users of `weir` and the console write full
- * names everywhere else. Such a name would get the prefix twice, and the dead letters would be dropped.
+ * Checks that a tenant's share group names its dead-letter topic without the tenant's prefix, which the broker adds itself. Users of `weir`
+ * and the console write that prefix everywhere else, so they might write it here too. The name would then get it twice, and the dead
+ * letters would be dropped.
  */
 
 import { findNamePrefix } from "../../metadata/maps/tenants.ts";
@@ -18,8 +19,8 @@ export function findLetterTopicError(
 ): ApiError | undefined {
   const prefix = connection.namePrefix ? "" : findNamePrefix(metadata.image, groupId);
   const topic = sets.find(({ name }) => name === NAME_SETTING)?.value;
-  // A name may begin with the tenant's prefix if the required prefix of dead-letter topics does too. For example, in a tenant named `dlq`,
-  // every valid short name begins with "dlq.".
+  // There is one exception. The prefix that all dead-letter topics must have may itself begin with the tenant's prefix. For example, in a
+  // tenant named `dlq`, every valid name of a dead-letter topic begins with "dlq.".
   if (prefix === "" || !topic?.startsWith(prefix) || config.get(PREFIX_SETTING).startsWith(prefix)) return undefined;
   const message = `In a tenant, ${NAME_SETTING} takes the short name. Leave out '${prefix}'.`;
   return { code: ErrorCodes.INVALID_CONFIG, message };

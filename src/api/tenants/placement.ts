@@ -1,4 +1,7 @@
-/** Requires a cluster ACL to choose the brokers or the zone relaying of a tenant's partitions, because that affects other tenants. */
+/**
+ * Choosing the brokers or zones of a tenant's partitions affects other tenants. So it needs ALTER_CONFIGS on the cluster, which this file
+ * checks.
+ */
 
 import { getTopicSetting } from "../../config/topic-settings.ts";
 import { findTenantOfName } from "../../metadata/maps/tenants.ts";
@@ -13,8 +16,8 @@ export const isPlacementSetting = (name: string): boolean => getTopicSetting(nam
 interface TopicChange {
   readonly name: string;
   /**
-   * The configs that the request sets or removes. Configs that a fork inherits from its source are not among them, so it keeps a placement
-   * that an operator has set.
+   * The configs that the request sets or removes. Configs that a forked topic inherits from its source are not among them. So a fork can
+   * keep a zone or balancing config that an operator has set on the source.
    */
   readonly configs?: readonly { readonly name: string }[];
   readonly assignments?: readonly unknown[] | null;

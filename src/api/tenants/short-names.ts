@@ -50,8 +50,8 @@ interface Names {
 }
 
 /**
- * Renames the names in one API's request, calls `handle`, and renames those in the response. It modifies both in place, which is safe
- * because they belong to this one call.
+ * Handles one API's request for a tenant's client. It adds the tenant's prefix to the names in the request, calls `handle`, and removes the
+ * prefix from the names in the response. It modifies both in place, which is safe because they belong to this one call.
  */
 type Renaming<Request, Response> = (
   request: Request,
@@ -63,7 +63,10 @@ type Renaming<Request, Response> = (
 const renaming = <Request, Response>({ key }: ApiDefinition<Request, Response>, rename: Renaming<Request, Response>) =>
   [key, rename as Renaming<unknown, unknown>] as const;
 
-/** Defines the renaming of an API whose request and response are renamed independently. */
+/**
+ * Defines how a tenant's prefix is added to an API's request and removed from its response, for an API where these two steps are
+ * independent.
+ */
 function fields<Request, Response>(
   api: ApiDefinition<Request, Response>,
   steps: { request?(request: Request, toStored: Rename): void; response?(response: Response, toShort: Rename, prefix: string): void },
@@ -76,7 +79,10 @@ function fields<Request, Response>(
   });
 }
 
-/** Adjusts the type of an API whose response has lazy lists. Their entries are renamed when they are built. */
+/**
+ * Casts an API's definition so that its response type has lazy lists, whose entries are built only while the response is encoded. The
+ * tenant's prefix is removed from each entry at that time.
+ */
 const listing = <Request, Response>(api: ApiDefinition<Request, Response>) => api as ApiDefinition<Request, Lazy<Response>>;
 
 const RENAMINGS = new Map([
@@ -153,8 +159,8 @@ const RENAMINGS = new Map([
     },
   }),
 
-  // Topic names inside subscriptions and assignments are renamed too, because the coordinator reads them. With short names there, a group
-  // with both classic and consumer protocol members would assign a partition twice.
+  // The tenant's prefix is also added to the topic names inside subscriptions and assignments, because the coordinator reads those names.
+  // Without the prefix, a group with both classic and consumer protocol members would assign a partition twice.
   renaming(joinGroupApi, async ({ protocolType, protocols }, { toStored, toShort, hideForeign }, handle) => {
     if (protocolType !== CONSUMER_PROTOCOL_TYPE) return handle();
     for (const protocol of protocols) protocol.metadata = hideForeign("subscription", renameSubscription(protocol.metadata, toStored));
@@ -209,7 +215,9 @@ function renameConfigured(resources: readonly { readonly resourceType: number; r
   }
 }
 
-/** Renames the name part of a principal. `User:*` is not renamed, and is rejected later. */
+/**
+ * Adds or removes the tenant's prefix in the name of a principal, such as "User:alice". `User:*` is left as it is, and is rejected later.
+ */
 function renamePrincipal(principal: string, rename: Rename): string {
   const nameAt = principal.indexOf(":") + 1;
   return nameAt === 0 || principal === EVERY_USER ? principal : principal.slice(0, nameAt) + rename(principal.slice(nameAt));
@@ -221,8 +229,8 @@ function renameResource(type: number, name: string, rename: Rename): string {
 }
 
 /**
- * Converts the names in an ACL filter to stored names. The resource `*` is left as it is, because `access-scope.ts` matches it with the
- * tenant's prefix.
+ * Adds the tenant's prefix to the names in an ACL filter. The resource `*` is left as it is, because `access-scope.ts` treats it as all
+ * resources with that prefix.
  */
 function storeFilter(filter: DescribeAclsRequest, toStored: Rename): void {
   const { resourceTypeFilter, patternTypeFilter, resourceNameFilter: name } = filter;

@@ -12,8 +12,9 @@ type RegistryServices = Pick<ApiServices, "config" | "metadata" | "registry">;
 type Services = RegistryServices & Pick<ApiServices, "links">;
 
 /**
- * Checks that no link, table or subject uses a new tenant's name. With `adopts`, the tenant takes over existing subjects, so they are no
- * obstacle. A table whose topic would stay outside the tenant is always an obstacle.
+ * Checks that no cluster link, Iceberg table or schema subject already uses the name of a new tenant. Returns a rejection if one does. With
+ * `adopts`, the tenant takes over existing subjects, so they are allowed. A table whose topic would stay outside the tenant is never
+ * allowed.
  */
 export async function findTakenName(services: Services, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
   const ofLink = await services.links.commands.findTenantObstacle(tenant);
@@ -40,8 +41,8 @@ export function hasRegistry({ metadata, config }: RegistryServices): boolean {
 }
 
 /**
- * Yields the registry's list for the tenant's context, and then that for its prefix in the default context.
- * Soft-deleted entries count, because their ids are still in records.
+ * Lists a tenant's subjects or schemas in the schema registry. It yields two results: those in the tenant's registry context, and those
+ * with the tenant's prefix in the default context. Soft-deleted entries are included, because records may still have their schema ids.
  */
 export async function* readSubjectLists<Entry>(
   services: RegistryServices,

@@ -21,9 +21,9 @@ export async function findContents(services: Services, tenant: Tenant): Promise<
   const { image } = services.metadata;
   const { name, clients: [client] = [] } = tenant;
   const has = (what: string) => refuse("tenant-not-empty", `The tenant ${name} is not empty. It has ${what}.`, REMEDY);
-  // After the deletion, an OAuth client's tokens would authenticate a user outside any tenant.
+  // A tenant with an OAuth client cannot be deleted. Afterwards, that client's tokens would authenticate a user who belongs to no tenant.
   if (client !== undefined) return has(`the OAuth client ${JSON.stringify(client)}`);
-  // The link would go on to create topics and ACLs with the prefix.
+  // A tenant that a cluster link copies into cannot be deleted, because the link would keep creating topics and ACLs with its prefix.
   const link = listLinks(image).find((each) => each.tenant === name);
   if (link !== undefined)
     return refuse("tenant-not-empty", `The link ${link.name} copies into the tenant ${name}.`, "Delete the link first.");
@@ -41,8 +41,8 @@ export async function findContents(services: Services, tenant: Tenant): Promise<
 }
 
 /**
- * Deletes a tenant's settings in the schema registry. A failure is only logged, and does not stop the tenant's deletion. A registry that a
- * link copies is read-only for as long as the link runs.
+ * Deletes a tenant's settings in the schema registry. A failure is only logged, and does not stop the tenant's deletion. That is because
+ * the failure may last, for example if the registry is read-only while a cluster link copies it.
  */
 export async function deleteRegistrySettings(services: Services, name: string): Promise<void> {
   if (!hasRegistry(services)) return;

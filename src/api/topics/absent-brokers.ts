@@ -11,7 +11,10 @@ const RESTART_WITHIN_MS = 3_600_000;
 
 interface Departure {
   readonly atMs: number;
-  /** How long the broker is expected back. It is 0 if another broker has taken its place, or if it was forgotten. */
+  /**
+   * How long after its departure the broker is expected back. It is 0 if another broker has replaced it, or if it was removed from the list
+   * of brokers.
+   */
   readonly expectedMs: number;
 }
 
@@ -64,7 +67,10 @@ function applyEvent(departures: Map<number, Departure>, nodeId: number, event: S
   }
 }
 
-/** Returns node ids in ascending order. `serving` has the brokers that are listed to clients. `nowMs` is the wall time. */
+/**
+ * Lists the brokers that do not serve now but are expected back, by ascending node id. `serving` has the brokers that Metadata lists to
+ * clients. `nowMs` is the wall-clock time.
+ */
 export function listAbsentBrokers(image: ImageView, serving: ReadonlySet<number>, nowMs: number): number[] {
   const departures = getDepartures(image);
   const brokers = new Map(image.brokers().map((broker) => [broker.nodeId, broker]));
@@ -73,8 +79,8 @@ export function listAbsentBrokers(image: ImageView, serving: ReadonlySet<number>
     // A running broker that is not serving is about to leave. It counts as absent, although no event says so yet.
     if (departure === undefined) return broker !== undefined && isRunning(broker);
     const status = checkFailure(FAILURES.get(image, nodeId), broker)?.status;
-    // A lost broker's registration can be removed automatically, and it is still expected back then. That ends when `weir cluster forget`
-    // removes the record of its failure.
+    // The registration of a failed broker that has not returned ("lost") can be removed automatically. It is still expected back after
+    // that, until `weir cluster forget` removes the record of its failure.
     return isExpected(departure, nowMs) && status !== "replaced" && (broker !== undefined || status === "lost");
   };
   const known = new Set([...brokers.keys(), ...departures.keys()]);

@@ -9,7 +9,10 @@ import type { ApiServices } from "../services.ts";
 
 const MAX_WAIT_MS = 5_000;
 
-/** `deadlineMs` is that of the whole deletion. Never rejects. */
+/**
+ * Asks the leaders to upload the topics' records from their WALs, and waits for a short time. `deadlineMs` is the time allowed for the
+ * whole deletion, of which at most half is used. Never rejects.
+ */
 export async function uploadBeforeDeletion(
   services: Pick<ApiServices, "admin" | "clock" | "logger">,
   topics: readonly TopicView[],

@@ -47,7 +47,7 @@ export class RecordCounts {
     this.#services.zoneTraffic.topics.countProduced(request, topic, batchBytes, hasKeys);
   }
 
-  /** `topic` is undefined if it was deleted meanwhile. */
+  /** Counts the records that a fetch has returned from one partition. `topic` is undefined if the topic was deleted meanwhile. */
   countFetched(request: RequestContext, topic: TopicView | undefined, log: PartitionLog | undefined, fetched: Fetched): void {
     const { bytes, records, readBytes, isForShareGroup } = fetched;
     log?.traffic.countFetch(readBytes);

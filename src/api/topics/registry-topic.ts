@@ -1,9 +1,10 @@
 /**
- * Protects the `_schemas` of Weir's registry from clients. The setting `weir.schema.registry` adopts and releases that topic. It has no
- * effect on any other topic, and a `_schemas` without it is an ordinary topic.
+ * Protects the topic `_schemas` from clients while Weir's built-in schema registry uses it. The topic config `weir.schema.registry` hands
+ * the topic to the registry, or takes it away. That config has no effect on any other topic, and a `_schemas` without it is an ordinary
+ * topic.
  *
- * DeleteRecords needs no rule here, because it rejects every topic whose only policy is compaction. The controller checks deletions and new
- * partitions again, as another broker may adopt the topic meanwhile.
+ * DeleteRecords needs no rule here, because it rejects every topic whose only cleanup policy is compaction. The controller checks deletions
+ * and new partitions again, because the config may be set through another broker meanwhile.
  */
 
 import { parseTopicValue } from "../../config/topic-settings.ts";
@@ -34,8 +35,8 @@ export function findPolicyError(topic: Pick<TopicView, "name" | "configs">, oper
 }
 
 /**
- * Returns an error if the operation is not allowed on the topic, because it is the registry's topic or a link copies it. A copied topic
- * that its link no longer selects can be deleted, because the link will not create it again.
+ * Returns an error if the operation is not allowed on the topic, because the schema registry uses it or a cluster link copies it. A copied
+ * topic can be deleted once its link's topic filter no longer selects it, because the link will then not create it again.
  */
 export function findChangeError(
   { image }: Pick<ClusterMetadata, "image">,
@@ -49,7 +50,10 @@ export function findChangeError(
   return message === undefined ? findPolicyError(topic, operation) : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
-/** `wanted` is the topic after the change. `current` has its present configs, and is empty for a new topic. */
+/**
+ * Validates the creation or config change of a topic, as far as it affects the built-in schema registry's `_schemas`. `wanted` is the topic
+ * after the change. `current` has its present configs, and is empty for a new topic.
+ */
 export function findRegistryTopicError(
   wanted: Pick<TopicView, "name" | "partitionCount" | "configs">,
   current: Configs,
@@ -71,8 +75,8 @@ export function findRegistryTopicError(
 }
 
 /**
- * Adds the unchanged registry and cleanup configs to a change of `_schemas`, as expected values. The change then conflicts if a concurrent
- * request has altered a config that its validation relied on.
+ * Extends a config change of `_schemas` so that it also expects `weir.schema.registry` and `cleanup.policy` to have their current values.
+ * The change was validated against those values, so it must get a conflict if a concurrent request alters them.
  */
 export function pinRegistrySettings({ name, configs }: TopicView, sets: ConfigChange["sets"]): ConfigChange["sets"] {
   if (name !== SCHEMAS_TOPIC || sets.length === 0) return sets;

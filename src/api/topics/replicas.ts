@@ -15,7 +15,10 @@ import type { BrokerView, ImageView, PartitionView, TopicView } from "../../meta
 import { getAssignment } from "../../metadata/replica-assignments.ts";
 import { listAbsentBrokers } from "./absent-brokers.ts";
 
-/** What Metadata and DescribeTopicPartitions say of a partition. Partitions share the lists, which must not be changed. */
+/**
+ * The leader and replicas of a partition, as Metadata and DescribeTopicPartitions report them. The arrays are shared between partitions,
+ * and must not be mutated.
+ */
 export interface PartitionReplicas {
   readonly leaderId: number;
   readonly leaderEpoch: number;
@@ -33,7 +36,7 @@ export interface ReplicaSources {
 
 const NONE: number[] = [];
 
-/** Computes the replica lists for one response, from one image. */
+/** Computes the replica lists for one response, all from the same snapshot of the cluster metadata. */
 export class Replicas {
   readonly #image: ImageView;
   readonly #clock: ReplicaSources["clock"];
@@ -43,7 +46,7 @@ export class Replicas {
    */
   readonly #ring: readonly number[];
   readonly #leaders: ReadonlySet<number>;
-  /** The cached replica lists of partitions without a manual assignment, by leader and then by length. */
+  /** Caches the replica lists of partitions without a manual assignment, by the leader's node id and then by the list's length. */
   readonly #usual = new Map<number, Lists[]>();
   #absent: readonly number[] | undefined;
 
@@ -54,7 +57,7 @@ export class Replicas {
     this.#leaders = new Set(this.#ring);
   }
 
-  /** The absent brokers, which fill a replica list if too few brokers are running. */
+  /** The brokers that are down but expected back. They fill a replica list, as offline replicas, if too few brokers are running. */
   get absent(): readonly number[] {
     this.#absent ??= listAbsentBrokers(this.#image, this.#leaders, this.#clock.wallMs());
     return this.#absent;
@@ -70,8 +73,8 @@ export class Replicas {
     const { replicaNodes, isrNodes, offlineReplicas } =
       replicas === undefined ? this.#listUsual(first, replicationFactor) : this.#split(this.list(first, replicas.length, replicas));
     if (leaderId >= 0) return { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
-    // No replica is in sync, because the records that are only in the leader's WAL are out of reach. No broker can take the partition over
-    // yet.
+    // The partition has no leader. No replica is reported as in sync, because the records that are only in the former leader's WAL cannot
+    // be reached, so no broker can take over yet.
     const offline = replicaNodes.filter((nodeId) => nodeId === first || !this.#leaders.has(nodeId));
     return { leaderId, leaderEpoch, replicaNodes, isrNodes: NONE, offlineReplicas: offline };
   }
@@ -129,8 +132,8 @@ export class Replicas {
 }
 
 /**
- * Returns a partition's replication factor. In a smaller cluster the partition lists fewer replicas. As in Kafka, the factor of partition 0
- * stands for the topic.
+ * Returns a partition's replication factor. Metadata lists fewer replicas than that if the cluster has too few brokers. As in Kafka, the
+ * factor of partition 0 stands for the topic.
  */
 export function getReplicationFactor(image: ImageView, { topicId, replicationFactor }: TopicView, partition = 0): number {
   const leaderEpoch = image.getPartition(topicId, partition)?.leaderEpoch ?? 0;

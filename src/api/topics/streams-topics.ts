@@ -21,7 +21,10 @@ import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reserved
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas">;
 
 const CREATION_TIMEOUT_MS = 30_000;
-/** The maximum number of remembered failures. Beyond it the oldest is forgotten, and its topic is retried sooner. */
+/**
+ * The maximum number of topics whose failed creation is remembered for the backoff. Beyond it the oldest is forgotten, and that topic is
+ * retried sooner.
+ */
 const MAX_FAILURES = 10_000;
 /** The maximum number of failed topics that the status message in a heartbeat response names. */
 const MAX_NAMED = 3;
@@ -66,7 +69,7 @@ export class StreamsTopics {
     const plans: NewTopic[] = [];
     let total = 0;
     for (const { name, partitions, replicationFactor, topicConfigs } of topics) {
-      // What exceeds the limit of one request is left to the next heartbeat.
+      // Topics beyond the limit of 10,000 new partitions for one request are left for the next heartbeat.
       if (total > 0 && findCountError(total + partitions) !== undefined) break;
       const configs = topicConfigs.map(({ key, value }) => ({ name: key, value }));
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };

@@ -44,8 +44,8 @@ export function getTopicPermissions(services: Pick<ApiServices, "authorizer">, c
 const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
 
 /**
- * `wanted` is the topic after the change. `current` has its present configs, and is empty for a new topic. Turning a table off needs no
- * further permission.
+ * Validates a change of a topic's Iceberg table configs, and the client's permission for it. `wanted` is the topic after the change.
+ * `current` has its present configs, and is empty for a new topic. Turning a table off needs no additional permission.
  */
 export function findTableChangeError(
   image: ImageView,
@@ -69,8 +69,8 @@ export function findTableChangeError(
   const schemaError = findSchemaChoiceError(image, wanted, changed, permissions);
   if (schemaError !== undefined) return schemaError;
   const isNewName = readTableMode(current) === undefined || readTableName({ name, configs: current }) !== readTableName(wanted);
-  // A table name must be allowed for the topic's tenant even while the table is off, because an undelete uses the name. An existing table
-  // may keep its current name, for example after a tenant has adopted its topic.
+  // A new table name must be one that the topic's tenant may use. That is checked even while the table is turned off, because an undelete
+  // of the topic would use the name. An existing table may keep its current name, for example if its topic is older than the tenant.
   const isBound = TABLE_BINDINGS.get(image, image.getTopic(name)?.topicId ?? "")?.name === readTableName(wanted);
   const isNamed = isOn ? isNewName : changed.includes(TABLE_NAME_SETTING) && configs.has(TABLE_NAME_SETTING);
   const foreign = isNamed && !isBound ? findForeignTableName(image, name, readTableName(wanted)) : undefined;
@@ -106,8 +106,8 @@ function findSchemaChoiceError(
 }
 
 /**
- * Returns the other topic that holds the table name. A table that is turned off keeps its name. If this check misses a concurrent conflict,
- * the later table is stopped.
+ * Returns the name of another topic whose Iceberg table already has the name that `wanted` asks for. A table that is turned off keeps its
+ * name. If two concurrent requests both pass this check, the later table is stopped.
  */
 export function findNameHolder(image: ImageView, wanted: ConfiguredTopic): string | undefined {
   const name = readTableName(wanted);
@@ -126,7 +126,10 @@ export function findSameTable(topics: Iterable<ConfiguredTopic>, wanted: Configu
   );
 }
 
-/** `holder` is undefined if the client may not learn which topic has the name. */
+/**
+ * Builds the error for an Iceberg table name that another topic already uses. `holder` is that topic's name, or undefined if ACLs hide it
+ * from the client.
+ */
 export function nameTaken(wanted: ConfiguredTopic, holder: string | undefined): ApiError {
   const whose = holder === undefined ? "another topic" : `topic ${holder}`;
   return invalid(`The table ${readTableName(wanted)} belongs to ${whose}. Set ${TABLE_NAME_SETTING} to another name.`);

@@ -29,7 +29,7 @@ export interface TopicRequest {
 
 type PlanSources = Pick<ApiServices, "config" | "metadata">;
 
-/** The maximum number of partitions that one request may create, so that it cannot fill the image. */
+/** The maximum number of partitions that one request may create, so that it cannot fill the brokers' memory with metadata. */
 export const MAX_PARTITIONS_PER_REQUEST = 10_000;
 const MAX_REPLICATION_FACTOR = 0x7fff;
 
@@ -46,8 +46,8 @@ export function planTopic(
   const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(findNamePrefix(image, request.name).length));
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
   if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
-  // Names collide only within one tenant. Otherwise, creating `shop.a` would tell the tenant's user whether `shop_a` exists outside the
-  // tenant.
+  // In Kafka, topic names collide if they differ only in '.' and '_'. Here that applies only within one tenant. Otherwise, creating
+  // `shop.a` would tell the tenant's user whether `shop_a` exists outside the tenant.
   const colliding = image
     .listCollidingTopics(request.name)
     .find((other) => findNamePrefix(image, other) === findNamePrefix(image, request.name));
@@ -209,7 +209,8 @@ export function findAssignmentError(
   const known = new Set(image.brokers().map((broker) => broker.nodeId));
   const sorted = [...brokerIds].sort((a, b) => a - b);
   for (const [index, brokerId] of sorted.entries()) {
-    // A lost broker is accepted even if its registration is gone, because Metadata responses can still list it as a replica.
+    // A failed broker that has not returned ("lost") is accepted even if it is no longer registered, because Metadata can still list it as
+    // a replica.
     if (!known.has(brokerId) && FAILURES.get(image, brokerId)?.status !== "lost") {
       return badAssignment(`The manual partition assignment includes broker ${brokerId}, but no such broker is registered.`);
     }
@@ -229,7 +230,7 @@ export function topicExists(name: string): ApiError {
 
 /**
  * Returns the error for creating a topic that a cluster link is about to copy. It is TOPIC_ALREADY_EXISTS, which applications that create
- * their topics at each start treat as success. `link` comes from `nameLink`.
+ * their topics at each start treat as success. `link` is the text by which the message refers to that link (`nameLink`).
  */
 export function reservedByLink(name: string, link: string): ApiError {
   return {

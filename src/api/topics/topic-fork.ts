@@ -26,7 +26,7 @@ import type { TopicRequest } from "./topic-creation.ts";
 
 type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions" | "storage">;
 
-/** The interval at which the uploads of other brokers are polled. */
+/** While a fork waits for other leaders to upload the source's records, it polls the metadata log at this interval. */
 const CHECK_INTERVAL_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
 /**
@@ -45,15 +45,20 @@ interface WantedEnd {
 }
 
 export interface PlannedFork {
-  /** The request, rewritten to create a topic like the source. */
+  /** The fork request, rewritten as an ordinary topic creation with the source's partition count and the inherited configs. */
   readonly request: TopicRequest;
   readonly fork: TopicFork;
   /**
-   * What happens to the source's configs. "hidden" means that they are inherited, but the client must not see them. "withheld" means that
-   * they are not inherited.
+   * What happens to the source topic's configs:
+   * - "shown": the fork inherits them, and the client may see them.
+   * - "hidden": the fork inherits them, but the client must not see them.
+   * - "withheld": the fork does not inherit them.
    */
   readonly settings: "shown" | "hidden" | "withheld";
-  /** The mode of the source's table, if the client may see it and the fork has none. */
+  /**
+   * Set if the source topic has an Iceberg table that the fork does not inherit. The value is that table's mode. It is left out if the
+   * client may not see the source's configs.
+   */
   readonly leftTable: string | undefined;
 }
 
@@ -182,7 +187,8 @@ async function findEndOffsets(
       timer.cancel();
     }
   }
-  // If a partition that this broker leads is still missing, it ends below the offset, and the controller rejects the fork.
+  // Waits only for partitions that other brokers lead. This broker has just uploaded its own. If one of those still ends below the
+  // requested offset, the offset does not exist, and the controller rejects the fork.
   while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
     if (clock.monotonicMs() >= endMs) return undefined;
     await clock.sleep(CHECK_INTERVAL_MS);
@@ -198,8 +204,9 @@ async function findEndOffsets(
 }
 
 /**
- * Rejects a fork offset inside a partition's first batch, if that batch begins below the log start. The controller would reject it too, but
- * it sees only the offset that was rounded down. Its message would suggest the log start, which fails in the same way.
+ * Returns an error if a fork offset lies inside a partition's first batch, and that batch begins below the log start. A fork offset is
+ * rounded down to the start of its batch, which is then out of range. The controller would reject it too, but sees only the rounded offset.
+ * Its message would suggest the log start as the offset, which fails in the same way.
  */
 function checkFirstBatches(
   image: ImageView,

@@ -1,7 +1,8 @@
 /**
- * Restores a deleted topic from the hidden fork that retains its records. An undelete is a CreateTopics request with the configs of
- * `config/fork-settings.ts`. The new topic is a fork of the hidden fork, at its end offsets. Permissions and configs follow the rules of
- * `topic-fork.ts`, with the old name as the source. The topic's table is restored too (`undeleted-table.ts`).
+ * Restores a deleted topic. A deletion retains the topic's records in a hidden fork, which is a topic that clients cannot see. An undelete
+ * is a CreateTopics request with the configs of `config/fork-settings.ts`. The new topic is a fork of the hidden one, at its end offsets.
+ * Permissions and configs follow the rules of `topic-fork.ts`, with the old name as the source. The topic's Iceberg table is restored too
+ * (`undeleted-table.ts`).
  *
  * The hidden fork is removed in the same metadata change, with two exceptions. It stays if the new topic's retention is about to delete
  * records, so that the client can try again with other configs. It also stays if the client may not delete the original topic. A mere
@@ -83,7 +84,8 @@ function isPastRetention({ hidden, partitions }: HiddenTopic, retention: TopicRe
   const { retentionMs, retentionBytes } = toLimits(retention);
   if (retentionMs >= 0 && nowMs - (hidden.oldestMs ?? nowMs) > retentionMs) return true;
   if (retentionBytes < 0) return false;
-  // Retention deletes the first range if the remaining ranges are still as large as the limit.
+  // Checks `retention.bytes`. Retention deletes a partition's oldest range of stored records if the remaining ranges together still reach
+  // that limit.
   return partitions.some(({ ranges, logStartOffset }) => {
     const [first, ...rest] = [...ranges].filter(({ endOffset }) => endOffset > logStartOffset);
     return first !== undefined && rest.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= retentionBytes;

@@ -11,9 +11,9 @@ import type { ForkOptions, PlannedFork } from "./topic-fork.ts";
 type Planned = Omit<PlannedFork, "fork">;
 
 /**
- * Returns the plan with the deleted topic's table configs added, or undefined if the restored topic does not get the table. Under another
- * name, it gets the table only if the client may delete the original topic. Otherwise that client could take the table under a name of its
- * own, and drop it.
+ * Returns the plan for an undeleted topic with the Iceberg table configs of the deleted one added. Returns undefined if the new topic does
+ * not get the table. If it is restored under another name, it gets the table only if the client may delete the original topic. Otherwise
+ * that client could take the table under a name of its own, and drop it.
  */
 export function inheritTable(image: ImageView, source: HiddenTopic, planned: Planned, options: ForkOptions): Planned | undefined {
   const { name } = planned.request;

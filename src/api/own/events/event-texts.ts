@@ -6,7 +6,10 @@ import type { EventReport } from "../../../protocol/broker-report.ts";
 
 type Wording = readonly [severity: EventReport["severity"], message: string];
 
-/** The two texts that follow "Broker N" for each kind of cordon. The first is for when it is set, and the second for when it is removed. */
+/**
+ * The event messages for each reason for which a broker is cordoned. Both follow the words "Broker N". The first is for when the broker is
+ * cordoned, and the second for when it is uncordoned.
+ */
 const MARK_TEXTS: Readonly<Partial<Record<Mark, readonly [string, string]>>> = {
   operator: ["is kept empty at an operator's request", "is no longer kept empty"],
   slow: ["committed much more slowly than the others", "is no longer slow"],

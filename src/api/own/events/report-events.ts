@@ -1,6 +1,6 @@
 /**
- * Reads the cluster's events and broker failures from the metadata. They name no topic and no group, so DESCRIBE on the cluster shows all
- * of them.
+ * Reads the cluster's events and broker failures from the metadata. They mention no topic and no consumer group, so a user with DESCRIBE on
+ * the cluster may see all of them.
  */
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/maps/event-maps.ts";
@@ -18,7 +18,10 @@ const listEvents = EVENTS.derive((source) =>
   }),
 );
 
-/** `nowMs` is a lower bound of the current time. */
+/**
+ * Reports the cluster's recent events, and its broker failures. `nowMs` is the earliest that the wall-clock time can be, given the clock's
+ * uncertainty.
+ */
 export function reportEvents(image: ImageView, nowMs: number, { limit, broker }: EventRequest): EventsReport {
   const events = listEvents(image).filter((event) => nowMs - event.atMs <= EVENT_AGE_MAX_MS && (broker ?? event.broker) === event.broker);
   return { events: events.slice(0, limit), total: events.length, failures: reportFailures(image, nowMs) };
@@ -31,8 +34,8 @@ function reportFailures(image: ImageView, nowMs: number): FailureReport[] {
     if (failure === undefined) return [];
     const { atMs, status, count, rack = null, replacedBy = null, takeover } = failure;
     const isRecent = nowMs - atMs < RECENT_MS;
-    // An old failure is still reported while the broker is registered and has not returned. Otherwise it would look as if it had left
-    // cleanly.
+    // A failure that is no longer recent is still reported while the failed broker is registered and has not returned. Otherwise that
+    // broker would look as if it had left the cluster cleanly.
     if (!isRecent && (status === "back" || !brokers.has(nodeId) || image.isGone(nodeId))) return [];
     const ended =
       takeover?.tookMs === undefined ? null : { by: takeover.by ?? null, partitions: takeover.partitions, tookMs: takeover.tookMs };

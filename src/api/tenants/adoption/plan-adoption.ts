@@ -37,7 +37,7 @@ export async function planAdoption(services: Pick<ApiServices, "config" | "metad
   ]);
 }
 
-/** Returns one finding for all `names`, or none if the list is empty. */
+/** Builds one warning that lists all of `names`, such as the affected topics. The result is empty if there are no names. */
 function findingOf(code: string, names: readonly string[], what: string, remedy: string): AdoptionFinding[] {
   return names.length === 0 ? [] : [{ code, message: `${what}: ${listSorted(names)}.`, remedy }];
 }
@@ -91,8 +91,8 @@ function planTable(image: ImageView, tenant: string, topic: TopicView): Part {
 }
 
 /**
- * Finds the share groups whose dead letters would go to another topic, or be dropped, after the adoption. It follows the rules of
- * `share/dead-letters/letter-targets.ts`.
+ * Finds the share groups whose dead letters would go to another topic, or be dropped, once a new tenant owns all names with `prefix`. It
+ * follows the rules of `share/dead-letters/letter-targets.ts`.
  */
 function planGroupSettings(image: ImageView, prefix: string): Part {
   const groups = [...image.configuredResources(ConfigResourceType.GROUP)];

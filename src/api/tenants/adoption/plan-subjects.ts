@@ -19,7 +19,7 @@ import { readSubjectLists } from "../taken-names.ts";
 
 type Services = Pick<ApiServices, "config" | "metadata" | "registry">;
 
-/** An entry of `GET /schemas`. */
+/** One schema version, as the schema registry's `GET /schemas` lists it. */
 interface Listed {
   readonly subject: string;
   readonly id: number;
@@ -140,8 +140,9 @@ function checkVersions(own: readonly Listed[], isOwn: (subject: string) => boole
 }
 
 /**
- * Finds the ACLs that would no longer apply to an adopted subject. For the tenant "shop", a subject in its registry context follows the
- * ACLs of `subject::.shop:NAME` now. Afterwards it follows those of a name with the tenant's prefix.
+ * Finds the ACLs that would no longer apply to a schema subject once a new tenant owns it. For example, a subject in the registry context
+ * `.shop` is now governed by the ACLs on `subject::.shop:NAME`. Once the tenant "shop" exists, it is governed by the ACLs on a name with
+ * that tenant's prefix.
  */
 function checkAcls(
   allAcls: readonly Acl[],
