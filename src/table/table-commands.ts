@@ -20,7 +20,10 @@ export interface StoredTable {
 export interface TableCommands {
   /** Lists those among `topics` that have a table and are visible. Rejects with a Trouble. */
   list(topics: readonly TopicView[], isVisible: (topic: string) => boolean, hasDetail: boolean): Promise<readonly TableFields[]>;
-  /** Returns undefined if the topic has no table, or its creation has not begun. Rejects with a Trouble. */
+  /**
+   * Drops the topic's Iceberg table, and returns its description. With `isDryRun` nothing is changed. Returns undefined if the topic has no
+   * table, or if the table's creation has not begun yet. Rejects with a Trouble.
+   */
   drop(topic: TopicView, isDryRun: boolean): Promise<StoredTable | undefined>;
   /** Resumes a table that has stopped with one of `RESUMABLE_CODES`. Rejects with a Trouble. */
   resume(topic: TopicView): Promise<void>;

@@ -1,9 +1,10 @@
 /**
- * Weir's own Iceberg catalog, which stores a pointer for each table in the metadata log. A commit writes a metadata file with a random
- * name, and then swaps the table's pointer. The file of a commit that has lost, or whose outcome is unknown, is left to the periodic
- * deletion of unused files.
+ * Weir's own Iceberg catalog. For each table it stores a pointer to the current Iceberg metadata file in the cluster's metadata log. An
+ * Iceberg commit writes a new metadata file with a random name, and then replaces the pointer by compare-and-swap. If that swap fails, or
+ * its outcome is unknown, the file is left for the periodic deletion of unused files.
  *
- * A pointer whose topic is deleted counts as absent. The controller removes it (`folder-sweep.ts`) when the topic cannot be undeleted.
+ * A table whose topic was deleted is treated as absent. The controller removes its pointer (`folder-sweep.ts`) once the topic can no longer
+ * be undeleted.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -33,10 +34,13 @@ export interface BuiltInCatalogOptions {
   readonly logger: Logger;
 }
 
-/** The folder of a new table, which is recorded as unfinished in `dropped-tables.ts`. */
+/**
+ * A folder that is reserved for a table which is being created. It is recorded in the metadata log as "unfinished" (`dropped-tables.ts`),
+ * so that its files are deleted if the creation never completes.
+ */
 interface Reservation {
   readonly uuid: string;
-  /** When the folder was recorded, by the monotonic clock. */
+  /** When the reservation was recorded in the metadata log, by the monotonic clock. */
   readonly notedMs: number;
 }
 
@@ -46,7 +50,7 @@ interface Reservation {
  */
 export const RESERVED_MS = 3_600_000;
 const MAX_RESERVATIONS = 10_000;
-/** The maximum number of attempts of one operation. An attempt is repeated only after another change of the same table. */
+/** The maximum number of attempts to load or to drop a table. An attempt is repeated only if the table was changed concurrently. */
 const MAX_ATTEMPTS = 8;
 
 export class BuiltInCatalog implements Catalog {
@@ -67,8 +71,8 @@ export class BuiltInCatalog implements Catalog {
   }
 
   /**
-   * Loads a table. The loaded version may be older than the one that another broker has. An Iceberg commit based on an outdated version
-   * returns "conflict".
+   * Loads an Iceberg table, or returns undefined if it does not exist. The version may be outdated, if this broker has not yet read another
+   * broker's commit from the metadata log. An Iceberg commit that is based on an outdated version returns "conflict".
    */
   async load(name: string): Promise<LoadedTable | undefined> {
     const { metadata } = this.#options;
@@ -145,7 +149,8 @@ export class BuiltInCatalog implements Catalog {
   }
 
   /**
-   * Drops a table, or returns false if there is none. Its files stay for a day. After a rejection with a Trouble, the outcome is unknown.
+   * Drops an Iceberg table, or returns false if it does not exist. Its files are deleted a day later. If the promise rejects with a
+   * Trouble, the table may or may not have been dropped.
    */
   async drop(name: string): Promise<boolean> {
     const { metadata } = this.#options;
@@ -169,7 +174,10 @@ export class BuiltInCatalog implements Catalog {
     if (pointer !== undefined && !this.#isLive(pointer)) await this.#drop(name, "the deletion of its topic");
   }
 
-  /** Removes a table's pointer, even an unreadable one. The folder of an unreadable pointer is unknown, so it is not deleted. */
+  /**
+   * Removes a table's pointer from the catalog, and records its folder so that the files are deleted later. A pointer that this release
+   * cannot parse is removed too, but its files stay, because its folder is unknown.
+   */
   async #drop(name: string, cause: string): Promise<void> {
     const { metadata, logger } = this.#options;
     const folder = TABLE_POINTERS.get(metadata.image, name);

@@ -8,9 +8,9 @@ export type CatalogLog = Pick<ClusterMetadata, "image" | "readOn" | "alterConfig
 const CHANGE_DEADLINE_MS = 30_000;
 
 /**
- * Changes one entry of a map in the cluster metadata by compare-and-swap. The expected value is the one that this broker's metadata image
- * has at the time of the call. Returns false, and changes nothing, if the entry was changed meanwhile. After both true and false, the image
- * shows the outcome. If the promise rejects, the change may have happened or may still happen.
+ * Sets or deletes one entry of a map in the cluster metadata, by compare-and-swap. The expected old value is the one in this broker's
+ * metadata image at the time of the call. Returns false, and changes nothing, if the entry has changed meanwhile. Whenever the promise
+ * resolves, the image shows the entry's resulting value. If it rejects, the change may have happened or may still happen.
  */
 export async function swapEntry<Value>(log: CatalogLog, table: MetadataMap<string, Value>, key: string, value: Value | undefined) {
   const [outcome] = await log.alterConfigs([table.change(log.image, key, [[key, value]])], CHANGE_DEADLINE_MS);

@@ -29,7 +29,10 @@ export interface Catalog {
    * main snapshot or schema is no longer that of `base`.
    */
   commit(base: LoadedTable, updates: readonly TableUpdate[]): Promise<LoadedTable | "conflict">;
-  /** Returns true if the table is known, without a request, to have been changed or dropped. */
+  /**
+   * Returns true if this broker already knows, without asking the catalog, that the loaded table must be loaded again. The table may have
+   * been changed or dropped, or its storage credentials may be due for renewal.
+   */
   isStale(table: LoadedTable): boolean;
 }
 

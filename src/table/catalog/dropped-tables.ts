@@ -1,9 +1,10 @@
 /**
- * Records the folders of dropped and unfinished Iceberg tables in the metadata log. The controller empties them after a day
- * (`folder-sweep.ts`).
+ * Records in the metadata log the folders of Iceberg tables that were dropped, or whose creation has not finished. The controller deletes
+ * their files after a day (`folder-sweep.ts`).
  *
- * A folder is recorded before its table's pointer is removed from the catalog. The folder of a new table is recorded before its first file
- * is written. So after a crash every folder has a pointer or a record. While a pointer names the folder, the record has no effect.
+ * A folder is recorded before its table is removed from the catalog. The folder of a new table is recorded before its first file is
+ * written. So a crash leaves no folder behind that neither the catalog nor this list knows. A recorded folder is not emptied while a table
+ * in the catalog still uses it.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { MetadataMap } from "../../metadata/maps/metadata-map.ts";
@@ -13,9 +14,12 @@ import { OwnResourceType } from "../../metadata/own-resources.ts";
 export interface DroppedTable {
   /** The cause is "dropped", or "unfinished" while the table is being created. */
   readonly cause: string;
-  /** When the folder was recorded, by `latestWallMs`. */
+  /** When the folder was recorded, as an upper bound of the wall time (`Clock.latestWallMs`). */
   readonly notedAtMs: number;
-  /** The location of the cluster that created the table, as in `TablePointer.home`. See `table-home.ts`. */
+  /**
+   * The URI of the `object.store` of the cluster that created the table. It keeps a copy of that cluster from deleting the table's files
+   * (`table-home.ts`).
+   */
   readonly home?: string | undefined;
 }
 

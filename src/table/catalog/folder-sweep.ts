@@ -1,9 +1,9 @@
 /**
  * The controller's cleanup for the built-in Iceberg catalog. It drops the tables of deleted topics that can no longer be undeleted. It also
- * empties the folders that are recorded in `dropped-tables.ts`, a day after they were recorded.
+ * deletes the files of dropped and unfinished tables, a day after their folders were recorded in the metadata log (`dropped-tables.ts`).
  *
- * A folder is never reused for a table, so a wrong clock changes only how long the files stay. A broker whose clock is ahead records a time
- * in the future. So a folder is also emptied when this process has seen its record for a whole day.
+ * A folder is never reused for another table, so a wrong clock changes only how long the files stay. A broker whose clock is ahead records
+ * a time in the future. To bound that delay, a folder is also emptied once this process has seen its entry for a whole day.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -47,7 +47,10 @@ export class FolderSweep {
    * Maps the location of a dropped table to the timestamp in its record, and to the monotonic time when this broker first saw that record.
    */
   #firstSeen = new Map<string, { readonly notedAtMs: number; readonly seenMs: number }>();
-  /** Whether a deleted topic may still have a table. It is false from a check that found no such table until the next relevant change. */
+  /**
+   * Whether a deleted topic may still have a table in the catalog. A check that finds no such table sets it to false. It becomes true again
+   * when a topic is deleted, or a table's entries in the cluster metadata change.
+   */
   #mayHaveOrphans = true;
 
   /** The constructor schedules the periodic cleanup. */
@@ -72,7 +75,8 @@ export class FolderSweep {
     });
     // A broker may create a table before it learns that the topic was deleted.
     TABLE_POINTERS.onChange(metadata, lookForOrphans);
-    // A deleted topic is kept for an undo as a hidden fork. When that fork ends, the topic's table binding is removed too.
+    // A table can be dropped only once its deleted topic can no longer be undeleted. At that time the topic's binding, the metadata entry
+    // that names its table, is removed. So a change of the bindings triggers a check too.
     TABLE_BINDINGS.onChange(metadata, lookForOrphans);
     DROPPED_TABLES.onChange(metadata, () => passes.wake());
   }
@@ -88,7 +92,8 @@ export class FolderSweep {
   async #dropOrphans(): Promise<void> {
     const { metadata, catalog } = this.#options;
     const names = listOrphanedTables(metadata.image);
-    // Every broker keeps polling until the orphaned tables are gone, because it may become the controller.
+    // The tables of deleted topics are dropped only by the controller. But every broker keeps polling while such tables exist, because it
+    // may become the controller.
     this.#mayHaveOrphans = names.length > 0;
     if (this.#isInCharge) await Promise.all(names.map((name) => catalog.dropOrphan(name).catch(ignoreTrouble)));
   }
@@ -108,13 +113,17 @@ export class FolderSweep {
       if (!this.#isInCharge) return;
       if (note?.notedAtMs !== notedAtMs || ageMs < DROPPED_KEPT_MS) continue;
       if (!(await this.#clear(location, note, signal))) continue;
-      // Dropping the table may have written a newer record of the folder meanwhile. That record must stay.
+      // The folder's entry in the metadata log is removed only if it is unchanged. If the table was dropped meanwhile, a newer entry has
+      // replaced it, and that one must stay.
       if (DROPPED_TABLES.get(metadata.image, location)?.notedAtMs !== notedAtMs) continue;
       await swapEntry(metadata, DROPPED_TABLES, location, undefined).catch(ignoreTrouble);
     }
   }
 
-  /** Empties the folder of a dropped table. Returns true if its record is no longer needed. */
+  /**
+   * Deletes the files in the folder of a dropped or unfinished table. Returns true if the folder's entry in `DROPPED_TABLES` can now be
+   * removed.
+   */
   async #clear(location: string, note: DroppedTable, signal: AbortSignal): Promise<boolean> {
     const { metadata, home, clock, logger } = this.#options;
     const { image } = metadata;
@@ -133,7 +142,8 @@ export class FolderSweep {
     const count = result.deletedCount;
     if (result.trouble === undefined && note.cause === "dropped")
       logger.info("table.folder-emptied", "the files of a dropped Iceberg table were deleted", { location, count });
-    // The rate limit of `deleteAtLimitedRate` also applies between folders.
+    // This sleeps for up to a second, in proportion to the number of deleted files. So the rate limit for deletions holds across folders
+    // too, and not only within one.
     await clock.sleep(Math.min(1, count / MAX_KEYS_PER_REQUEST) * 1_000, signal);
     return result.trouble === undefined;
   }

@@ -17,7 +17,10 @@ export interface MetadataFile {
 
 type FilePointer = Pick<TablePointer, "location" | "metadataFile">;
 
-/** The cache size, counted in the text of the files. The parsed metadata needs about twice as much on top. */
+/**
+ * The size limit of the cache of Iceberg metadata files, counted in their JSON text. The parsed objects take about twice that amount in
+ * addition.
+ */
 const CACHE_BYTES = 16 * 1024 ** 2;
 
 export const toMetadataLocation = ({ location, metadataFile }: FilePointer): string => `${location}/${metadataFile}`;

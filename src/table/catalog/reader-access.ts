@@ -8,7 +8,7 @@ export interface ReaderAccessOptions {
   readonly clock: Clock;
   /** The storage settings of `table.store`. */
   readonly access: StorageAccess;
-  /** If this is undefined, readers use their own credentials. */
+  /** Obtains temporary credentials for one reader and one table's folder. If it is undefined, readers must use their own credentials. */
   readonly vend: ((request: Omit<VendRequest, "role">) => Promise<VendedCredentials>) | undefined;
 }
 

@@ -1,10 +1,10 @@
 /**
  * Decides which tables of the built-in Iceberg catalog belong to this cluster. A cluster that was started from a copy of another cluster's
- * bucket has the table pointers of that original cluster. It must not commit to the original's tables, or delete files in their folders.
+ * bucket has that original cluster's catalog entries. It must not commit to the original's tables, or delete their files.
  *
- * The first rule is that a table must be inside `table.store`. That is enough while `table.store` is a part of `object.store`, because a
- * copy then reaches only its own files, even under the same bucket name. Otherwise a copy may have the same `table.store` as the original.
- * Then the location of the cluster's `object.store` is recorded with each table as its *home*, and must match too.
+ * A table belongs to this cluster only if it is inside `table.store`. That check suffices if `table.store` lies within `object.store`,
+ * because a copy then reaches only its own files, even under the same bucket name. Otherwise a copy may have the same `table.store` as the
+ * original. In that case each table records the URI of its cluster's `object.store` as its *home*, and that must match too.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";

@@ -1,12 +1,13 @@
 /**
- * Validates the result of a job that converts records or merges files for an Iceberg table. A valid result cannot be accepted a second time
- * once it has been committed to the table. `draft.ts` relies on that.
+ * Validates the result of a job that converts records or merges files for an Iceberg table. The checks ensure that a result which adds
+ * files also advances an offset or replaces a file. So `draft.ts` can recognize a result that is already committed, and rejects it the
+ * second time.
  */
 import { parseFileName } from "../files/file-names.ts";
 import type { ConvertJob, JobResult, MergeJob, TableJob } from "../jobs/table-job.ts";
 import { getFilePartition } from "./draft.ts";
 
-/** Returns what is wrong with the result, as the end of a sentence about the job. */
+/** Returns what is wrong with a job's result, such as "has written a file with a wrong name", or undefined if the result is valid. */
 export function findResultError(job: TableJob, result: JobResult): string | undefined {
   const { location, sequenceNumber } = job.table;
   for (const { path, partition } of result.added) {

@@ -22,8 +22,8 @@ export interface CommitPorts {
   readonly config: Pick<TableConfig, "namespace" | "workers" | "catalog">;
   readonly metadata: Pick<ClusterMetadata, "onChange" | "alterConfigs"> & { readonly image: CommitImage };
   /**
-   * The location of this cluster, as in `TableOrigin`, by which it recognizes its tables in an external catalog. The built-in catalog has a
-   * check of its own.
+   * The URI of this cluster's object store. It is stored as a property of each table in an external Iceberg catalog, so that a copy of the
+   * cluster does not write to the original's tables. For the built-in catalog, `catalog/table-home.ts` does that check.
    */
   readonly home?: string | undefined;
   readonly tables: Tables;
@@ -32,7 +32,7 @@ export interface CommitPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
-  /** Overrides the interval at which a table's unused files are deleted, which is normally an hour. See `World.tableSweepMs`. */
+  /** Overrides the interval at which a table's unused files are deleted, which is normally an hour. */
   readonly tableSweepMs?: number | undefined;
 }
 

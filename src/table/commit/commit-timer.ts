@@ -1,9 +1,10 @@
 /**
  * Decides when new records are converted to Parquet and committed to an Iceberg table. Times are by the monotonic clock.
  *
- * A *round* converts all partitions that have new records. It begins one commit interval after the previous round began, or with the first
- * upload of records after that. The results of its jobs are committed to the table when all jobs have ended. Finished results wait only a
- * few seconds for the job of a slow partition leader. While a backlog is converted, results are committed once per interval.
+ * A *round* starts conversion jobs for all partitions that have new records in the object store. A round begins one commit interval after
+ * the previous one began. If there are no new records then, it begins when some are uploaded. The jobs' results are committed to the table
+ * together when all jobs have ended. If one job is slow, the results of the others wait only a few seconds for it. While a backlog is being
+ * converted, results are committed once per commit interval.
  */
 import type { Clock } from "../../base/clock.ts";
 import { CLOCK_TOLERANCE_MS } from "../../objectstore/checked-clock.ts";
@@ -14,8 +15,8 @@ import type { EndedJob } from "./draft.ts";
 /** How long the result of a finished job waits for other jobs, so that they can share one Iceberg commit. */
 const GRACE_MS = 5_000;
 /**
- * How long after the start of a round of conversions a job's result still counts as prompt, and is committed within `GRACE_MS`. A later
- * result comes from a backlog or from a slow leader, and waits for the end of the commit interval.
+ * A conversion job whose result arrives within this time after the periodic start of conversions is committed to the table within
+ * `GRACE_MS`. A later result comes from a backlog or from a slow partition leader, and waits for the end of the commit interval.
  */
 const PROMPT_MS = 15_000;
 /** The delay until records are converted again after the results of their jobs were discarded. */
@@ -32,8 +33,8 @@ export class CommitTimer {
   readonly #deadlineMs = { convert: NEVER, merge: NEVER };
 
   /**
-   * `committedAtMs` is the time of the table's last Iceberg commit, possibly by another broker's wall clock. A time in the future is
-   * ignored, because the table might otherwise wait for ever.
+   * Schedules the first conversion one commit interval after `committedAtMs`, the wall time of the table's last Iceberg commit. That time
+   * may come from another broker's clock. It is ignored if it lies in the future, because the table might otherwise wait for ever.
    */
   constructor(clock: Clock, intervalMs: number, committedAtMs: number | undefined) {
     this.#clock = clock;

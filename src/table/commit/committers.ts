@@ -22,8 +22,9 @@ import { declareTableMetrics } from "./table-metrics.ts";
 
 const MAX_FORGET_TRIES = 5;
 /**
- * The delay before the table bindings of deleted topics are removed from the cluster metadata. Normally the controller removes them. But
- * the controller may not have loaded the code for tables, so the other brokers remove them after a longer delay.
+ * How long to wait before removing the bindings of deleted topics from the cluster metadata. A binding is the entry that names a topic's
+ * Iceberg table. Normally the controller removes them. But the controller may not have loaded the code for tables, so the other brokers do
+ * it too, after a longer delay.
  */
 const CLEANUP_PAUSE_MS = { controller: 1_000, other: 60_000 };
 const MAX_CLEANUPS_AT_ONCE = 500;
@@ -83,7 +84,10 @@ export class Committers {
     });
   }
 
-  /** Retires all committers when the broker begins to drain. They commit their finished job results. The drain does not wait for that. */
+  /**
+   * Stops this broker from committing to Iceberg tables, because it is being drained. Results of jobs that have already finished are still
+   * committed in the background. The drain does not wait for that.
+   */
   beginDrain(): void {
     this.#isDraining = true;
     for (const entry of this.#entries.values()) this.#retire(entry);
@@ -114,8 +118,8 @@ export class Committers {
   }
 
   /**
-   * Removes the topic's table binding from the cluster metadata after the table was dropped. If the topic still has its table enabled, the
-   * committer then creates a new table with the current settings. Rejects with a Trouble.
+   * Call this after a topic's Iceberg table was dropped. It removes the topic's binding, the entry in the cluster metadata that names its
+   * table. If the topic's settings still enable a table, a new one is then created with those settings. Rejects with a Trouble.
    */
   async forget(topicId: string): Promise<void> {
     for (let tries = 0; tries < MAX_FORGET_TRIES; tries++) {
@@ -126,8 +130,9 @@ export class Committers {
   }
 
   /**
-   * Resumes a table whose conversion has stopped. It stores the current end offsets of the topic's partitions in the table binding. The
-   * conditions of `jobs/table-stops.ts` no longer stop the table for records below those offsets. Rejects with a Trouble.
+   * Resumes an Iceberg table whose conversion has stopped for one of the reasons in `jobs/table-stops.ts`. It stores the current end
+   * offsets of the topic's partitions in the cluster metadata. Records below those offsets no longer stop the table. Rejects with a
+   * Trouble.
    */
   async resume(topicId: string): Promise<void> {
     const { image } = this.#options.metadata;

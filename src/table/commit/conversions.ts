@@ -26,7 +26,10 @@ const REST_FACTOR = 10;
 
 interface Pause {
   readonly untilMs: number;
-  /** For a partition that could not advance, these are its end offset when the job began and the number of consecutive stalls. */
+  /**
+   * These two are set if the partition's last job stopped before the end offset. `stalledEnd` is the end offset at the start of that job.
+   * `stalls` counts such jobs since the last one that made progress, for the backoff.
+   */
   readonly stalledEnd?: number;
   readonly stalls?: number;
 }
@@ -42,7 +45,10 @@ interface Failure {
   readonly trouble: Trouble;
   /** The offset at which the job began. */
   readonly from: number;
-  /** Whether the table was reloaded after the failure, and had no records of the partition beyond offset `from`. */
+  /**
+   * Whether a reload of the table after the failure has shown that no other broker has converted the partition beyond `from`. Only then is
+   * a non-retryable failure reported in the table's status.
+   */
   readonly isConfirmed: boolean;
 }
 
@@ -57,7 +63,9 @@ export class Conversions {
   readonly #topicId: string;
   readonly #running: RunningJobs;
   readonly #events: ConversionEvents;
-  /** The queue of waiting partitions for each leader, oldest first. The leader of an offline partition is -1. */
+  /**
+   * Maps the node id of each leader to its partitions that wait for a conversion job, oldest first. Offline partitions are under the id -1.
+   */
   #waiting = new Map<number, Set<number>>();
   readonly #busy = new Set<number>();
   readonly #pauses = new Map<number, Pause>();
@@ -82,8 +90,8 @@ export class Conversions {
   }
 
   /**
-   * The failure to report in the table's status. The first retryable failure at a leader is not reported, because it is usual while a
-   * partition moves.
+   * The conversion failure to show in the table's status. A retryable failure is shown only if jobs on the same broker have failed twice in
+   * a row, because a single failure is normal while a partition changes its leader.
    */
   get trouble(): Trouble | undefined {
     const lasting = this.#failed
@@ -194,7 +202,10 @@ export class Conversions {
     return [...groups.values()].filter((group) => sumBytes(group) >= BACKLOG_BYTES).flat();
   }
 
-  /** Estimates the unconverted bytes from only the first and the last range, because a partition may have many thousands of ranges. */
+  /**
+   * Estimates the bytes of a partition that are not yet converted to the table. It takes the average record size from only the first and
+   * the last stored range of those records, because there can be many thousands of ranges.
+   */
   #estimateBytes(table: OpenTable, partition: number): number {
     const { logStartOffset = 0, committedEndOffset = 0, gaps } = this.#getView(partition) ?? {};
     const from = Math.max(table.drafts.convert.getOffset(partition) ?? 0, logStartOffset);
@@ -251,7 +262,7 @@ export class Conversions {
     const nowMs = this.#ports.clock.monotonicMs();
     const wantsSchema = result.wantedSchema !== undefined;
     const hasWorked = wantsSchema || hasAdvanced(result);
-    // The partitions that the job did not reach come first in the next job.
+    // Partitions in which the job made no progress are queued first, so that the next job starts with them.
     const isReached = ({ from, to }: PartitionProgress) => Number(to !== from);
     for (const { partition, from, to, hasMore } of result.partitions.toSorted((left, right) => isReached(left) - isReached(right))) {
       const { committedEndOffset, ownerNodeId } = views.get(partition)!;
@@ -313,9 +324,11 @@ function describeKeys({ version, drafts, binding }: OpenTable, partition: number
 }
 
 /**
- * Returns where a partition's next job begins. A job that has neither a start offset nor a `mark` of the progress of log compaction accepts
- * that compaction has already removed records. But an append table that existed before the partition was first compacted should get every
- * record. So its first job gets the mark of a log that was never compacted.
+ * Returns the offset at which a partition's next conversion job begins, with a `mark` of how far log compaction had progressed before. The
+ * job uses the mark to detect records that compaction removed before they reached the table.
+ *
+ * A partition's first job normally has no mark, and accepts earlier compaction. But an append table that existed before the partition was
+ * first compacted should have every record. So its first job gets the mark [0, 0], which stands for a log that was never compacted.
  */
 function findStart(table: OpenTable, partition: number): PartitionStart {
   const start = table.drafts.convert.getStart(partition);

@@ -1,6 +1,6 @@
 /**
- * A draft is the next commit to an Iceberg table. It holds the uncommitted results of jobs, on top of one version of the table. A record is
- * in the table exactly once, because a draft is committed by compare-and-swap on that version, and accepts a result only by these rules:
+ * A draft collects the uncommitted results of jobs for the next Iceberg commit, on top of one version of the table. Each Kafka record gets
+ * into the table exactly once, because a draft is committed by compare-and-swap on that version, and accepts a result only by these rules:
  *
  * - A1. The result is for this table, and each of its partitions begins at the offset that the draft has reached.
  * - A2. The files that the result replaces are still in the table. In an upsert table, the partition has exactly the files that the job has
@@ -9,8 +9,8 @@
  *   unused files may already have deleted them.
  * - A4. If the result changes the table's `KeyHistory`, no other result has changed that history in another way since the job began.
  *
- * Each new version of the table gets a new draft, which is offered the results of the former draft in their order. So the rules also drop a
- * result that any broker has already committed, and every result that builds on a dropped one.
+ * Each new version of the table gets a new draft, and the results of the former draft are checked against it in their order. So the rules
+ * also drop a result that any broker has already committed, and every result that builds on a dropped one.
  */
 import { assert } from "../../base/assert.ts";
 import type { DataFile } from "../files/data-file.ts";
@@ -22,7 +22,13 @@ import type { KeyHistory } from "../rows/key-history.ts";
 /** The Kafka partition whose rows a table file holds (its `_kafka_partition`). It is undefined for all files of an append table. */
 export type FilePartition = number | undefined;
 
-/** Why a job's result was rejected. The causes correspond, in order, to the rules A1 to A4 at the top of this file. */
+/**
+ * Why a job's result cannot be committed to the Iceberg table:
+ * - "offsets": it does not continue at the table's offsets, or is for another table.
+ * - "files": the files that the job read or replaced have changed.
+ * - "floor": its new files are so old that the periodic cleanup may have deleted them.
+ * - "keys": another result has changed the table's `KeyHistory` in a different way.
+ */
 export type DropCause = "offsets" | "files" | "floor" | "keys";
 
 export interface EndedJob {
@@ -46,7 +52,10 @@ export class Draft {
   readonly #files = new Map<FilePartition, readonly JobFile[]>();
   #keys: KeyHistory | undefined;
 
-  /** `files` are those files of `version` that a job may replace, by partition. */
+  /**
+   * Creates an empty draft of the next Iceberg commit on top of `version`. `files` are the table's files that a job may replace, by Kafka
+   * partition.
+   */
   constructor(version: TableVersion, files: ReadonlyMap<FilePartition, readonly JobFile[]>) {
     this.#version = version;
     this.#committedFiles = files;
@@ -78,7 +87,10 @@ export class Draft {
     return this.#files.has(partition);
   }
 
-  /** Adds a job's result to this draft if it passes the rules A1 to A4. Otherwise it returns the reason, and the draft stays unchanged. */
+  /**
+   * Adds a job's result to the next Iceberg commit, if it still fits the table (the rules A1 to A4 at the top of this file). Otherwise it
+   * returns why not, and changes nothing.
+   */
   offer(ended: EndedJob): "accepted" | DropCause {
     if (!this.#continuesOffsets(ended)) return "offsets";
     if (!this.#fitsFiles(ended)) return "files";
@@ -138,7 +150,10 @@ export class Draft {
     return job.kind === "merge" || result.keys === undefined || [job.keys, result.keys].some((keys) => Bun.deepEquals(keys, this.keys));
   }
 
-  /** Checks rule A3: no new file has a sequence number below the table's floor, where it may have been deleted as unused. */
+  /**
+   * Checks rule A3: the sequence number in each new file's name is at least `version.floor`. The periodic cleanup may delete uncommitted
+   * files with a lower number, so they must not be committed any more.
+   */
   #isAboveFloor({ result }: EndedJob): boolean {
     const { location, floor } = this.#version;
     return result.added.every(({ path }) => (parseFileName(location, path)?.sequenceNumber ?? -1) >= floor);

@@ -21,7 +21,7 @@ export type WantedTable = Pick<TopicTable, "name" | "mode">;
 
 export type FoundTable =
   | { readonly version: TableVersion; readonly binding: TableBinding }
-  /** `blocker` says why the table must not be written. `version` is the table that belongs to the topic, if there is one. */
+  /** The topic must not write to the table, and `blocker` says why. `version` is set if a table that belongs to the topic exists. */
   | { readonly version: TableVersion | undefined; readonly blocker: Trouble };
 
 /**
@@ -98,8 +98,9 @@ export function isTableOf(ports: CommitPorts, topicId: string, version: TableVer
 }
 
 /**
- * Returns, for each partition, the offset up to which this topic's log equals the log of the topic that the table names. Returns undefined
- * if this topic has not inherited the table.
+ * An undeletion, or the resync of a cluster link, replaces a topic by one with a new id, which inherits the Iceberg table. This returns,
+ * for each partition, the offset up to which the new topic's log equals that of the former topic. Returns undefined if the topic has not
+ * inherited this table.
  */
 function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string, version: TableVersion): readonly number[] | undefined {
   const { resynced } = TABLE_BINDINGS.get(image, topicId) ?? {};
@@ -108,8 +109,8 @@ function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string
   const at = sources.findIndex((source) => source.topicId === version.origin?.topicId);
   if (at === -1 || image.getTopicById(sources[at]!.topicId) !== undefined) return undefined;
   const [binding, pointer] = [TABLE_BINDINGS.get(image, topicId), TABLE_POINTERS.get(image, version.name)];
-  // The table's pointer in the built-in catalog also proves the inheritance, because a broker of an earlier release may have removed the
-  // topic's binding.
+  // Normally the topic's binding, its metadata entry that names the table, marks the table as inherited. But a broker of an earlier release
+  // may have removed that binding. So an entry of the built-in catalog that assigns the table to this topic counts as proof too.
   const hasPointer = pointer?.topicId === topicId && pointer.location === version.location;
   if (!hasPointer && !(binding?.isInherited === true && binding.name === version.name)) return undefined;
   const later = sources.slice(at);
@@ -129,7 +130,10 @@ class Binder {
   readonly #ports: CommitPorts;
   readonly #topicId: string;
   readonly #signal: AbortSignal;
-  /** The topic's table binding as it was last read or written here. A write fails if the cluster metadata has another one by then. */
+  /**
+   * The topic's binding (its metadata entry that names its Iceberg table), as this object last read or wrote it. It is the expected old
+   * value for the next compare-and-swap.
+   */
   #bound: TableBinding | undefined;
 
   constructor(ports: CommitPorts, topicId: string, bound: TableBinding | undefined, signal: AbortSignal) {
@@ -140,8 +144,8 @@ class Binder {
   }
 
   /**
-   * Binds the table to the topic. `isNew` says that the table is about to be created. Records that the topic has already deleted then do
-   * not count as gaps.
+   * Records in the cluster metadata that the topic writes to this Iceberg table. `isNew` says that the table is about to be created.
+   * Records that the topic has deleted before then are not reported as missing from the table.
    */
   async bind({ name, mode }: WantedTable, isNew: boolean): Promise<TableBinding> {
     const { metadata, tables, clock } = this.#ports;
@@ -180,7 +184,10 @@ class Binder {
   }
 }
 
-/** Returns false if the binding has changed since `image`. Rejects with a Trouble. */
+/**
+ * Sets or removes a topic's binding, the entry in the cluster metadata that names its Iceberg table. Returns false, and changes nothing, if
+ * the entry is no longer as in `image`. Rejects with a Trouble.
+ */
 export async function writeBinding(
   { metadata }: Pick<CommitPorts, "metadata">,
   image: CommitImage,

@@ -25,8 +25,8 @@ const MAX_FAILURES = 3;
 /** How long an unreachable broker gets no merge. */
 const ABSENCE_MS = 30_000;
 /**
- * How long a merge waits for a break in the conversions of its partition, in commit intervals. After that the conversions are paused for
- * it.
+ * In an upsert table, a merge of a partition's files cannot run while that partition's records are being converted. This is how long the
+ * merge waits for a break, in commit intervals. After that, no new conversion starts until the merge has run.
  */
 const MAX_WAIT_INTERVALS = 10;
 
@@ -43,7 +43,7 @@ export class Merges {
   /** The partitions that may need a merge, and since when. */
   readonly #unplanned = new Map<FilePartition, number>();
   readonly #jobs = new Set<MergeJob>();
-  /** Partitions that get no conversion, so that their merge can begin. */
+  /** The partitions of an upsert table for which no new conversion job starts, so that an overdue merge of their files can begin. */
   readonly #reserved = new Set<FilePartition>();
   /**
    * For each partition, the cached number of deleted rows in each data file. The counts are valid while the partition's Iceberg delete
@@ -70,7 +70,10 @@ export class Merges {
     return this.#unplanned.size === 0 ? NEVER : findNextMs([this.#retryAtMs, ...this.#absentUntilMs.values()], nowMs);
   }
 
-  /** Whether a conversion of the partition must wait. */
+  /**
+   * Whether a job that converts the partition's records must wait, because a merge of its files is running or overdue. This applies only to
+   * upsert tables.
+   */
   holds(table: OpenTable, partition: number): boolean {
     return !table.isAppend && (this.#reserved.has(partition) || this.#isMerging(table, partition));
   }
@@ -116,15 +119,17 @@ export class Merges {
       this.#unplanned.delete(partition);
       if (merged === undefined) continue;
       this.#startJob(table, nodeId, partition, merged);
-      // This loop visits the partition again, because an append table can have several merges at once.
+      // The partition is added to `#unplanned` again, so this same loop reaches it once more. An append table can run several merges at
+      // once.
       this.mark(partition);
       free = this.#listFreeBrokers(nowMs);
     }
   }
 
   /**
-   * Lets conversions run again in the partitions that were held for a merge. Call it while no merge may begin. Otherwise the failed
-   * conversion of a stopped table would wait for that merge, and never be retried.
+   * Allows conversions again in the partitions where they were paused for an overdue merge. Call it whenever merges cannot start, as in a
+   * stopped table. Otherwise the failed conversion that stopped the table would wait for a merge that never starts, and would never be
+   * retried.
    */
   releaseReserved(): void {
     this.#reserved.clear();

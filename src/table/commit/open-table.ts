@@ -34,7 +34,10 @@ export class OpenTable {
   }
 }
 
-/** Leaves out the fields that a job does not need, because the list is sent to another broker. */
+/**
+ * Copies a list of table files with only the properties that a job needs. That keeps the message small in which the job is sent to another
+ * broker.
+ */
 export function toJobFiles(files: readonly JobFile[]): readonly JobFile[] {
   return files.map(({ path, content, rowCount, sizeBytes }) => ({ path, content, rowCount, sizeBytes }));
 }

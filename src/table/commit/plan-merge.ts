@@ -26,7 +26,7 @@ export interface MergeRules {
   readonly schemaId: number;
   /** The table's retention, or -1 if it has none. */
   readonly retentionMs: number;
-  /** The current wall time. If it or the time of a file is wrong, a merge only comes early or late. */
+  /** The current wall time. A wrong clock here, or in the time at which a file was added, only makes a merge happen earlier or later. */
   readonly nowMs: number;
 }
 

@@ -15,8 +15,10 @@ export type RequestOutcome = "done" | "conflict" | Trouble;
 export interface RequestState {
   readonly phase: "idle" | "requesting" | "loading";
   /**
-   * Whether the loaded version of the table is up to date. "unchecked" means that the catalog has changed some table since this version was
-   * last known to be current. "stale" means that the table must be loaded again.
+   * Whether the loaded version of the table is up to date:
+   * - "current": no change is known.
+   * - "unchecked": the catalog has reported a change, and it is not yet decided whether this table must be reloaded.
+   * - "stale": the table must be loaded again.
    */
   readonly version: "current" | "unchecked" | "stale";
   /**
@@ -27,13 +29,19 @@ export interface RequestState {
   readonly failures: number;
   /** The monotonic time before which no series of requests begins. */
   readonly retryAtMs: number;
-  /** The change of an Iceberg commit that ended with an error, and that the catalog may have applied all the same. */
+  /**
+   * The content of an Iceberg commit whose outcome is unknown. Its request ended with an error, but the catalog may have applied it all the
+   * same.
+   */
   readonly unsettled: TableChange | undefined;
 }
 
 export type RequestEvent =
   | { readonly type: "catalog-changed" | "found-current" | "found-stale" }
-  /** The settings have changed, or the broker is no longer the committer. Both events skip the retry backoff. */
+  /**
+   * "reexamined" means that the table's settings have changed. "retired" means that this broker no longer commits to the table. Both events
+   * end the retry backoff.
+   */
   | { readonly type: "reexamined" | "retired" }
   | { readonly type: "requests-begun" | "load-begun" | "load-ended" | "commit-settled" }
   | { readonly type: "commit-unanswered"; readonly change: TableChange }

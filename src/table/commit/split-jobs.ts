@@ -1,4 +1,7 @@
-/** Divides a leader's partitions among the jobs that append to an Iceberg table. Fewer jobs write larger files, more use more workers. */
+/**
+ * Divides the partitions of one leader among the jobs that append their records to an Iceberg table. Fewer jobs write larger Parquet files,
+ * while more jobs run in parallel on more workers.
+ */
 
 /** The target size of a job, in bytes of record batches. Less data is not worth a separate job. */
 export const JOB_BYTES = 64 * 1024 ** 2;

@@ -7,5 +7,7 @@ export interface StatusRequest {
   readonly hasDetail: boolean;
 }
 
-/** The reply leaves out the tables that the broker does not commit. */
+/**
+ * The peer request for the status of Iceberg tables. The reply has only those requested tables whose commits the responding broker makes.
+ */
 export const TABLE_STATUS = peerCall<StatusRequest, readonly TableFields[]>("table-status");

@@ -1,7 +1,7 @@
 /**
- * Commits the records of one topic to its Iceberg table. Each event leads to a call of `#step`, which checks for new offsets, starts jobs,
- * and begins the catalog requests that are due. The catalog requests run one after the other, while jobs go on. `request-state.ts` says
- * when the table must be loaded again.
+ * Gets the records of one topic into its Iceberg table. Each event, such as a metadata change or a finished job, leads to a call of
+ * `#step`. That method checks for new offsets, starts conversion and merge jobs, and sends the catalog requests that are due. Catalog
+ * requests run one at a time, while jobs continue in parallel. `request-state.ts` decides when the table must be reloaded.
  */
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
@@ -42,7 +42,7 @@ export interface CommitterState {
   readonly settings: TopicTable;
   readonly version: TableVersion | undefined;
   readonly trouble: Trouble | undefined;
-  /** The lag is undefined while no version is loaded. */
+  /** How far the table is behind its topic, in offsets and in time. It is undefined until the table has been loaded from the catalog. */
   readonly lag: { readonly offsets: number; readonly ms: number } | undefined;
   readonly lastError: string | undefined;
   /** The time since the committer started. */
@@ -55,7 +55,10 @@ export class TableCommitter {
   readonly #permits: SharedLimits;
   readonly #journal: TableJournal;
   readonly #startedMs: number;
-  /** `#role` aborts when this broker is no longer the table's committer. `#life` aborts when not even the last results may be committed. */
+  /**
+   * `#role` is aborted when this broker stops being the table's committer. The results of finished jobs may still be committed after that,
+   * until `#life` is aborted too.
+   */
   readonly #role = new AbortController();
   readonly #life = new AbortController();
   #settings: TopicTable;
@@ -130,8 +133,8 @@ export class TableCommitter {
   }
 
   /**
-   * Reloads the table and retries failed work at once, even if the table has stopped. `settings` must have the same name and mode as
-   * before.
+   * Reloads the Iceberg table and retries failed jobs and requests at once, even if the table has stopped. `settings` replaces the topic's
+   * table settings. It must not change the table's name or mode.
    */
   reexamine(settings = this.#settings): void {
     assert(settings.name === this.#settings.name && settings.mode === this.#settings.mode, "another name or mode gets another committer");
@@ -267,7 +270,8 @@ export class TableCommitter {
       run.requests.noteGranted();
       this.#journal.noteSchema(evolved.schema);
       await this.#open(evolved, run.table.binding);
-      // The jobs that wait for the schema begin before the next commit is considered.
+      // The table has a new schema, and this returns without committing any job results. So the conversion jobs that waited for that schema
+      // start first.
       return "done";
     }
     for (const kind of JOB_KINDS) {

@@ -1,4 +1,4 @@
-/** Builds the description of an Iceberg table that clients receive. */
+/** Builds the status of a topic's Iceberg table, as `weir table describe` and other clients receive it. */
 import type { Trouble } from "../../base/trouble.ts";
 import type { TableDetail, TableFields, TableState } from "../../protocol/tables/table-report.ts";
 import { printType } from "../../schema/columns/print-type.ts";

@@ -1,4 +1,4 @@
-/** The log events and counters of the commits to one Iceberg table. */
+/** Writes the log messages and updates the metric counters for the commits to one Iceberg table. */
 import type { Trouble } from "../../base/trouble.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { TableChange } from "../iceberg/tables.ts";
@@ -7,10 +7,13 @@ import type { CommitPorts } from "./commit-ports.ts";
 import type { DropCause } from "./draft.ts";
 
 const PROGRESS_PAUSE_MS = 60_000;
-/** The maximum number of gaps that are logged for one commit. `weir table describe` shows more. */
+/**
+ * The maximum number of gaps that are logged for one Iceberg commit. A gap is a range of offsets that the topic deleted or compacted before
+ * they reached the table. `weir table describe` shows more of them.
+ */
 const MAX_GAP_LINES = 10;
 
-/** The counters of what this broker has committed. */
+/** The metric counters of one Iceberg table. They count only what this broker has done as the table's committer. */
 export class TableCounts {
   commits = 0;
   conflicts = 0;
@@ -81,7 +84,10 @@ export class TableJournal {
     logger.info("table.catching-up", `the Iceberg table of topic ${this.#topic} is catching up`, fields);
   }
 
-  /** `work` names the failed task, such as "a merge" or "the hourly sweep". */
+  /**
+   * Logs and counts a failure of table maintenance. `work` names the failed task, such as "a merge" or "the hourly deletion of unused
+   * files".
+   */
   noteUpkeepFailure(work: string, { code, message, remedy }: Trouble): void {
     const topic = this.#topic;
     this.#counts.upkeepFailures++;

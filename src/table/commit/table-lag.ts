@@ -15,7 +15,7 @@ const MAX_ARRIVALS = 32;
 interface Arrival {
   /** When the offsets were first seen, by the monotonic clock. */
   readonly atMs: number;
-  /** The end offsets of the partitions that have grown. */
+  /** The new end offset of each partition that had grown at that time. */
   readonly ends: Map<number, number>;
   readonly isInherited: boolean;
 }
@@ -56,7 +56,10 @@ export class TableLag {
     return countLag(this.#views ?? [], getOffset);
   }
 
-  /** Returns the monotonic time since which the oldest missing offset has waited. `completeAtMs` is a wall time. */
+  /**
+   * Returns since when the oldest offset that the table lacks has been waiting, by the monotonic clock. Returns undefined if the table
+   * lacks none. `completeAtMs` is the wall time up to which the table is known to have all records.
+   */
   findSinceMs(getOffset: GetOffset, completeAtMs: number | undefined): number | undefined {
     const first = this.#findFirstMissing(getOffset);
     if (!first?.isInherited) return first?.atMs;

@@ -1,4 +1,7 @@
-/** Lists Iceberg tables for a client. An enabled table is reported by the broker that commits it. A disabled one is loaded here. */
+/**
+ * Lists the status of Iceberg tables for a client. For an enabled table, it asks the broker that commits to that table. A disabled table
+ * has no such broker, so this broker loads it from the catalog.
+ */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -17,7 +20,7 @@ export const STATUS_DEADLINE_MS = 3_000;
 /** The maximum number of tables in one status request. A detailed status has a line for each partition and column. */
 const TABLES_PER_CALL = { plain: 500, detailed: 10 };
 const LOADS_AT_ONCE = 4;
-/** How long a loaded table is cached. The console polls every few seconds. */
+/** How long a disabled table that was loaded from the catalog is cached. The web console asks for the tables every few seconds. */
 const LOAD_KEPT_MS = 60_000;
 const MAX_LOADS_KEPT = 1_000;
 

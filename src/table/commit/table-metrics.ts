@@ -16,7 +16,10 @@ export interface MeasuredTable {
 }
 
 const hasStopped = ({ trouble }: CommitterState): boolean => trouble?.retryable === false;
-/** Without a known lag, the committer's age is reported, so that an alert also fires for a table that cannot even be loaded. */
+/**
+ * Returns the table's lag for the metrics. If the lag is unknown, it returns the time since this broker began trying to commit to the
+ * table. So an alert on the lag also fires for a table that cannot even be loaded.
+ */
 const getLagMs = ({ lag, ageMs }: CommitterState): number => lag?.ms ?? ageMs;
 
 export function declareTableMetrics(metrics: Metrics, listTables: () => readonly MeasuredTable[]): void {

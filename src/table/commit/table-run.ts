@@ -25,8 +25,9 @@ export const JOB_KINDS = ["convert", "merge"] as const;
 /** The number of uncommitted job results at which they are committed to the table at once. With twice as many, no new job begins. */
 const FULL_DRAFT = 250;
 /**
- * The margin that is added to the age of the oldest job, to get the snapshot history that must be kept for it. It is needed because a
- * snapshot gets its timestamp before it replaces the former one, and because an Iceberg commit may wait before it expires snapshots.
+ * A table keeps at least as much snapshot history as its oldest uncommitted job is old, plus this margin. The margin is needed because a
+ * snapshot gets its timestamp before it replaces the previous one, and because an Iceberg commit may be delayed after it has chosen which
+ * snapshots to expire.
  */
 const HISTORY_MARGIN_MS = 60_000;
 
@@ -51,8 +52,8 @@ export class TableRun {
   /** The error message of the newest row whose record could not be decoded. */
   lastError: string | undefined;
   /**
-   * The message of a partition leader that has found the table's offset beyond the end of its log. It must be stored in the table, because
-   * the log keeps growing, and would soon hide the problem.
+   * The error message of a partition leader that has found the table's offset beyond the end of its log. It must be saved as a table
+   * property. Otherwise the growing log would soon pass that offset again, and the problem would go unnoticed.
    */
   aheadOfLog: string | undefined;
 

@@ -11,8 +11,9 @@ import { type SharedLimits, withPermit } from "./shared-limits.ts";
 
 const HOUR_MS = 3_600_000;
 /**
- * Both constants are fractions of the hourly period. If a broker becomes the committer less than `CATCH_UP` after the scheduled time, it
- * runs the maintenance at once, because the former committer may have been interrupted. `RETRY` is the delay after a retryable failure.
+ * Both constants are fractions of the maintenance period, which is normally an hour. A broker that takes over a table less than `CATCH_UP`
+ * (1 minute) after the scheduled time runs the maintenance at once, because the previous broker may have been interrupted. `RETRY` (10
+ * minutes) is the delay after a retryable failure.
  */
 const CATCH_UP = 1 / 60;
 const RETRY = 1 / 6;
@@ -68,7 +69,10 @@ export class TableSweeper {
     this.#schedule(trouble?.retryable ? Math.min(RETRY * periodMs, nextMs) : nextMs);
   }
 
-  /** The table is loaded first, because the version of an idle table may be an hour old. */
+  /**
+   * Expires the table's old snapshots and deletes its unused files. It reloads the table first, because the version in memory may be an
+   * hour old if the table is idle.
+   */
   async #maintain({ name, uuid }: TableVersion): Promise<undefined> {
     const { tables, home } = this.#ports;
     const version = await tables.load(name);

@@ -23,7 +23,10 @@ export interface FileStats {
 export interface DataFile extends FileStats {
   readonly path: string;
   readonly content: "rows" | "deletes";
-  /** The file's `_kafka_partition`. It is undefined in an append table, which has no partition spec. */
+  /**
+   * The Kafka partition whose rows the file holds (its column `_kafka_partition`). It is undefined in an append table, which Iceberg does
+   * not partition.
+   */
   readonly partition?: number | undefined;
 }
 

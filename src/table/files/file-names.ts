@@ -58,7 +58,10 @@ export function makeTaggedName(table: TableFolderId, folder: TableFolder, sequen
   return makeFileName(table.location, folder, sequenceNumber, `-${getTableTag(table.uuid)}${ending}`, random);
 }
 
-/** All names of `makeMetadataName` begin with this, and sort by their version. */
+/**
+ * Returns the URI prefix of the Iceberg metadata files that the built-in catalog writes. A listing with it returns them in the order of
+ * their versions.
+ */
 export const getMetadataPrefix = (location: string): string => `${location}/metadata/0`;
 
 export function makeMetadataName({ location, uuid }: TableFolderId, version: number, sequenceNumber: number, random: Random): string {

@@ -14,7 +14,10 @@ import type { ListedFile, TableFiles } from "./table-files.ts";
 
 export interface FolderFilesOptions {
   readonly location: string;
-  /** The cluster's own objects are in a folder with this name. Paths in it are refused, because the table's folder may contain it. */
+  /**
+   * The cluster's id. The cluster stores its own objects in a folder of that name, which may lie inside the table's folder. Any path
+   * through that folder is refused.
+   */
   readonly clusterId: string;
   /** The key prefix of the table's folder in its object store, as in `LocatedFolder`. */
   readonly folder: string;
@@ -25,7 +28,10 @@ export interface FolderFilesOptions {
 /** The base timeout of a call with all its retries. One second is added for each 512 KiB. */
 const DEADLINE_MS = 60_000;
 const SLOWEST_BYTES_PER_MS = 524.288;
-/** The maximum size of a manifest list. Its size is not recorded anywhere, and another engine may have written it. */
+/**
+ * The maximum size of an Iceberg manifest list that is read. A limit is needed because the list's size is not known in advance, and another
+ * query engine may have written it.
+ */
 const MAX_LIST_BYTES = 64 * 1024 ** 2;
 
 export class FolderFiles implements TableFiles {
@@ -65,7 +71,8 @@ export class FolderFiles implements TableFiles {
     };
     const bytes = await this.#use(read, { isData: isData(path), signal });
     if (bytes !== undefined) return bytes;
-    // Snapshot expiry may have removed the file. A newer version of the table then does not need it.
+    // The error is retryable, because the file may have been deleted after its snapshot expired. A retry with a newer version of the table
+    // then does not need it.
     throw new Trouble({
       code: "table-file-missing",
       message: `the file ${path} of a table is missing`,
@@ -112,7 +119,10 @@ export class FolderFiles implements TableFiles {
 
 const isData = (path: string): boolean => path.endsWith(".parquet");
 
-/** Metadata files have a higher priority than data files, because a commit waits for them. */
+/**
+ * Returns the priority and the timeout for reading or writing a table's file. Iceberg metadata files get a higher priority than Parquet
+ * files, because an Iceberg commit waits for them.
+ */
 function toCallOptions(path: string, sizeBytes: number, signal: AbortSignal | undefined): StoreCallOptions {
   const priority = isData(path) ? "background" : "metadata";
   return { priority, deadlineMs: DEADLINE_MS + Math.ceil(sizeBytes / SLOWEST_BYTES_PER_MS), ...(signal === undefined ? {} : { signal }) };

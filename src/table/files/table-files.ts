@@ -30,5 +30,8 @@ export interface TableFiles {
   delete(paths: readonly string[]): Promise<void>;
 }
 
-/** Returns the access to one table's files. It makes no request to the store, and is cheap enough to call for each use. */
+/**
+ * Returns the object through which one table's files are read and written. It makes no request to the object store, and is cheap enough to
+ * call for each use.
+ */
 export type OpenTableFiles = (place: TablePlace) => Promise<TableFiles>;

@@ -1,8 +1,6 @@
 /**
- * The open object stores of all Iceberg tables: `table.store`, and those that an external catalog has chosen. A store opens at its first
- * request.
- *
- * Neighbours: `folder-files.ts` decides which keys are used.
+ * Keeps the object store clients of all Iceberg tables: the one for `table.store`, and those for locations that an external catalog has
+ * chosen. A client is opened at its first request. `folder-files.ts` decides which keys may be accessed.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { escapeControls, ignoreTrouble, mistake, Trouble } from "../../base/trouble.ts";

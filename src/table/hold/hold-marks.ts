@@ -20,13 +20,15 @@ export interface HoldTimes {
 }
 
 /**
- * Returns a partition's new hold marks. It drops the marks up to `tableOffset`, whose records the table now has. It covers the records up
- * to `wantedOffset`, which have become due for deletion. There are never more than ten marks.
+ * Updates a partition's hold marks. Each mark is an end offset, and the time since which the records below it have been due for deletion.
+ * Marks up to `tableOffset` are dropped, because the Iceberg table now has those records. A mark is added or extended to reach
+ * `wantedOffset`, below which records are now due for deletion. There are never more than ten marks.
  */
 export function updateMarks(before: readonly HoldMark[], tableOffset: number, wantedOffset: number, times: HoldTimes): readonly HoldMark[] {
   if (wantedOffset <= tableOffset) return [];
   const { holdMs, latestMs } = times;
-  // A timestamp from a clock that was ahead is lowered to the present, so that it does not delay the deletion for longer.
+  // A mark's time can lie in the future, if it came from a clock that was ahead. It is lowered to the present, so that it does not prolong
+  // the delay of the deletion.
   const open = before
     .filter(([endOffset]) => endOffset > tableOffset)
     .map(([end, sinceMs]): HoldMark => [end, Math.min(sinceMs, latestMs)]);
@@ -34,15 +36,18 @@ export function updateMarks(before: readonly HoldMark[], tableOffset: number, wa
   const marks = open.slice(Math.max(lastLapsed, 0));
   const [lastOffset = tableOffset, lastMs = latestMs] = marks.at(-1) ?? [];
   if (wantedOffset <= lastOffset) return marks;
-  // Newly due records extend the last mark, but never the first one. So a table that keeps up reaches the first mark's offset, and the mark
-  // is dropped before it gets old.
+  // Records that have just become due for deletion may join the newest mark, and share its time. They never join the oldest mark. So that
+  // mark's offset stays fixed, and a table that keeps up passes it before its time runs out.
   const grows = marks.length > 1 && (latestMs - lastMs < holdMs / MARKS_PER_HOLD || marks.length >= MARKS_PER_HOLD + 2);
   return grows ? marks.with(-1, [wantedOffset, lastMs]) : [...marks, [wantedOffset, latestMs]];
 }
 
 const hasLapsed = ([, sinceMs]: HoldMark, { holdMs, earliestMs }: HoldTimes): boolean => earliestMs - sinceMs >= holdMs;
 
-/** Returns the offset below which the records have been held long enough. */
+/**
+ * Returns the offset below which the deletion of records has been delayed for all of `table.hold.ms`. Those records may now be deleted even
+ * if the Iceberg table lacks them.
+ */
 export function findLapsedEnd(marks: readonly HoldMark[], times: HoldTimes): number {
   return marks.findLast((mark) => hasLapsed(mark, times))?.[0] ?? 0;
 }

@@ -28,7 +28,10 @@ export interface TableHoldOptions extends TableOffsetsOptions {
 
 interface Held {
   readonly marks: readonly HoldMark[];
-  /** The text of the partition's hold marks as last read from the metadata log. If it changes, another leader may have written it. */
+  /**
+   * The metadata log's entry for this delayed deletion, as text, when it was last read. If the entry differs later, another leader of the
+   * partition may have written it.
+   */
   readonly storedText: string | undefined;
   /** The offset below which records have been held for all of `table.hold.ms`, and may be removed although the table lacks them. */
   readonly lapsedEnd: number;
@@ -84,8 +87,8 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     const isLong = marks.length > 0 && times.earliestMs - marks[0]![1] >= Math.min(LONG_WAIT_MS, times.holdMs / 8);
     const stored = TABLE_HOLDS.get(metadata.image, key) ?? [];
     const wanted = isLong ? marks : [];
-    // The metadata log is written only if the number of hold marks or the time of the oldest one has changed. A higher offset in the last
-    // mark is not worth a write.
+    // Each mark records since when the records below an offset have been due for deletion. The marks are written to the metadata log only
+    // if their number or the oldest time has changed. A higher offset in the newest mark alone is not worth a write.
     if (wanted.length !== stored.length || wanted[0]?.[1] !== stored[0]?.[1]) {
       if (stored.length === 0) logger.warn("table.holding", `${removal} keeps a topic's records that ${cause}`, fields);
       this.#store(key, wanted).catch(this.#options.onBug);
@@ -94,8 +97,9 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
   }
 
   /**
-   * Returns the partition's hold marks from memory or from the metadata log. Marks from before the table's creation are left out, so that a
-   * table that was dropped and created again gets all of `table.hold.ms`.
+   * Returns the times since which a partition's records have been due for deletion (its hold marks), from memory or from the metadata log.
+   * Times before the creation of the Iceberg table are left out. So a table that was dropped and created again gets the full
+   * `table.hold.ms` to catch up.
    */
   #recall(key: HoldKey): Held {
     const { image } = this.#options.metadata;
@@ -104,12 +108,16 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     const isCurrent = held !== undefined && (held.storedText === storedText || storedText === undefined);
     const marks = isCurrent ? held.marks : (TABLE_HOLDS.get(image, key) ?? []);
     const boundAtMs = TABLE_BINDINGS.get(image, key[0])?.boundAtMs ?? 0;
-    // A creation time in the future is ignored, because every new hold mark would be older than it and be discarded.
+    // If the table's creation time lies in the future, it is ignored. Otherwise every new mark would count as older than the table and be
+    // discarded, and the deletion would be delayed for longer than `table.hold.ms`.
     const beganMs = boundAtMs > this.#options.clock.latestWallMs() ? 0 : boundAtMs;
     return { marks: marks.filter(([, sinceMs]) => sinceMs >= beganMs), storedText, lapsedEnd: held?.lapsedEnd ?? 0 };
   }
 
-  /** Stores the marks. A failed write is repeated at the next check of the hold. */
+  /**
+   * Writes to the metadata log since when a partition's records have been due for deletion. A failed write is repeated when retention or
+   * compaction next checks the partition.
+   */
   async #store(key: HoldKey, marks: readonly HoldMark[]): Promise<void> {
     const { metadata } = this.#options;
     if (this.#storing.has(key.join()) || metadata.image.getTopicById(key[0]) === undefined) return;

@@ -27,8 +27,8 @@ export interface TableOffset {
 interface Load {
   readonly startedMs: number;
   /**
-   * The table's name and the topic's table binding when the load began. Dropping the table changes the binding, which invalidates this
-   * load.
+   * Identifies the table that was loaded: its name, and the topic's table entry in the cluster metadata when the load began. Dropping the
+   * table changes that entry, and the cached offsets are then no longer used.
    */
   readonly identity: string;
   readonly offsets?: ReadonlyMap<number, number> | undefined;
@@ -42,7 +42,10 @@ const NEVER = new AbortController().signal;
 const WAIT_MS = 5_000;
 /** The minimum interval between loads of a table, so that the partitions of a topic share one load. */
 const RELOAD_AFTER_MS = 1_000;
-/** How long loaded offsets are trusted. Somebody else may drop a table of an external catalog. */
+/**
+ * How long the offsets that were loaded from a table are cached. They must expire, because another program can drop a table in an external
+ * catalog without Weir noticing.
+ */
 const TRUST_MS = 600_000;
 
 export class TableOffsets {

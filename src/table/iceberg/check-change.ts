@@ -34,7 +34,10 @@ export function checkAddedFile({ location, progress, metadata, isPartitioned }: 
   if (!hasSoundStats(file)) throw refusedChange(`${file.path} has impossible stats`);
 }
 
-/** Checks the change as a whole, and not its individual files. */
+/**
+ * Checks the parts of an Iceberg commit that `checkAddedFile` does not: offsets must not go backwards, no file may be named twice, and all
+ * counts must be valid.
+ */
 export function checkChange(
   { progress }: TableState,
   { offsets = new Map(), added, removed, gaps = [], errorRows = 0 }: TableChange,

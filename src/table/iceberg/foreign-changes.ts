@@ -1,6 +1,7 @@
 /**
- * Finds the changes by other engines after which Weir must stop writing an Iceberg table. Each is the Trouble "table-changed-outside".
- * Merges, expiry, new optional columns, added rows and deleted rows are fine.
+ * Detects changes that other engines, such as Spark, have made to an Iceberg table and after which Weir must stop writing to it. Each one
+ * throws the Trouble "table-changed-outside". Other engines may merge files, expire snapshots, add optional columns, and add or delete
+ * rows.
  */
 import { isObject } from "../../base/text/json.ts";
 import type { TableMode } from "../../config/tables/table-config.ts";
@@ -103,7 +104,8 @@ export function checkSnapshots(history: History, mode: TableMode): void {
   if (progress.floor >= last.sequenceNumber) throw changedOutside("the table's property weir.floor is too high", "set it to 0");
   if (ancestors.some((snapshot) => snapshot["snapshot-id"] === last.id) || oldest?.["parent-snapshot-id"] === last.id) return;
 
-  // Weir's last snapshot is not among the ancestors. That is fine only if it has expired together with later ones.
+  // The last snapshot that Weir committed is not an ancestor of the table's current snapshot. That is harmless if another engine has
+  // committed later snapshots, and then expired the older ones. The checks below tell that case from a rollback.
   const exists = metadata.snapshots.some((snapshot) => snapshot["snapshot-id"] === last.id);
   const isNamed = Object.values(metadata.refs).some((ref) => ref["snapshot-id"] === last.id);
   const parentId = oldest?.["parent-snapshot-id"];

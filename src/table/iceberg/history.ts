@@ -1,15 +1,15 @@
 /**
- * Decides which Iceberg snapshots a commit expires, and how far it raises the table's *floor*. Each file has a sequence number in its name,
- * and only unused files below the floor may be deleted.
+ * Decides which Iceberg snapshots a commit expires, and how far it raises the table's *floor*. Each file that Weir writes has a sequence
+ * number in its name. An unused file may be deleted only if that number is below the floor.
  *
- * The floor is the sequence number of the oldest snapshot of the main branch whose files are still needed. It changes only together with
- * the main snapshot. So every commit that succeeds has checked its files against the current floor, and the deletion of unused files may
- * use any earlier floor.
+ * The floor is the sequence number of the oldest snapshot of the main branch whose files are still needed. It changes only in a commit that
+ * also adds a snapshot. So every commit that succeeds has checked its new files against the current floor, and the deletion of unused files
+ * may safely use an outdated floor.
  *
  * A snapshot can expire while its files are still needed. A query may need them if the limit of 1,000 snapshots has cut the history short.
- * A running job may need them if the configured history is very short. Some of those snapshots are then *kept*, which means listed in a
- * table property. The floor does not rise above them. Their files are not deleted, and neither are the files that Weir has removed from the
- * table since.
+ * A running job may need them if the configured history is very short. Some of those snapshots are then listed in the table property
+ * `weir.kept`, and the floor does not rise above them. Their files are not deleted, and neither are the files that Weir has removed from
+ * the table since.
  */
 import type { TableFolderId } from "../files/file-names.ts";
 import { isOwnList } from "./manifests/manifest-names.ts";
@@ -30,11 +30,14 @@ const MAX_MAINTAINED_EXPIRIES = 100;
 /** The minimum time for which the files of a replaced snapshot are kept. The result of a job that has run for longer may be rejected. */
 export const MIN_KEPT_MS = 5 * 60_000;
 /**
- * The number of time spans into which a table's history is divided. In each span, the files of one expired snapshot are protected from
- * deletion.
+ * A snapshot can expire while queries or jobs still need its files. The time for which they are needed is divided into this many spans. One
+ * expired snapshot from each span is listed in the table property `weir.kept`, which protects its files from deletion.
  */
 const KEPT_PARTS = 8;
-/** The summary key for the latest possible time of the commit. It is set if a suspect clock has given the snapshot another timestamp. */
+/**
+ * A key in the summary of an Iceberg snapshot. Its value is an upper bound for the wall time of the commit. It is set only if the
+ * snapshot's own timestamp is more than a second from that bound, as when a clock may be wrong.
+ */
 export const LATEST_MS_KEY = "weir.latest-ms";
 
 export interface History extends TableFolderId {
@@ -66,8 +69,8 @@ const getCommitMs = (snapshot: Snapshot): number => findStat(snapshot, LATEST_MS
 export const keepAll = ({ floor, kept }: Progress): Expiry => ({ expired: [], floor, kept, freesFiles: false });
 
 /**
- * Plans the snapshot expiry for a catalog that deletes unused files itself. The floor for Weir's own deletion of files stays unchanged.
- * Without this expiry, the table's metadata would outgrow what Weir reads in one response.
+ * Chooses the snapshots to expire in a catalog that deletes unused files itself, such as S3 Tables. Weir deletes no files there, so only
+ * the list of snapshots changes. Without this expiry, the table's metadata would outgrow the size that Weir reads in one response.
  */
 export function planMaintainedExpiry({ metadata, progress, ancestors }: History, historyMs: number, earliestMs: number): Expiry {
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
@@ -80,7 +83,10 @@ export function planMaintainedExpiry({ metadata, progress, ancestors }: History,
   return { ...keepAll(progress), expired };
 }
 
-/** Plans the expiry for a commit that adds a snapshot to `history`. The true time is between `earliestMs` and `latestMs`. */
+/**
+ * Chooses the snapshots that the next Iceberg commit expires, and the sequence number below which unused files may then be deleted.
+ * `earliestMs` and `latestMs` are the bounds of the current wall time.
+ */
 export function planExpiry(history: History, historyMs: number, earliestMs: number, latestMs: number, minKeptMs = MIN_KEPT_MS): Expiry {
   const { metadata, progress, ancestors } = history;
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
@@ -114,8 +120,8 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   }
 
   const needed = Math.min(kept[0]?.sequenceNumber ?? Infinity, ancestors[oldest]?.["sequence-number"] ?? 0);
-  // The files of a job that began before the table's first snapshot have the sequence number 0. The floor stays at 0 while such a job may
-  // still run.
+  // A job that began before the table's first snapshot names its files with the sequence number 0. While such a job may still run, the
+  // floor stays at 0. So those uncommitted files are not deleted as unused.
   const hasFirstJobs = needed === 1 && (kept.length > 0 || isNeeded(getCommitMs(ancestors[oldest]!)));
   const floor = Math.max(progress.floor, hasFirstJobs ? 0 : needed);
   const isPassed = (sequenceNumber: number) => sequenceNumber > progress.floor && sequenceNumber <= floor;

@@ -49,8 +49,8 @@ export class IcebergTables implements Tables {
   readonly #caches: ManifestCaches = { lists: new LruCache(LIST_CACHE_BYTES), digests: new LruCache(DIGEST_CACHE_BYTES) };
   readonly #openFiles = new WeakMap<TableVersion, readonly OpenFile[]>();
   /**
-   * For each table UUID, the table's state at the last complete deletion of unused files (`mark`), and where the next one continues
-   * (`cursor`).
+   * The state of the periodic deletion of unused files, by table UUID. `mark` identifies the version of the table at the last run, so that
+   * an unchanged table is skipped. `cursor` is the sequence number at which the next run continues to check old files.
    */
   readonly #sweeps = new BoundedMap<string, { readonly mark: string; readonly cursor: number }>(MAX_REMEMBERED_SWEEPS);
   /**
@@ -79,7 +79,8 @@ export class IcebergTables implements Tables {
   async create(name: string, origin: TableOrigin, schema: TableSchema): Promise<TableVersion | "exists"> {
     const source = { "source-id": findColumn(schema, KAFKA_PARTITION)!.id, "field-id": FIRST_PARTITION_FIELD_ID };
     const fields = origin.mode === "append" ? [] : [{ name: KAFKA_PARTITION, transform: "identity", ...source }];
-    // An outside catalog writes the metadata files under its own names, so it must delete them too.
+    // These properties tell an external catalog to delete the table's old metadata files. Weir cannot do that itself, because the catalog
+    // writes and names those files.
     const cleaning = {
       "write.metadata.delete-after-commit.enabled": "true",
       "write.metadata.previous-versions-max": String(MAX_METADATA_LOG_ENTRIES),
@@ -148,7 +149,10 @@ export class IcebergTables implements Tables {
     return { state, files, reader: new ManifestReader(state, files, this.#caches, clock, signal), clock, random, signal };
   }
 
-  /** `gc.enabled=false` is how Iceberg's engines say that the table's files are needed elsewhere. */
+  /**
+   * Whether Weir may expire the table's snapshots and delete its unused files. Iceberg's table property `gc.enabled=false` forbids that,
+   * and means that the files are needed elsewhere.
+   */
   #mayExpire({ metadata }: TableState): boolean {
     return metadata.properties["gc.enabled"]?.toLowerCase() !== "false";
   }

@@ -3,7 +3,10 @@
  * number. The runtime's parser does the work, because a metadata file is parsed on the broker's event loop.
  */
 
-/** The runtime has these parts of ES2026, and the compiler's library does not. */
+/**
+ * The JSON API of ES2026, with access to a number's source text and with `JSON.rawJSON`. The runtime has it, but TypeScript's type
+ * definitions do not.
+ */
 const json = JSON as unknown as {
   parse(text: string, revive: (key: string, value: unknown, context: { source?: string }) => unknown): unknown;
   rawJSON(text: string): unknown;

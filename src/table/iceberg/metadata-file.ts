@@ -13,7 +13,8 @@ import { damaged } from "./troubles.ts";
 export { parseLongJson, printLongJson };
 
 /**
- * The limit for a metadata file, and for a REST body that holds one. Weir's own have about 600 bytes for each snapshot, and their schemas.
+ * The maximum size of an Iceberg metadata file, or of a REST response that contains one. Weir's own files take about 600 bytes for each
+ * snapshot, plus the table's schemas.
  */
 export const MAX_METADATA_BYTES = 32 * 1024 ** 2;
 export const MAX_METADATA_LOG_ENTRIES = 10;
@@ -131,7 +132,7 @@ export function checkMetadata(value: unknown): TableMetadata {
   return metadata;
 }
 
-/** Throws the Trouble "table-metadata-damaged". */
+/** Parses and validates the text of an Iceberg metadata file. Throws the Trouble "table-metadata-damaged" if it is invalid. */
 export function parseMetadata(text: string): TableMetadata {
   if (text.length > MAX_METADATA_BYTES) throw damaged(SUBJECT, `it has more than ${MAX_METADATA_BYTES} bytes`);
   return checkMetadata(parseLongJson(text));

@@ -35,7 +35,9 @@ export interface TableWork {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The files of these manifests are removed if their newest row is before `beforeMs`. */
+/**
+ * The data files that an Iceberg commit removes for the table's retention: those in `manifests` whose newest row is older than `beforeMs`.
+ */
 export interface Retention {
   readonly manifests: readonly Manifest[];
   readonly beforeMs: number;
@@ -189,8 +191,9 @@ export class SnapshotWriter {
       { action: "add-snapshot", snapshot },
       { action: "set-snapshot-ref", "ref-name": "main", type: "branch", "snapshot-id": id },
       ...(expired.length === 0 ? [] : [{ action: "remove-snapshots", "snapshot-ids": expired } as const]),
-      // The topic id is written again with the offsets. `Tables.adopt` may have changed both meanwhile, and an external catalog does not
-      // report that as a conflict. This way the stored offsets always belong to the stored topic.
+      // The topic id property is written again whenever the offsets are. After an undeletion, `Tables.adopt` may have changed both
+      // concurrently, and an external catalog does not report a change of properties as a conflict. Writing them together ensures that the
+      // stored offsets belong to the stored topic.
       { action: "set-properties", updates: { ...properties, [TOPIC_PROPERTY]: metadata.properties[TOPIC_PROPERTY]! } },
     ];
   }

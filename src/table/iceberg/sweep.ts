@@ -50,11 +50,11 @@ export class Sweep {
   /** The manifests with live files, by URI. */
   readonly #manifests = new Map<string, Manifest>();
   /**
-   * The URIs of the manifests that list the files which expired snapshots above the floor have removed. Those files must not be deleted
-   * yet.
+   * The URIs of manifests that list files which recently expired snapshots removed from the table. A running query may still read those
+   * files, so they must not be deleted yet.
    */
   readonly #removals: string[] = [];
-  /** The files that the current round deletes unless a manifest names them, by file name. */
+  /** The files that will be deleted next, unless a manifest turns out to list them. The key is the file name without its folder. */
   readonly #candidates = new Map<string, OwnFile>();
   #deletedFiles = 0;
 
@@ -63,7 +63,10 @@ export class Sweep {
     this.#floor = work.state.progress.floor;
   }
 
-  /** `cursor` is the sequence number at which the search among the older files continues, or undefined if that is unknown. */
+  /**
+   * Deletes the table's unused files. In a large table, each run checks only a portion of the older files. `cursor` is the sequence number
+   * at which that portion begins. If it is undefined, a random one is chosen.
+   */
   async run(cursor: number | undefined): Promise<SweepResult> {
     await this.#readLists();
     await this.#findRemovals();
@@ -85,7 +88,8 @@ export class Sweep {
     for (const path of [...metadataFiles, ...lists.map((list) => list.path)]) this.#used.add(getBaseName(path));
     await forEachAtOnce(lists, READS_AT_ONCE, async ({ path, files }) => {
       const manifests = await reader.readList(path);
-      // The lists of other engines have no checksum, and one that is cut after a block looks whole.
+      // This detects a truncated manifest list, which would make files in use look unused. The lists of other engines have no checksum, and
+      // an Avro file that is cut at the end of a block is still valid.
       if (manifests.reduce((sum, manifest) => sum + countLiveFiles(manifest), 0) < files) throw damaged(path, "It has too few files.");
       for (const manifest of manifests) {
         this.#used.add(getBaseName(manifest.manifest_path));
@@ -97,8 +101,9 @@ export class Sweep {
   }
 
   /**
-   * Finds the manifests that list files which expired snapshots above the floor have removed. Such a file may have been added and removed
-   * between two of the snapshots in `weir.kept`. Then no remaining manifest list leads to it, although a query may still read it.
+   * Finds the manifests that list the files which recently expired snapshots removed from the table, so that those files are not deleted
+   * yet. The table property `weir.kept` protects only some of those snapshots. A file that was added and removed between two of them is in
+   * no remaining manifest list, although a query may still read it.
    */
   async #findRemovals(): Promise<void> {
     const { state } = this.#work;
@@ -112,7 +117,10 @@ export class Sweep {
     }
   }
 
-  /** Collects the candidate files of a large table, and returns the next cursor. */
+  /**
+   * Collects the files of a large table that may be unused: those affected since the last run, and one portion of the older files. Returns
+   * the sequence number at which the next portion begins.
+   */
   async #collectChanges(cursor: number | undefined): Promise<number> {
     const { state, random } = this.#work;
     let from = this.#floor;
@@ -150,7 +158,8 @@ export class Sweep {
     try {
       await reader.readEntries(manifestPath, (entry) => paths.push(entry.data_file.file_path));
     } catch (error) {
-      // A `removed` manifest has no live file, so it protects none. If it is unreadable, its files are found later.
+      // This manifest only lists files that were removed from the table, so skipping it cannot get a file in use deleted. If it is
+      // unreadable, a later listing of the data folder finds those files.
       if (["table-file-missing", "table-metadata-damaged"].includes(keepTrouble(error).code)) return;
       throw error;
     }

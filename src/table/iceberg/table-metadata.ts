@@ -51,7 +51,7 @@ export interface TableMetadata {
 
 export type TableUpdate =
   | { readonly action: "add-schema"; readonly schema: TableSchema; readonly "last-column-id": number }
-  /** The id -1 means the schema that was just added. */
+  /** In this update, the schema id -1 means the schema that the same Iceberg commit has just added. */
   | { readonly action: "set-current-schema"; readonly "schema-id": number }
   | { readonly action: "add-snapshot"; readonly snapshot: Snapshot }
   | { readonly action: "set-snapshot-ref"; readonly "ref-name": "main"; readonly type: "branch"; readonly "snapshot-id": bigint }

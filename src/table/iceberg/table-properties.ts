@@ -32,8 +32,8 @@ type Properties = Readonly<Record<string, string>>;
 export interface KeptSnapshot {
   readonly sequenceNumber: number;
   /**
-   * When the snapshot stopped being the table's current one. This entry also protects the files of later expired snapshots that were
-   * replaced up to this time.
+   * When this expired snapshot stopped being the table's current one. Its files are kept for a while after that time. The time may be
+   * rounded up, so that this entry also covers the expired snapshots that followed shortly after.
    */
   readonly replacedMs: number;
   readonly manifestList: string;
@@ -57,7 +57,7 @@ export interface Progress {
   readonly keys?: KeyHistory | undefined;
   readonly floor: number;
   readonly kept: readonly KeptSnapshot[];
-  /** This is undefined before Weir's first snapshot. */
+  /** The last snapshot that Weir has committed to the table. It is undefined before the first one. */
   readonly last: OwnSnapshot | undefined;
 }
 
@@ -183,7 +183,7 @@ export function printProgress({
   last,
 }: Progress & { last: OwnSnapshot }): Properties {
   return {
-    // The value is never empty, so that no catalog mistakes it for a removal.
+    // A table without offsets gets "," instead of an empty string, which a catalog might mistake for the removal of the property.
     "weir.offsets": printOffsets(offsets) || ",",
     ...(committedAtMs === undefined ? {} : { "weir.committed-ms": String(committedAtMs) }),
     ...(completeAtMs === undefined ? {} : { "weir.complete-ms": String(toCount(completeAtMs)) }),

@@ -12,14 +12,14 @@ import type { TablePlace } from "../files/table-files.ts";
 import type { KeyHistory } from "../rows/key-history.ts";
 
 /**
- * The progress of log compaction in one partition, as its Iceberg table last saw it. At the wall time `atMs`, compaction had reached
- * `endOffset`, and no tombstone below that offset could delete a row of the table.
+ * Records how far log compaction had progressed in one partition, as its Iceberg table last saw it. At the wall time `atMs`, compaction had
+ * reached `endOffset`, and no tombstone below that offset could delete a row of the table.
  *
- * A job of an upsert table uses this to tell two cases apart. Records that were compacted before the table began to read them are harmless.
- * Compaction that has overtaken the table may have removed a tombstone that the table needs.
+ * A job of an upsert table uses this to tell two cases apart. If records were compacted before the table began to read them, no harm is
+ * done. But if compaction has overtaken the table, it may have removed a tombstone that the table needs.
  *
- * An append table has a mark only while its offset is below `endOffset`. The records that compaction had removed by `atMs` either do not
- * count as a gap in the table, or are already recorded as one.
+ * An append table stores this mark only while its own offset is below `endOffset`. It then keeps the compaction that had happened by `atMs`
+ * from being reported as a new gap in the table.
  */
 export type CompactionMark = readonly [endOffset: number, atMs: number];
 
@@ -40,21 +40,29 @@ export interface TableVersion extends TablePlace {
   /** The topic and the mode of the table. This is undefined if Weir has not created the table. `schema` then has no fields. */
   readonly origin: TableOrigin | undefined;
   /**
-   * If this is set, the table has stopped because it has offsets that its topic's log lacked. It is the message that `markAhead` has
-   * stored.
+   * Set if the table has stopped for good, because its offset in some partition was beyond the end of that partition's log. It is the error
+   * message that describes this.
    */
   readonly aheadOfLog?: string | undefined;
   readonly schema: TableSchema;
   readonly sequenceNumber: number;
-  /** Files whose name has a lower sequence number than this may be deleted, unless a snapshot uses them. */
+  /**
+   * Each of Weir's files has a sequence number in its name. The periodic cleanup may delete a file whose number is below this floor, unless
+   * a snapshot uses it.
+   */
   readonly floor: number;
   /** For each partition, the offset below which the table has all records. A missing partition has never been converted. */
   readonly offsets: ReadonlyMap<number, number>;
   /** The most recent ranges of offsets that the topic had deleted or compacted before they reached the table. */
   readonly gaps: readonly OffsetGap[];
-  /** When offsets were last committed. */
+  /** The wall time of the last Iceberg commit that advanced the table's Kafka offsets. */
   readonly committedAtMs: number | undefined;
-  /** The next three fields are as in `TableChange`. Each has the value of the last Iceberg commit that set it. */
+  /**
+   * These three fields have the value of the last Iceberg commit that set them:
+   * - `marks`: how far log compaction had progressed in each partition.
+   * - `completeAtMs`: the table has all records that were uploaded before this wall time.
+   * - `keys`: the key schemas that an upsert table has seen.
+   */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   readonly completeAtMs?: number | undefined;
   readonly keys?: KeyHistory | undefined;
@@ -64,7 +72,10 @@ export interface TableVersion extends TablePlace {
   readonly totals: Readonly<Record<"rows" | "deletedRows" | "files" | "bytes" | "errorRows", number>>;
 }
 
-/** A change that is committed as one snapshot. Without `offsets` it is a `replace`, which must not change the table's content. */
+/**
+ * A change of an Iceberg table that is committed as one snapshot. Without `offsets` it has Iceberg's operation `replace`, which may rewrite
+ * files but must not change the table's rows.
+ */
 export interface TableChange {
   /** The new offsets of the partitions that advance. */
   readonly offsets?: ReadonlyMap<number, number> | undefined;
@@ -76,7 +87,8 @@ export interface TableChange {
   readonly unfitValues?: number | undefined;
   readonly keys?: KeyHistory | undefined;
   /**
-   * The new `CompactionMark` of each partition in `offsets`. A partition that is in `offsets` and not in this map loses its stored mark.
+   * How far log compaction had progressed in the partitions of `offsets`. If a partition is in `offsets` but not in this map, the table's
+   * stored value for it is removed.
    */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   /** With this change, the table has all offsets that were uploaded before this wall time. */
@@ -85,7 +97,7 @@ export interface TableChange {
 
 export type Lifetimes = Pick<TopicTable, "historyMs" | "isHistorySet" | "retentionMs">;
 
-/** A file that a job may replace. */
+/** A data file or delete file of an Iceberg table that a merge or upsert job may still replace. */
 export type OpenFile = Pick<DataFile, "path" | "content" | "partition" | "rowCount" | "sizeBytes"> & {
   readonly addedAtMs: number;
   /** The file's highest `_kafka_timestamp`, from which retention counts. */
@@ -112,9 +124,12 @@ export interface Tables {
    */
   evolve(version: TableVersion, schema: TableSchema): Promise<TableVersion | "conflict">;
   /**
-   * Transfers the table to a topic whose log equals that of the table's former topic up to `endOffsets`. A table offset beyond `endOffsets`
-   * is lowered to them. That is safe, because the table has no rows at those offsets. The table's offset passes records that were never
-   * uploaded only by following the log start offset, and the resync of a cluster link has checked the log.
+   * Transfers the table to a new topic that replaces its former one, after an undeletion or the resync of a cluster link. The two topics
+   * have the same records up to `endOffsets`.
+   *
+   * A table offset beyond `endOffsets` is lowered to it. That duplicates no rows, because the table has none at those offsets. After an
+   * undeletion, the table's offset can be higher only because it followed the log start offset past records that were never uploaded. A
+   * resync has checked the log itself.
    */
   adopt(version: TableVersion, topicId: string, endOffsets: readonly number[]): Promise<TableVersion | "conflict">;
   /**

@@ -6,7 +6,10 @@ const REBUILD = "run `weir table drop TOPIC` to rebuild the table from the topic
 
 const toLine = (text: string): string => escapeControls(text.slice(0, MAX_MESSAGE_LENGTH));
 
-/** `what` names the damaged thing, such as "the manifest URI". */
+/**
+ * Creates the error for an Iceberg metadata file, manifest list or manifest that cannot be parsed. `what` is its URI, or a description such
+ * as "the table's metadata".
+ */
 export function damaged(what: string, problem: string): Trouble {
   const message = toLine(`${what} cannot be read: ${problem}`);
   return nonRetryable("table-metadata-damaged", message, `restore the file, or ${REBUILD}`);

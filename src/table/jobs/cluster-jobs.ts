@@ -1,4 +1,7 @@
-/** Runs Iceberg conversions and merges on this broker or another. A job ends at once when its caller gives up or this broker stops. */
+/**
+ * Runs the jobs of Iceberg tables, which convert records to Parquet or merge Parquet files, on this broker or on another. A job is
+ * cancelled at once when its caller aborts it or this broker stops.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { JobCall, JobReply } from "./job-call.ts";

@@ -1,6 +1,6 @@
 /**
  * Selects the record batches for an Iceberg table as a `read_committed` consumer does. Transaction markers, aborted batches and empty
- * batches are left out. The functions often yield to the event loop.
+ * batches are left out. The functions work in short time slices, so that they do not block the event loop.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
@@ -76,7 +76,7 @@ export async function keepCommitted(
       if (start + PIECE_BYTES < batch.end && slices.isOver) await slices.next();
     }
     if (crc !== getUint32(bytes, at + CRC_AT)) return end("its CRC is wrong");
-    // The CRC does not cover the base offset.
+    // The base offset is checked separately, because the CRC of a Kafka record batch does not cover it.
     if ((at > 0 && baseOffset < nextOffset) || lastOffset < nextOffset || lastOffset >= to) return end("its offsets are wrong");
     if (isLossBatch(batch)) losses.push({ from: nextOffset, to: lastOffset + 1 });
     const isOmitted = (attributes & CONTROL_BIT) !== 0 || ((attributes & TRANSACTIONAL_BIT) !== 0 && isAborted(batch));

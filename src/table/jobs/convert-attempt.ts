@@ -23,7 +23,10 @@ import type { FindSchema } from "./table-schemas.ts";
 import { reviewKeys } from "./table-stops.ts";
 
 export const JOB_MS = 30_000;
-/** The time limit of a job while another table waits for the worker. */
+/**
+ * The time after which a conversion job stops taking more records if another table is waiting for a worker process. Otherwise `JOB_MS`
+ * applies.
+ */
 export const SHORT_JOB_MS = 5_000;
 const ROW_GROUP_BYTES = 32 * 1024 ** 2;
 
@@ -35,9 +38,9 @@ export class ConvertAttempt {
   readonly task: ConvertTask;
   /** For each partition, the end offset of the records that were sent to the worker. */
   readonly sentEnds = new Map<number, number>();
-  /** The chunk that the worker is converting. */
+  /** The record batches of one read that the worker process is converting now. */
   chunk: Chunk | undefined;
-  /** The number of records in the earlier chunks. */
+  /** The number of records that the worker process has converted in this attempt so far, not counting those in `chunk`. */
   recordCount = 0;
   readonly #job: ConvertJob;
   readonly #context: JobContext;
@@ -48,7 +51,7 @@ export class ConvertAttempt {
   #inputBytes = 0;
   #request: { readonly wantedSchema: TableSchema; readonly wantedBy: number } | undefined;
 
-  /** If `ends` is given, only those partitions are read, and only up to those offsets. */
+  /** `ends` is given for a retry, and maps partitions to end offsets. Only those partitions are then read, and only up to those offsets. */
   constructor(job: ConvertJob, context: JobContext, topic: TopicView, findSchema: FindSchema, ends?: ReadonlyMap<number, number>) {
     const { clock, history, limits } = context;
     const { mode, schema } = job.table;
@@ -81,7 +84,10 @@ export class ConvertAttempt {
     };
   }
 
-  /** Rejects with a Trouble or BrokenProtocol. */
+  /**
+   * Converts the records, uploads the new files, and returns the job's result. Rejects with a Trouble, or with BrokenProtocol if the worker
+   * process sends an invalid response.
+   */
   async run(): Promise<JobResult> {
     const { workers, signal } = this.#context;
     const reading = new AbortController();
@@ -114,7 +120,10 @@ export class ConvertAttempt {
     }
   }
 
-  /** Resolves with the first chunk that has records. */
+  /**
+   * Returns the first read that has committed records, or undefined if the partitions or the job's time run out first. Reads with only
+   * aborted batches or transaction markers just advance the offset.
+   */
   async #skipEmpty(chunks: AsyncGenerator<Chunk, undefined>): Promise<Chunk | undefined> {
     for (;;) {
       const { value: chunk } = await chunks.next();

@@ -33,8 +33,8 @@ export async function runConvertJob(job: ConvertJob, context: JobContext): Promi
     if (finding?.isAnyGuilty !== true) history.shrink(clock.monotonicMs());
     if (attempt.sentEnds.size > 0) ends = attempt.sentEnds;
     if (chunk === undefined || finding === undefined) continue;
-    // If no single record is the cause, the earlier batches of this job may have used up the worker's memory. The retry then ends before
-    // the batches at which the worker failed.
+    // If no single record made the worker process exceed its limits, the earlier batches of this job may have used up its memory. The retry
+    // then ends before the batches at which the worker failed.
     const isLeftOut = !finding.isAnyGuilty && attempt.recordCount > 0;
     attempt.sentEnds.set(chunk.reader.partition, isLeftOut ? chunk.from : finding.safeEnd);
   }

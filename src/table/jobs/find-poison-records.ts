@@ -1,9 +1,9 @@
 /**
- * Finds the *poison records* that made an Iceberg worker process exceed its time or memory limit. New worker processes run the same batches
- * record by record, and their rows are discarded.
+ * Finds the *poison records* that made an Iceberg worker process exceed its time or memory limit. New worker processes convert the same
+ * batches again, and report each record before they decode it. Their rows are discarded.
  *
- * A record counts as poison if it exceeds the time limit, or if it ends a process in which it is the first record. So each poison record
- * has ended two processes, and it is not blamed for memory that earlier records have used.
+ * A record counts as poison if it exceeds the time limit, or if a process dies on it as its first record. So a record is never blamed for
+ * memory that earlier records have used, and it is blamed only after two processes have failed.
  */
 import { NOTHING, PROGRESS } from "../worker/answers.ts";
 import type { BatchesOrder, ConvertTask, Step } from "../worker/messages.ts";
@@ -26,7 +26,7 @@ export interface Search {
 
 export interface Finding {
   readonly isAnyGuilty: boolean;
-  /** The offset up to which one new worker can probably convert the chunk. */
+  /** The offset up to which a fresh worker process can probably convert the searched batches without exceeding its limits. */
   readonly safeEnd: number;
 }
 
@@ -34,11 +34,14 @@ export interface Finding {
 interface Trace {
   firstOffset?: number;
   step?: Step;
-  /** The schema that it was preparing. */
+  /** The schema that the worker process was parsing, as the registry returned it. It is undefined if the process was decoding a record. */
   schema?: Uint8Array | undefined;
 }
 
-/** Rejects with a Trouble. */
+/**
+ * Converts the batches on which a worker process failed again, to find the records that exceed its time or memory limit. Those are
+ * remembered, and later become error rows. Rejects with a Trouble.
+ */
 export async function findPoisonRecords(search: Search, context: JobContext): Promise<Finding> {
   const { clock, history, logger, schemas, signal, workers } = context;
   const { chunk, topicName: topic } = search;
@@ -46,7 +49,8 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
   const endMs = clock.monotonicMs() + SEARCH_MS;
   let isAnyGuilty = false;
   /**
-   * The first offset at which a worker process has failed although that record is not a poison record. By default it is the chunk's end.
+   * The first offset at which a worker process failed without that record being proved the cause. If there is none, it is the end of the
+   * searched batches.
    */
   let safeEnd = chunk.to;
   let from = chunk.from;

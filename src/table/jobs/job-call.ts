@@ -6,8 +6,8 @@ import { peerCall } from "../../peer/peer-call.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 
 /**
- * A job takes longer than one peer call. So "run" and "wait" get a response within seconds, and the caller repeats "wait" until the job has
- * ended.
+ * The peer request that starts, polls or cancels a job of an Iceberg table. A job can take longer than the timeout of one request. So "run"
+ * and "wait" are answered within seconds, and the caller repeats "wait" until the job has ended.
  */
 export type JobCall =
   | { readonly kind: "run"; readonly id: string; readonly job: TableJob }

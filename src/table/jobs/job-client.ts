@@ -25,7 +25,10 @@ export interface JobClientParts {
 
 export class JobClient {
   readonly #parts: JobClientParts;
-  /** The semaphores of each peer, by node id. */
+  /**
+   * The semaphores that limit the jobs which this broker sends to each other broker, by node id. `calls` applies to all jobs, and `large`
+   * to those with more than `MANY_FILES` files.
+   */
   readonly #lanes = new Map<number, { readonly calls: FairSemaphore; readonly large: FairSemaphore }>();
 
   constructor(parts: JobClientParts) {

@@ -32,7 +32,7 @@ export class JobFiles {
   readonly #partition: number | undefined;
   #store: Promise<TableFiles> | undefined;
 
-  /** `partition` is undefined in an append table. */
+  /** `partition` is the Kafka partition whose rows the job's files hold. It is undefined in an append table, whose files mix partitions. */
   constructor(context: JobContext, table: JobTable, files: readonly JobFile[], partition: number | undefined, schemaId: number) {
     this.#context = context;
     this.#table = table;
@@ -105,7 +105,10 @@ export class JobFiles {
     throw fileDamaged(`${path} is shorter than its ${sizeBytes} bytes`);
   }
 
-  /** The worker handles one request at a time, so the files are fetched one by one. They are uploaded in parallel. */
+  /**
+   * Fetches the Parquet files that the worker process has written, and uploads them to the object store. They are fetched one by one,
+   * because the worker handles one request at a time. The uploads run in parallel.
+   */
   async #upload(worker: WorkerProcess, written: readonly (readonly [PieceOrder["file"], FileStats])[]): Promise<DataFile[]> {
     const { limits, signal } = this.#context;
     const sizeBytes = written.reduce((sum, [, stats]) => sum + stats.sizeBytes, 0);

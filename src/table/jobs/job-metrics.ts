@@ -1,4 +1,4 @@
-/** The metrics of the conversions and merges that this broker runs for Iceberg tables. They appear with its first table. */
+/** The metrics of the conversion and merge jobs that this broker runs for Iceberg tables. They are registered only once a table exists. */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 
 export type JobMetrics = ReturnType<typeof declareJobMetrics>;

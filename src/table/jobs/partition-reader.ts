@@ -22,8 +22,8 @@ import { aheadOfLog, lostChanges, TableStop } from "./table-stops.ts";
 const READ_BYTES = 512 * 1024;
 const TURN_BYTES = 16 * 1024 ** 2;
 /**
- * Storage divides a consumer's read-ahead among the partitions that it reads. A job claims to read this many, so it gets only that
- * fraction. That leaves most of the block cache to consumers.
+ * Storage divides a consumer's read-ahead budget by the number of partitions that it reads. An Iceberg job reports this number, whatever it
+ * really reads, so it gets only an eighth of that budget. That leaves most of the block cache to consumers.
  */
 const STREAMS_IN_ROTATION = 8;
 /**
@@ -33,8 +33,8 @@ const STREAMS_IN_ROTATION = 8;
  */
 const TOLERATED_WAIT = { firstMs: 25, msPerByte: 8 / 1024 ** 2 };
 /**
- * The assumed duration of a run of log compaction. The age of a tombstone counts from the start of the run that first passes it. That start
- * is taken to be this long before the run's results were recorded.
+ * The assumed maximum duration of one run of log compaction. A tombstone's `delete.retention.ms` counts from the start of the run that
+ * first reaches it. That start is estimated as this long before the run's results were recorded.
  */
 const RUN_MS = 3_600_000;
 
@@ -78,7 +78,10 @@ export class PartitionReader {
   #isOwned = true;
   #isEnded = false;
   #hasConverted = false;
-  /** How much longer reads may wait for storage before read-ahead begins (`TOLERATED_WAIT`). Once it is negative, it stays negative. */
+  /**
+   * How much longer this partition's reads may wait for storage before read-ahead is turned on. Once it is negative, read-ahead stays on
+   * for the rest of the job.
+   */
   #waitLeftMs = TOLERATED_WAIT.firstMs;
   /** The offset below which the job has converted everything. */
   #to: number;
@@ -116,8 +119,8 @@ export class PartitionReader {
   }
 
   /**
-   * How far the job has converted the partition. It is undefined if this broker does not lead the partition and has converted nothing of
-   * it.
+   * How far the job has converted the partition. It is undefined if this broker is not the partition's leader, unless the job had already
+   * advanced before the leadership moved.
    */
   get progress(): PartitionProgress | undefined {
     if (!this.#isOwned && !this.hasAdvanced) return undefined;
@@ -149,8 +152,9 @@ export class PartitionReader {
   }
 
   /**
-   * Reads this partition for one step of the job's round robin: about 16 MiB, or everything if it is the only partition left. Storage
-   * receives the offset at which the step ends, so that it does not read blocks ahead that would wait in the cache. Rejects only for a bug.
+   * Reads this partition until it is the next partition's turn in the job's round robin. That is after about 16 MiB, or at the end if
+   * `isAlone` says that no other partition is left. Storage is told the offset at which this will stop, so that it does not prefetch blocks
+   * that would only sit in the cache. Rejects only for a bug.
    */
   async *readTurn(isAlone: boolean, signal: AbortSignal): AsyncGenerator<Chunk> {
     let turnEnd = Number.POSITIVE_INFINITY;
@@ -186,7 +190,10 @@ export class PartitionReader {
     return `partition ${this.partition} of topic ${this.#topic.name}`;
   }
 
-  /** Whether an operator has let the table go on without the records below this offset. */
+  /**
+   * Whether an operator has run `weir table resume` to accept the loss of the records below `endOffset`. Their loss then does not stop the
+   * table.
+   */
   #isAccepted(endOffset: number): boolean {
     return endOffset <= (this.#job.accepted?.endOffset ?? 0);
   }
@@ -214,7 +221,8 @@ export class PartitionReader {
     if (this.#to > this.#endOffset && (await metadata.readOn()) === false) {
       throw new Trouble({ code: "metadata-unavailable", message: "the metadata log cannot be read", retryable: true });
     }
-    // `find` is tried first. `open` would wait while the log is frozen against appends, although such a log can be read.
+    // `partitions.find` is tried before `partitions.open`. While the log temporarily rejects appends, `open` would wait, although the log
+    // can still be read.
     const log = partitions.find(topicId, this.partition) ?? (await partitions.open(topicId, this.partition));
     if (!(log instanceof PartitionLog) || !log.isServing) return this.#lose();
     const { logStartOffset, stream } = log;
@@ -257,7 +265,8 @@ export class PartitionReader {
       this.#checkCompaction();
       if (to <= from && endOffset < this.#endOffset) return undefined;
       if (to <= from) {
-        // The end offset lies inside the next batch.
+        // The read returned nothing, because the offset at which this job must stop lies inside the next batch. So the job ends before that
+        // batch.
         this.#endOffset = from;
         return void this.#end();
       }
@@ -287,9 +296,11 @@ export class PartitionReader {
    * Stops an upsert table if log compaction may have removed a tombstone that the table needs.
    *
    * A tombstone that the table has not read matters only if the table has read an older value of its key. Compaction removes that value
-   * when it first passes the tombstone, and removes the tombstone `delete.retention.ms` later. So no needed tombstone is lost below the
-   * offset of the `CompactionMark`, or soon after the mark's time. "Soon" is half of `delete.retention.ms`. The other half allows for a
-   * compaction run that was under way at the mark's time.
+   * when it first passes the tombstone, and removes the tombstone `delete.retention.ms` later.
+   *
+   * `#mark` holds an offset that compaction had reached, and the time of that. No needed tombstone can be lost below that offset. None can
+   * be lost above it either, until half of `delete.retention.ms` after that time. The other half allows for a compaction run that was under
+   * way then.
    */
   #checkTombstones(): void {
     const compactedEnd = this.#getCompactedEnd();
@@ -312,8 +323,9 @@ export class PartitionReader {
   }
 
   /**
-   * Moves the time of the `CompactionMark` forward, to `RUN_MS` before the latest time at which log compaction had not yet passed its
-   * offset. A table without new records makes no commits, so its stored mark may be much older than that.
+   * `#mark` says that at a certain time, log compaction had not passed a certain offset. This moves that time forward, to the estimated
+   * start of the compaction run that first passed the offset. The stored time can be much older than that, because a table without new
+   * records makes no commits.
    */
   #postdateMark(): void {
     if (this.#mark === undefined) return;

@@ -1,15 +1,18 @@
 /**
- * What a broker remembers of the jobs of one Iceberg table, such as *poison records*, which make the worker process exceed its time or
- * memory limit. None of it is stored, so a new leader learns it again.
+ * What a broker remembers between the jobs of one Iceberg table. Most of it concerns *poison records*, which make the worker process exceed
+ * its time or memory limit. It is kept only in memory, so a new partition leader has to find them again.
  *
- * Each poison record takes seconds to find. Where several lie close together, a *stretch* of the following offsets is skipped too. Its
- * records become error rows without being decoded if they have the same schema as those poison records. If another poison record follows
- * the stretch, the next stretch is twice as long. So the search time grows only with the logarithm of the number of poison records.
+ * Each poison record takes seconds to find. So where several lie close together, a range of the following offsets (a *stretch*) is given up
+ * too. Records in it that have the same schema as those poison records become error rows without being decoded. If another poison record
+ * follows the stretch, the next stretch is twice as long. So the search time grows only with the logarithm of the number of poison records.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Exclusions } from "../worker/messages.ts";
 
-/** If 4 poison records lie within 4,000 offsets, the following records with the same schema are not decoded for a stretch of offsets. */
+/**
+ * If 4 records within 4,000 offsets exceed the worker's time or memory limit, more such records probably follow. For a range of the next
+ * offsets, records with the same schema then become error rows without being decoded.
+ */
 export const DENSE = { records: 4, offsets: 4_000 } as const;
 const MAX_PARTITIONS = 256;
 const MAX_RECORDS = 64;
@@ -32,13 +35,19 @@ interface PartitionHistory {
 }
 
 export class TableHistory {
-  /** The next job begins after this partition, so that the partitions are read in round-robin order. */
+  /**
+   * The partition that a job has read last. The next job begins with the one after it, so that the partitions are read in round-robin
+   * order.
+   */
   lastPartition = -1;
   readonly #partitions = new BoundedMap<number, PartitionHistory>(MAX_PARTITIONS);
   #scale = 1;
   #shrunkUntilMs = 0;
 
-  /** Returns the factor, at most 1, by which a job reduces its size limits for row groups, files and the memory of keys. See `shrink`. */
+  /**
+   * Returns the factor by which a job scales down its size limits for row groups, for files and for the memory of keys. It is below 1 for
+   * an hour after worker processes have repeatedly exceeded their limits without one record being the cause.
+   */
   getScale(nowMs: number): number {
     if (nowMs >= this.#shrunkUntilMs) this.#scale = 1;
     return this.#scale;

@@ -11,7 +11,7 @@ export type { CompactionMark };
 export interface JobTable extends TablePlace, Pick<TableOrigin, "topicId" | "mode"> {
   readonly uuid: string;
   readonly schema: TableSchema;
-  /** The sequence number for the names of new files. */
+  /** The Iceberg table's last sequence number when the job was created. The job puts it into the names of its new files. */
   readonly sequenceNumber: number;
 }
 
@@ -19,11 +19,14 @@ export type JobFile = Pick<DataFile, "path" | "content" | "rowCount" | "sizeByte
 
 export interface PartitionStart {
   readonly partition: number;
-  /** This is undefined if the table has no offset yet. The job then begins at the log start offset, which is not a gap. */
+  /**
+   * The offset at which the job begins. It is undefined if the table has no offset for this partition yet. The job then begins at the log
+   * start offset, and does not report the earlier offsets as lost.
+   */
   readonly from: number | undefined;
   /**
-   * The progress of log compaction that is stored in the table with the partition's offset. A job gets the one from the previous job's
-   * result.
+   * How far log compaction had progressed in the partition, as the previous job reported it. With it the job detects compaction that has
+   * overtaken the table.
    */
   readonly mark?: CompactionMark | undefined;
 }
@@ -50,8 +53,9 @@ export interface ConvertJob {
 }
 
 /**
- * A job that merges Parquet files. It can run on any broker. The rows of `merged` that are not deleted become one file, whose name has the
- * schema id of those files. `files` is as in `ConvertJob`. If `merged` is empty, the job only counts the deleted rows.
+ * A job that merges Parquet files of an Iceberg table. It can run on any broker. The rows of `merged` that are not deleted become one new
+ * file. For an upsert table, `files` lists all data and delete files of the partition. If `merged` is empty, the job only counts the
+ * deleted rows.
  */
 export interface MergeJob {
   readonly kind: "merge";
@@ -67,7 +71,9 @@ export type TableJob = ConvertJob | MergeJob;
 export interface PartitionProgress extends PartitionStart {
   /** The offset at which the partition's next job begins. */
   readonly to: number;
-  /** Whether the job has ended at one of its limits, so that more could be converted at once. */
+  /**
+   * Whether the job stopped before the partition's end offset, for example at its time or size limit. The next job can then start at once.
+   */
   readonly hasMore: boolean;
 }
 
@@ -83,7 +89,7 @@ export interface JobResult {
   readonly lastError?: string | undefined;
   /** The number of values that became null, because their columns cannot hold them. */
   readonly unfitValues?: number | undefined;
-  /** The table's new `KeyHistory`. It is absent if the job has not changed the one that it received. */
+  /** What an upsert table must now remember about the schemas of its keys. It is absent if the job has found no change. */
   readonly keys?: KeyHistory | undefined;
   /**
    * If this is set, the job has stopped before a record that needs this new table schema. The broker has checked that it is a valid

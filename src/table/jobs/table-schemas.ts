@@ -24,8 +24,8 @@ import { encodeJson, type SchemaQuestion } from "../worker/messages.ts";
 const MAX_CACHED_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
 /**
- * How long a cached schema is trusted. A third-party schema registry that writes the topic `_schemas` can delete a schema without any
- * change in Weir's metadata log.
+ * How long a schema that was fetched from the registry is cached. It must expire, because a third-party schema registry that writes the
+ * topic `_schemas` can delete a schema without any change in Weir's metadata log.
  */
 const TRUSTED_MS = 60_000;
 const CONDEMNED_MS = 3_600_000;
@@ -80,7 +80,8 @@ export class TableSchemas {
     let isThere: Promise<boolean> | undefined;
     return async (question) => {
       isThere ??= this.#isRegistryThere();
-      // The topic `_schemas` may appear during the job.
+      // `isThere` is determined only once for each job. So `#hasRegistry` is checked as well, in case the topic `_schemas` has been created
+      // since.
       const hasRegistry = (await isThere) || this.#hasRegistry;
       if (!hasRegistry && question.id !== undefined) this.#checkCopy(topic);
       const chosen = question.id === undefined ? await this.#findChosen(topic, question.part, hasRegistry) : undefined;
@@ -90,7 +91,10 @@ export class TableSchemas {
     };
   }
 
-  /** Makes lookups return `refusal` instead of this schema for an hour. */
+  /**
+   * Blocks a schema that made a worker process exceed its time or memory limit. For an hour, lookups return the error message `refusal`
+   * instead of that schema.
+   */
   condemn(found: Uint8Array, refusal: string): void {
     this.#condemned.add(hash(found), refusal);
   }
@@ -104,7 +108,8 @@ export class TableSchemas {
     const { config, metadata } = this.#parts;
     if (!config.getBoolean("schema.registry.enable")) return false;
     if (this.#hasRegistry) return true;
-    // Another broker may have created the topic a moment ago.
+    // This broker does not know the topic `_schemas`. It reads the metadata log to its end first, because another broker may have just
+    // created that topic.
     if ((await metadata.readOn()) === false) throw unavailable("the metadata log cannot be read");
     return this.#hasRegistry;
   }

@@ -32,8 +32,8 @@ export function lostChanges(topic: TopicView, what: string): Trouble {
 }
 
 /**
- * Creates an error that stops the table, and that rebuilding the table alone cannot fix. The topic's records would give a new table the
- * same stale rows.
+ * Creates an error that stops an upsert table because it would keep outdated rows. Dropping and rebuilding the table does not help, because
+ * the topic's records would give the new table the same outdated rows.
  */
 function staleRows(topic: TopicView, code: ResumableCode, message: string): Trouble {
   const reload = `delete the topic's records, run ${drop(topic)} ${OUTSIDE}, and send all rows again, as a snapshot of Debezium does`;
@@ -78,8 +78,8 @@ function reviewGrowth(image: ImageView, topic: TopicView, { accepted, isEmpty }:
 }
 
 /**
- * Returns why a key that is serialized in the new `form` would not replace the row of the same key in a `known` form, or undefined if it
- * would.
+ * A key's schema has changed, so that keys are now serialized in the new `form`. Returns why such a key might not replace the row that was
+ * written for it in one of the `known` forms. Returns undefined if it certainly will.
  */
 function findEffect(known: readonly KeyForm[], form: KeyForm, partitionCount: number): string | undefined {
   const earlier = known.filter((other) => mayShareKeys(other, form));

@@ -34,7 +34,8 @@ export function joinBounds(column: ParquetColumn, ranges: readonly PlainRange[],
   if (column.converted === "UTF8") return cutStrings(min, max, maxLength);
   if (column.physical === "BYTE_ARRAY") return { lower: min.subarray(0, maxLength), upper: cutUpperBytes(max, maxLength) };
   if (column.physical !== "FLOAT" && column.physical !== "DOUBLE") return { lower: min, upper: max };
-  // Iceberg sorts -0 before 0, and SQL finds them equal. A bound of zero includes both.
+  // A bound of zero is widened, to -0 for the lower and to +0 for the upper bound. Iceberg sorts -0 before +0, while SQL treats them as
+  // equal, so the bounds must include both.
   const zero = (signByte: number): Buffer => Buffer.alloc(min.length).fill(signByte, min.length - 1);
   return { lower: readNumber(column, min) === 0 ? zero(0x80) : min, upper: readNumber(column, max) === 0 ? zero(0) : max };
 }

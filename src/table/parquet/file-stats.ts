@@ -13,10 +13,11 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, numbe
 export function describeFile(footer: Footer, sizeBytes: number, content: DataFile["content"]): FileStats {
   const rowCounts = footer.listRowCounts();
   const groups = [...rowCounts.keys()];
-  // Counts and bounds inside lists and maps say nothing about rows.
+  // Columns inside lists and maps get no statistics. Their value counts and bounds describe elements, and say nothing about whole rows.
   const flat = [...footer.listColumns().entries()].filter(([, column]) => column.maxRepetition === 0);
   const described = flat.filter(([, column], rank) => rank < MAX_DESCRIBED_COLUMNS || ALWAYS_DESCRIBED.has(column.path[0]!));
-  // If the lower and upper path bounds of a delete file are equal, Java applies it only to that path. So these bounds are never truncated.
+  // If a delete file's lower and upper bounds for `file_path` are equal, Iceberg's Java library applies it only to the data file with
+  // exactly that path. So the bounds of delete files are never truncated.
   const boundLength = content === "deletes" ? Number.POSITIVE_INFINITY : BOUND_LENGTH;
   return {
     rowCount: sum(rowCounts),

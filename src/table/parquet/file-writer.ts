@@ -1,4 +1,4 @@
-/** Collects the bytes of a new Parquet file, and describes it at its end. */
+/** Writes a new Parquet file in memory. When the file is finished, it also computes the statistics for its Iceberg manifest entry. */
 import { assert } from "../../base/assert.ts";
 import type { ParquetAddon, Writer } from "../../native/parquet-addon.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
@@ -9,7 +9,10 @@ import { getFooterBytes, TRAILER_BYTES } from "./opened-file.ts";
 import type { FileWriter, WrittenFile } from "./parquet-files.ts";
 import { listSchemaNodes } from "./parquet-schema.ts";
 
-/** The maximum size of a bound in the footer. The footer's bounds are the source of the manifest's, and a code point has up to 4 bytes. */
+/**
+ * The maximum size in bytes of a column's minimum or maximum in the Parquet footer. The bounds in the Iceberg manifest are derived from
+ * those. They have up to `BOUND_LENGTH` code points, each of up to 4 bytes.
+ */
 export const FOOTER_BOUND_BYTES = 4 * BOUND_LENGTH;
 
 export class NewFile {

@@ -10,7 +10,10 @@ import type { DeadRows, ReadableFile, WrittenFile } from "./parquet-files.ts";
 import { isRising } from "./positions.ts";
 
 export const GROUP_RAW_BYTES = 32 * 1024 ** 2;
-/** The memory overhead of a column chunk. The addon keeps the metadata of each part, about 500 bytes for a chunk. */
+/**
+ * The estimated memory in bytes that a merge needs for each column chunk of its input, besides the chunk's data. The native addon keeps
+ * about 500 bytes of metadata for each.
+ */
 const CHUNK_OVERHEAD_BYTES = 512;
 const VALUE_BYTES = { BOOLEAN: 1, INT32: 4, INT64: 8, INT96: 12, FLOAT: 4, DOUBLE: 8, BYTE_ARRAY: 4, FIXED_LEN_BYTE_ARRAY: 16 } as const;
 
@@ -35,7 +38,7 @@ export function mergeFiles(addon: ParquetAddon, files: readonly ReadableFile[], 
 
 class Merger {
   readonly #file: NewFile;
-  /** The source files of the open row group. */
+  /** The URIs of the input files that contribute to the row group which is being built. An error message names them. */
   readonly #paths = new Set<string>();
   #rowCount = 0;
   #rawBytes = 0;

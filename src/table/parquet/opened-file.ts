@@ -18,7 +18,7 @@ export const TRAILER_BYTES = 8;
 /** The size of the first read from the file's end. It covers most footers, and small files as a whole. */
 const TAIL_BYTES = 256 * 1024;
 const MAX_FOOTER_BYTES = 32 * 1024 ** 2;
-/** The maximum number of rows in a file, because positions have 32 bits. */
+/** The maximum number of rows in a Parquet file. Row numbers are stored in arrays of unsigned 32-bit integers. */
 const MAX_ROWS = 2 ** 32 - 1;
 const MAX_PROBLEM_LENGTH = 300;
 
@@ -39,7 +39,7 @@ export function damaged(what: string, problem: string): Trouble {
   );
 }
 
-/** Calls the addon, and reports its errors as damage to the file. */
+/** Runs `call`, which uses the native Parquet addon on the file `what`. Any error of it is thrown as the Trouble "table-file-damaged". */
 export function decode<Value>(what: string, call: () => Value): Value {
   try {
     return call();

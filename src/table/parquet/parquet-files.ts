@@ -7,7 +7,7 @@ export interface WrittenFile extends FileStats {
   readonly bytes: Uint8Array;
 }
 
-/** A file in the store. Each read is a request, so there should be few. */
+/** A Parquet file in the object store. Each read is a request to that store, so callers should make few. */
 export interface ReadableFile {
   readonly path: string;
   readonly sizeBytes: number;
@@ -27,9 +27,12 @@ export interface FileWriter {
 /** Maps the URI of a file to the positions of its deleted rows, in ascending order. */
 export type DeadRows = ReadonlyMap<string, Uint32Array>;
 
-/** The keys of one job, in the order of their records. */
+/**
+ * The record keys that one conversion job writes to an upsert table, in the order of their records. It finds the rows that those records
+ * replace or delete.
+ */
 export interface KeyChanges {
-  /** The memory that it takes. */
+  /** The bytes of memory that the collected keys and their hash table take. */
   readonly sizeBytes: number;
   /**
    * Records the key in `bytes[start, end)`. `position` is the position of the key's new row in the job's data file, or -1 if the key is

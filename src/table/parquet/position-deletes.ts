@@ -7,7 +7,7 @@ import type { DeadRows, ReadableFile, WrittenFile } from "./parquet-files.ts";
 import { listSchemaNodes } from "./parquet-schema.ts";
 import { concatPositions, isRising, sortDistinct } from "./positions.ts";
 
-/** Iceberg's specification reserves these ids. */
+/** The field ids that Iceberg's specification reserves for the columns `file_path` and `pos` of a position delete file. */
 const [PATH_FIELD_ID, POSITION_FIELD_ID] = [2_147_483_546, 2_147_483_545];
 const NODES = listSchemaNodes({
   type: "struct",

@@ -93,8 +93,8 @@ class Builder implements RowBuilder {
   }
 
   /**
-   * Returns the table schema that the record's value and key need, or undefined if the table has their columns. If the table has no room
-   * for the new columns of both, those of the value are preferred.
+   * Returns the table schema with the new columns that the record's value and key need, or undefined if the table already has them. If the
+   * columns of both would exceed the table's limits, only those of the value are added.
    */
   #findWanted(value: Reading | undefined, key: Reading | undefined): TableSchema | undefined {
     if (value?.wanted === undefined || key?.wanted === undefined) return value?.wanted ?? key?.wanted;
@@ -145,8 +145,8 @@ class Builder implements RowBuilder {
   }
 
   /**
-   * Whether Debezium has replaced a column's value by its placeholder for an unchanged large value. Only records of Debezium are searched.
-   * If their envelope was removed, they are recognized by the name of their schema.
+   * Whether the record's value contains Debezium's placeholder for a large column value that was omitted because it had not changed. Only
+   * Debezium's records are searched: update events, or rows without the event envelope, which are recognized by the name of their schema.
    */
   #lacksValue({ bytes, valueStart, valueEnd }: RecordView, value: Reading): boolean {
     if (this.#isDebezium ? value.operation !== "u" : !value.isDebeziumRow) return false;

@@ -4,7 +4,10 @@ import type { RecordView } from "./row-builder.ts";
 
 const NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) };
 
-/** Returns the header's index in `headerBounds`, or -1. */
+/**
+ * Finds the last header that holds the schema id of the record's key or value. Returns its index in `headerBounds`, or -1 if there is none
+ * or its value is null.
+ */
 export function findIdHeader({ bytes, headerCount, headerBounds }: RecordView, part: RecordPart): number {
   const name = NAMES[part];
   for (let at = 4 * (headerCount - 1); at >= 0; at -= 4) {

@@ -9,12 +9,15 @@ export const KAFKA_PARTITION = "_kafka_partition";
 export const KAFKA_OFFSET = "_kafka_offset";
 export const KAFKA_TIMESTAMP = "_kafka_timestamp";
 export const KAFKA_KEY = "_kafka_key";
-/** This column is added for the first key that has a schema. */
+/** The column for the decoded fields of a record's key. It is added to the table with the first key that has a schema. */
 export const KAFKA_TYPED_KEY = "_kafka_typed_key";
 export const KAFKA_HEADERS = "_kafka_headers";
 export const KAFKA_VALUE = "_kafka_value";
 export const KAFKA_ERROR = "_kafka_error";
-/** This column is added for the first value whose record or message has a name. */
+/**
+ * The column for the name of a value's Avro record or Protobuf message type. It is added to the table with the first value whose type has a
+ * name.
+ */
 export const KAFKA_VALUE_TYPE = "_kafka_value_type";
 /** The columns for Debezium's `op` and `source.ts_ms`. They are added to the table for the first change event that has those fields. */
 export const KAFKA_OPERATION = "_kafka_operation";

@@ -1,4 +1,8 @@
-/** For Iceberg upsert tables: finds how each key is serialized (its form), and the bytes of the same key in the other known forms. */
+/**
+ * For Iceberg upsert tables, which identify a row by the bytes of its key. Those bytes change with the key's schema id. This file detects
+ * how each key is serialized (its *form*). It also computes the bytes that the same key had in earlier forms, so that its old row can be
+ * replaced.
+ */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { Cursor } from "../../schema/columns/cursor.ts";
 import { ConnectRecords, isConnectSchema } from "../../schema/columns/json/connect-json.ts";
@@ -24,7 +28,7 @@ interface Wrapper {
 /** A class of keys that are serialized alike. They have the same bytes around their fields, and the same schema id in a header or none. */
 interface Kind extends Wrapper {
   readonly headerId: SchemaId | undefined;
-  /** This is undefined if the schema of these keys is not known. */
+  /** The description of this key serialization that is stored in the table. It is undefined if the schema of these keys is not known. */
   readonly form: KeyForm | undefined;
   others: readonly Wrapper[];
   /** The number of known key forms when `others` was computed. `others` is computed again when that number changes. */
@@ -64,7 +68,10 @@ export class KeyForms {
     return kind.others.map(({ before, after }) => Buffer.concat([before, fields, after]));
   }
 
-  /** Finds the kind of the record's key, and narrows the cursor to the key's fields. */
+  /**
+   * Finds how the record's key is serialized, and limits `#cursor` to the key's fields, without a schema id or embedded schema. Returns
+   * undefined for a key that has no schema id and is not a JSON object.
+   */
   #findKind(record: RecordView): Kind | undefined {
     const { bytes, keyStart, keyEnd, headerBounds } = record;
     const header = findIdHeader(record, "key");
@@ -116,9 +123,10 @@ export class KeyForms {
 }
 
 /**
- * Builds the `KeyForm` that is stored in the table. Two kinds of keys get a layout hash of their own, so that they match no other form. One
- * has more bytes around its fields than can be stored. The other has its schema id in a header, which also holds Protobuf's message
- * indexes.
+ * Builds the description of a key serialization that is stored in the table. Normally, keys of two serializations with the same `layout`
+ * hash are converted into each other by swapping the bytes around their fields. Two cases get a unique hash, which rules that out:
+ * - The bytes around the fields are too long to store.
+ * - The schema id is in a record header, which also holds Protobuf's message indexes.
  */
 function toForm({ name, layout }: KeyLayout, wrapper: Wrapper, hasHeader: boolean): KeyForm {
   const [before, after] = [wrapper.before.toString("base64"), wrapper.after.toString("base64")];

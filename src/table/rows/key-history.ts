@@ -10,7 +10,10 @@ export const MAX_KEY_FORMS = 16;
 export const MAX_WRAPPER_BYTES = 2_048;
 export const MAX_KEY_NAME_LENGTH = 200;
 
-/** How one schema writes keys. */
+/**
+ * Describes how record keys are serialized with one schema. An upsert table stores it, to recognize the same key after the schema has
+ * changed.
+ */
 export interface KeyForm {
   /** The name of the schema's record or message. It may be empty. */
   readonly name: string;
@@ -26,7 +29,10 @@ export interface KeyHistory {
   readonly forms: readonly KeyForm[];
   /** The topic's partition count after the last increase that the table has accepted. Only a later increase can stop the table. */
   readonly partitionCount?: number | undefined;
-  /** An operator has let the table go on where keys may have changed their bytes or their partition. A key may then have two rows. */
+  /**
+   * True if an operator has resumed the table (`weir table resume`) after the keys' schema or the topic's partition count changed. A key
+   * may then have two rows.
+   */
   readonly mayRepeat?: boolean | undefined;
 }
 

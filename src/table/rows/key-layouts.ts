@@ -24,13 +24,17 @@ export function describeKeySchema(type: SchemaSource["type"] | "CONNECT", texts:
   return { name: name.slice(0, MAX_KEY_NAME_LENGTH), layout: hashLayout(JSON.stringify([type, reduced])) };
 }
 
-/** `key` is the name of the JSON member whose value is `value`. */
+/**
+ * Returns a copy of a schema's JSON without the parts that do not affect the bytes of a key, such as docs and defaults. `key` is the name
+ * of the JSON member whose value is `value`.
+ */
 function reduceJson(value: unknown, key: string, depth: number): unknown {
   if (typeof value === "string") return (key === "type" || key === "connect.type") && INTEGER.test(value) ? "long" : value;
   if (depth >= MAX_DEPTH) return null;
   if (Array.isArray(value)) return value.map((item) => reduceJson(item, key, depth + 1));
   if (!isObject(value)) return value;
-  // The keys of JSON Schema's `properties` are the names of fields.
+  // Inside JSON Schema's `properties`, all members are kept. They are field names there, so a field called "description" must not be
+  // dropped as an annotation.
   const kept = Object.entries(value).filter(([name]) => key === "properties" || !WITHOUT_EFFECT.test(name));
   return Object.fromEntries(kept.map(([name, item]) => [name, reduceJson(item, name, depth + 1)]));
 }

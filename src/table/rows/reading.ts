@@ -22,7 +22,7 @@ export const CHANGE_FIELDS: FieldChoice = new Map([
 ]);
 export const NO_CHANGE_EVENT =
   'The value is not a change event of Debezium, because it has no "op". If ExtractNewRecordState has removed the envelope, use weir.table=upsert.';
-/** The name of the only column if the schema's root is not a record. */
+/** The name of the column that holds the whole value if its schema is not a record, for example a plain string. */
 const ONLY_COLUMN = "value";
 
 interface Shapes {
@@ -33,13 +33,13 @@ interface Shapes {
   readonly source: Shape | undefined;
 }
 
-/** Checks records against a schema that the topic's settings choose. */
+/** Validates keys or values without a schema id against the schema that the topic's settings name for them. */
 export interface ChosenCheck {
   /** The name of the schema for error messages. It is capitalized, because it begins a sentence. */
   readonly name: string;
   /** Whether the schema is Avro, whose records can begin with the same bytes as a schema id. */
   readonly isAvro: boolean;
-  /** Why the bytes do not fit the schema. It is slow. */
+  /** Returns why the bytes do not fit the schema, or undefined if they do. It is slow, so it is called only in doubtful cases. */
   findMisfit(bytes: Uint8Array): string | undefined;
 }
 
@@ -48,12 +48,16 @@ export class Reading {
   /** The fields of the record's schema. */
   readonly fields: TopFields;
   /**
-   * The extra columns that describe a record of this schema, such as `_kafka_value_type`. It has none if the table has no room for them.
+   * The additional `_kafka_*` columns that records of this schema get, such as `_kafka_value_type`. There are none if they would exceed the
+   * table's column limit.
    */
   readonly notes: TopFields;
-  /** The table schema that these records need. It is undefined if the table has the columns, and `read` may then be called. */
+  /**
+   * The extended table schema that records of this schema need. It is undefined if the table already has all their columns. Only then may
+   * `read` be called.
+   */
   readonly wanted: TableSchema | undefined;
-  /** Whether the schema has a name like those that Debezium gives to rows. */
+  /** Whether the schema's name ends in ".Value", as the names of Debezium's schemas for table rows do. */
   readonly isDebeziumRow: boolean;
   readonly #rows: TableRows;
   readonly #root: Shape;
@@ -111,7 +115,10 @@ export class Reading {
     this.#sourceMs = findSourceMs(source)?.column as FixedColumn | undefined;
   }
 
-  /** After `read`, whether the whole value is a null of its format. Connect's converters write some tombstones that way. */
+  /**
+   * Whether the value that `read` has just decoded is null as a whole, such as JSON's `null`. Kafka Connect's converters write some
+   * tombstones that way.
+   */
   get isNull(): boolean {
     return !this.#root.column.has(this.#rows.count) && !this.#rows.state.isPartial;
   }
@@ -121,14 +128,17 @@ export class Reading {
     return this.#row?.column.has(this.#rows.count) === true;
   }
 
-  /** After `read`: Debezium's `op`. */
+  /** The field `op` of the Debezium change event that `read` has just decoded, such as "c", "u" or "d". */
   get operation(): string | undefined {
     const column = this.#operation;
     if (column === undefined || column.count === 0) return undefined;
     return column.getStart(1) === 1 ? String.fromCharCode(column.bytes[0]!) : Buffer.from(column.values).toString();
   }
 
-  /** Fills the columns of the next row. A string says why the bytes do not fit the schema, and nothing is added then. */
+  /**
+   * Decodes the key or value at the cursor into the columns of the table's next row. If the bytes do not fit the schema, it adds nothing
+   * and returns the reason.
+   */
   read(cursor: Cursor): string | undefined {
     const { chosen } = this;
     if (chosen === undefined) return this.#fill(cursor);
@@ -160,7 +170,10 @@ export class Reading {
     return undefined;
   }
 
-  /** Fills the `_kafka_*` columns in `notes`. Call it after a `read` that is not undone. */
+  /**
+   * Fills the row's columns `_kafka_value_type`, `_kafka_operation` and `_kafka_source_timestamp`, as far as this schema has them. Call it
+   * after a successful `read` whose row is kept.
+   */
   addNotes(): void {
     const { count } = this.#rows;
     for (const { name, column } of this.notes.shapes) {

@@ -46,7 +46,7 @@ const UNTYPED_CHANGE = JSON.stringify({
 });
 
 export class Readings {
-  /** After `find`, the cursor covers the bytes to read. */
+  /** After `find`, this cursor covers the data of the key or value that is to be decoded, without its schema id or embedded schema. */
   readonly cursor = new Cursor();
   readonly #role: Role;
   readonly #part: RecordPart;
@@ -100,14 +100,16 @@ export class Readings {
   }
 
   /**
-   * Handles a key or value that begins like a schema id, although the topic's settings choose a schema for records without an id. It
-   * follows the rules of `schema/chosen-schema.ts`. Returns undefined if the bytes really are a schema id.
+   * Handles a key or value whose first bytes look like a schema id, in a topic whose settings name a schema for records without an id.
+   * Plain Avro data can begin with such bytes by chance. `schema/chosen-schema.ts` has the rules for deciding. Returns undefined if the
+   * bytes are to be treated as a schema id.
    */
   #findDespiteId(id: SchemaId, bytes: Uint8Array): Found {
     const reading = this.#getPrepared(undefined);
     if (typeof reading !== "object" || !reading.chosen?.isAvro) return undefined;
     const isRegistered = () => ["object", "function"].includes(typeof this.#getPrepared(id));
-    // The bytes do not fit the chosen schema. If the id is not registered either, the chosen schema is used, so that the error names it.
+    // The bytes do not fit the schema from the topic's settings. If their apparent schema id is not registered either, that schema's
+    // decoder is returned anyway, so that the error message names it.
     if (reading.chosen.findMisfit(bytes) !== undefined) return isRegistered() ? undefined : reading;
     return isLikelyId(id) && isRegistered() ? `${reading.chosen.name}: ${describeAmbiguity(id)}` : reading;
   }

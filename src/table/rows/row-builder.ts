@@ -60,7 +60,10 @@ export type RowOutcome = "row" | "error-row" | "lone-error-row" | "deletion" | T
 
 export interface RowBuilder {
   add(record: RecordView): RowOutcome;
-  /** An error row for a record that must not be decoded. */
+  /**
+   * Adds an error row for a record without decoding it, for example because decoding it has exceeded the worker's limits. `problem` goes
+   * into `_kafka_error`.
+   */
   addError(record: RecordView, problem: string): "error-row" | "lone-error-row";
   readonly lastError: string | undefined;
   /** The number of values of all rows that are null, because their columns cannot hold them. */

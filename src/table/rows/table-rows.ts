@@ -97,7 +97,7 @@ export class TableRows {
       header.open(position);
       const keyStart = headerBounds[at]!;
       const keyEnd = headerBounds[at + 1]!;
-      // Kafka's clients also show U+FFFD for a key that is not UTF-8.
+      // A header key that is not valid UTF-8 is stored with U+FFFD in place of the invalid bytes, as Kafka's clients show it.
       if (keyStart >= 0 && !key.tryAddUtf8(position, source, keyStart, keyEnd)) {
         key.addText(position, Buffer.from(bytes.subarray(keyStart, keyEnd)).toString());
       }

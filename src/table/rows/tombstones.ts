@@ -1,4 +1,7 @@
-/** Recognizes a tombstone without parsing a schema. Connect's JsonConverter may write one as JSON's null, bare or as its payload. */
+/**
+ * Recognizes a tombstone without parsing a schema. Besides a null value, that includes what Kafka Connect's JsonConverter may write for
+ * one: the JSON text `null`, or `{"schema": ..., "payload": null}`.
+ */
 import { Cursor } from "../../schema/columns/cursor.ts";
 import { ConnectRecords, isConnectSchema } from "../../schema/columns/json/connect-json.ts";
 import { END, peek, tryTakeNull } from "../../schema/columns/json/json-text.ts";

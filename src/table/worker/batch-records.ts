@@ -7,7 +7,10 @@ import { type BlockCodecs, decompress } from "../../protocol/compression.ts";
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from "../../protocol/record-batch.ts";
 import type { RecordView } from "../rows/row-builder.ts";
 
-/** The maximum decompressed size of a batch's records. Log compaction may add a delete horizon to each record. */
+/**
+ * The maximum decompressed size of a batch's records. It is above the limit for produced batches, because a batch can grow when log
+ * compaction sets its delete horizon, which rewrites each record's timestamp delta.
+ */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
 /** Iterates over the records of one batch. Its methods throw DecodeError if the batch is malformed. */

@@ -129,8 +129,8 @@ export class Conversion {
     this.#rowCount += 1;
     if (outcome !== "row") this.#errorRows += 1;
     if (this.#builder.sizeBytes < this.#task.rowGroupBytes) return undefined;
-    // During the search for a record that exceeds the worker's limits (`isProbe`), writing a row group is not reported as a separate step.
-    // Its cost then counts against the record that ends the row group, which may be the only record in it.
+    // A task with `isProbe` searches for a record that exceeds the worker's limits. There, writing the row group is not reported to the
+    // parent as a separate step. So a failure during it is blamed on the record that filled the row group, which may be its only record.
     if (!this.#task.isProbe) this.#channel.report({ at: "files" });
     this.#writeRowGroup();
     if (!this.#task.isProbe) this.#channel.report({ at: "records" });
@@ -155,8 +155,8 @@ export class Conversion {
   }
 
   /**
-   * Adds the record with its key and value cut off after their schema ids, which only prepares their schemas. If the worker exceeds a limit
-   * here, the broker knows that the schema is the cause, and not the record's data.
+   * Makes the row builder fetch and parse the record's schemas without decoding its data. It does so by adding a copy of the record whose
+   * key and value are cut off after their schema ids. If the worker exceeds a limit here, the broker knows that a schema is the cause.
    */
   #prepareSchemas(record: RecordView): void {
     const { bytes, keyStart, keyEnd, valueStart, valueEnd } = record;
@@ -171,15 +171,16 @@ export class Conversion {
     const bytesBefore = this.#writer.sizeBytes;
     this.#writer.add(this.#builder.takeRowGroup());
     const { sizeBytes } = this.#writer;
-    // The file is full if another such row group would leave it further from its target size.
+    // The file counts as full once it is within half a row group of its target size. Another row group like the last one would overshoot
+    // the target by more.
     this.#isFull ||= sizeBytes + (sizeBytes - bytesBefore) / 2 >= this.#task.fileBytes;
   }
 
   #watchLimits(endMs: number): void {
     const nowMs = this.#tools.clock.monotonicMs();
     this.#isFull ||= nowMs >= endMs || (this.#keys?.sizeBytes ?? 0) >= this.#task.keyBytes;
-    // The job ends early at a changed key schema or a truncate event. Either may stop the table, and a stopped table keeps repeating its
-    // last job.
+    // The job ends early at a changed key schema, or at a Debezium truncate event. Either may stop the table. A stopped table retries its
+    // last job periodically, so that job should be short.
     this.#isFull ||= this.#keyForms.hasChanged || this.#builder.truncatedOffset !== undefined;
     if (nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
     this.#reportedMs = nowMs;
@@ -192,8 +193,8 @@ function getLabel({ bytes, valueStart, valueEnd }: RecordView): string {
 }
 
 /**
- * Returns where to cut off a key or value after its schema id. One more byte is kept, because it names the first Protobuf message, and an
- * empty value needs no schema.
+ * Returns the position at which to cut off a key or value, so that its schema is loaded but no data is decoded. One byte after the schema
+ * id is kept. For Protobuf that byte selects the schema's first message type, and an empty value would not load a schema at all.
  */
 function findDataStart(bytes: Uint8Array, start: number, end: number): number {
   if (start < 0) return end;

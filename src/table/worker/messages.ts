@@ -53,7 +53,7 @@ export interface ConvertTask {
   readonly rowGroupBytes: number;
   readonly fileBytes: number;
   readonly keyBytes: number;
-  /** The path of the new file, for its position deletes. */
+  /** The URI that the new Parquet file will get. The worker needs it for position deletes that refer to rows of this file. */
   readonly path: string;
   readonly files: readonly JobFile[];
   /** The serializations of keys that an upsert table has already seen. */
@@ -76,10 +76,10 @@ export interface Exclusions {
 
 export interface BatchesOrder {
   readonly partition: number;
-  /** Only records in [from, to) are taken. */
+  /** The worker converts only the records with offsets in [from, to), even if the batches have more. */
   readonly from: number;
   readonly to: number;
-  /** The worker stops after this time, but not before it has taken a record. */
+  /** The time after which the worker stops converting these batches. It always converts at least one record. */
   readonly withinMs: number;
   readonly exclusions?: Exclusions | undefined;
 }
@@ -87,9 +87,9 @@ export interface BatchesOrder {
 export interface Progress {
   /** The number of records that the worker has converted to rows or deletions. */
   readonly recordCount: number;
-  /** The records from this offset on were not taken. */
+  /** Set if the worker stopped before the end of the batches. It is the offset of the first record that was not converted. */
   readonly stopOffset?: number | undefined;
-  /** The task has reached a limit, and takes no more batches. */
+  /** Whether the conversion has reached a limit, such as its time or the file size. The parent must then send no more batches. */
   readonly isFull: boolean;
   readonly wantedSchema?: unknown;
   /** Why the batch at `stopOffset` cannot be read. */
@@ -135,7 +135,7 @@ export interface Outcome {
 }
 
 export interface PieceOrder {
-  /** The data file, or the index of a new delete file. */
+  /** Which of the worker's new files to read from: "rows" for the data file, or the index of a delete file. */
   readonly file: "rows" | number;
   readonly start: number;
   readonly end: number;
@@ -145,8 +145,8 @@ export interface SchemaQuestion {
   readonly part: RecordPart;
   readonly id?: SchemaId | undefined;
   /**
-   * Whether the worker only prepares this schema until it reports its next `Step`. If it exceeds a limit meanwhile, the schema is the
-   * cause.
+   * True if the worker does nothing but parse this schema until its next progress report (`Step`). If it exceeds a limit in that time, the
+   * schema is the cause, and not a record.
    */
   readonly isAlone: boolean;
 }

@@ -16,7 +16,10 @@ export const listIndexes = (files: readonly JobFile[], content: JobFile["content
 
 export class PartitionDeletes {
   readonly #parquet: ParquetFiles;
-  /** Maps the URI of a data file to an earlier delete file that names only its rows, and each of them once. */
+  /**
+   * Maps the URI of a data file to an existing delete file that lists only rows of that file, each once. Such a delete file is kept if the
+   * job deletes no further rows there.
+   */
   readonly #earlier = new Map<string, { readonly index: number; readonly rowCount: number }>();
   /** The number of rows in each data file, by URI. */
   readonly #rowCounts: Map<string, number>;
@@ -53,7 +56,10 @@ export class PartitionDeletes {
     if (united.length > this.count(path)) this.#dead.set(path, united);
   }
 
-  /** Writes the delete files. They have no entries for `merged`, or for files whose rows are all deleted. */
+  /**
+   * Writes the new delete files, and says which existing ones stay. Data files that leave the table get none. Those are the files in
+   * `merged`, and files whose rows are all deleted.
+   */
   write(merged: ReadonlySet<string> = new Set()): Deletes<WrittenFile> {
     const left = [...this.#dead].filter(([path, { length }]) => !merged.has(path) && length < this.#rowCounts.get(path)!);
     const { kept = [], changed = [] } = Object.groupBy(left, ([path, { length }]) =>

@@ -12,7 +12,10 @@ const TAIL_BYTES = 256 * 1024;
 /** The size of the parallel requests into which a long read is split. */
 const PART_BYTES = MAX_RANGES_BYTES / 4;
 
-/** Opens the files with these indexes, one group after the other. */
+/**
+ * Opens the job's Parquet files with these indexes. The ends of up to `MAX_RANGES` files, which hold their footers, are fetched from the
+ * parent in one request.
+ */
 export function* openFiles(
   channel: ParentChannel,
   files: readonly JobFile[],

@@ -10,11 +10,14 @@ export const IDLE_MS = 90_000;
 /** A worker is replaced if it holds more than this fraction of its memory limit after a job. */
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
-/** How long workers are not restricted to idle cores after one was starved of CPU time there. That is enough for the retry of its job. */
+/**
+ * A worker with a long job is normally restricted to otherwise idle CPU cores. If one gets almost no CPU time that way, the restriction is
+ * lifted for this long. That is enough for the retry of its job.
+ */
 export const FIRST_CROWDED_MS = 60_000;
 /**
- * The longer time for which workers are not restricted to idle cores. It applies if a worker is starved again less than this long after the
- * previous such period has ended.
+ * If a worker that is restricted to idle CPU cores is starved repeatedly, the restriction is lifted for this longer time. It applies if the
+ * starvation recurs less than this long after the restriction came back.
  */
 export const CROWDED_MS = 30 * 60_000;
 
@@ -82,7 +85,8 @@ export class WorkerPool {
 
   #noteStarved(): void {
     const nowMs = this.#parts.clock.monotonicMs();
-    // Workers that starve at the same time count once.
+    // The restriction to idle cores is already lifted. So several workers that were starved at the same time count as one event, and do not
+    // extend that period.
     if (nowMs < this.#crowdedUntilMs) return;
     this.#crowdedUntilMs = nowMs + (nowMs - this.#crowdedUntilMs < CROWDED_MS ? CROWDED_MS : FIRST_CROWDED_MS);
   }

@@ -62,7 +62,10 @@ const MAX_TEXT_BYTES = 4096;
 export class WorkerExhausted extends Trouble {
   /** The limit that was exceeded, as the end of a sentence. An example is "needs more than 5000 ms of processor time". */
   readonly excess: string;
-  /** Whether the current record alone is the cause, so that earlier records cannot be. */
+  /**
+   * Whether the current record is certainly the cause. That is so if it exceeded the CPU time limit. Memory may have been used up by
+   * earlier records.
+   */
   readonly isOwnFault: boolean;
   readonly bugStack: string | undefined;
 
@@ -247,7 +250,8 @@ export class WorkerProcess {
     if (this.#replies === undefined || this.#aliveMs === undefined) return;
     const nowMs = clock.monotonicMs();
     const beforeMs = this.#watchdog.processorMs;
-    // Where the system does not tell the processor time, only the stall timeout applies.
+    // If the operating system does not report the worker's CPU time, the CPU time limit cannot be enforced. Only `STALL_TIMEOUT_MS` applies
+    // then.
     const exceeded = this.#watchdog.check(this.#stepLimitMs, limits.memoryBytes);
     if (this.#watchdog.processorMs > beforeMs) this.#aliveMs = nowMs;
     if (exceeded === "time") this.end(new WorkerExhausted(`needs more than ${this.#stepLimitMs} ms of processor time`, true));

@@ -38,11 +38,14 @@ export interface Login {
   readonly remedy: string;
   /** Returns the request with the headers that authenticate it. Rejects with a Trouble. */
   sign(request: RestRequest): Promise<SignedRequest>;
-  /** Receives the status of the response. Returns true if the catalog rejected the credentials, and a newly signed request may succeed. */
+  /**
+   * Call this with the HTTP status of the catalog's response to a signed request. Returns true if the catalog rejected the credentials, and
+   * the request may succeed if it is signed again.
+   */
   noteAnswer?(request: SignedRequest, status: number): boolean;
 }
 
-/** Iceberg's API uses 419 for a token that has expired. */
+/** Whether an HTTP status means that the catalog rejected the credentials. Iceberg's REST API uses 419 for an expired token. */
 export const isLoginRefused = (status: number): boolean => status === 401 || status === 419;
 
 export function makeLogin(parts: LoginParts): Login {
@@ -67,9 +70,15 @@ interface Token {
 
 const DEFAULT_LIFETIME_MS = 3_600_000;
 const RENEW_AT = 0.5;
-/** How long a request waits for a renewal while its token is still valid. */
+/**
+ * How long a catalog request waits for the renewal of the OAuth token while the old token is still valid. After that it is sent with the
+ * old token.
+ */
 const BRIEF_WAIT_MS = 2_000;
-/** A denial renews the token at most this often, because a missing permission denies every token. */
+/**
+ * The minimum interval at which an HTTP 403 from the catalog triggers a renewal of the OAuth token. If a permission is missing, every new
+ * token gets a 403 too.
+ */
 export const AFTER_DENIAL_MS = 16_000;
 /** The minimum interval between token requests of all tables together, so that the issuer does not lock the client out. */
 export const ASK_EVERY_MS = 5_000;
@@ -107,7 +116,8 @@ class OAuthLogin implements Login {
   noteAnswer({ secrets: [used] }: SignedRequest, status: number): boolean {
     if (isLoginRefused(status) && this.#token?.value === used) this.#token = undefined;
     if (status !== 403) return isLoginRefused(status);
-    // Some catalogs and gateways deny a revoked token with 403, and a token may lack a role that was granted after it was issued.
+    // The status is 403, and a new OAuth token may help. Some catalogs and gateways return 403 for a revoked token. The token may also lack
+    // a role that was granted after it was issued.
     if (this.#token?.value !== used) return true;
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs - Math.max(this.#deniedMs, this.#token?.issuedMs ?? nowMs) < AFTER_DENIAL_MS) return false;
@@ -128,7 +138,10 @@ class OAuthLogin implements Login {
     return asked.token;
   }
 
-  /** Without a token nothing is reported here, because each request then fails with the error. */
+  /**
+   * Requests an OAuth token, and reports the outcome to `credentialWatch`. A failure is reported only if an earlier token exists. Without
+   * one, every catalog request fails with the error anyway.
+   */
   async #askAndReport(): Promise<Token> {
     const { clock, credentialWatch } = this.#parts;
     try {

@@ -1,7 +1,9 @@
 /**
- * The client of an external Iceberg REST catalog. The catalog is the source of truth, chooses where tables are, and may vend credentials
- * for their store. Weir never drops a table there. A change is sent once, and only the status 409 or a missing table proves that it was not
- * applied.
+ * The client of an external Iceberg REST catalog. That catalog is the source of truth for its tables. It chooses their locations, and may
+ * hand out temporary credentials for their storage. Weir never drops a table there.
+ *
+ * A request that changes a table is not retried. Only the status 409 or a missing table proves that the change was not applied. After any
+ * other error the outcome is unknown.
  */
 import type { Random } from "../../../base/random.ts";
 import { isObject } from "../../../base/text/json.ts";
@@ -25,7 +27,10 @@ export interface OutsideCatalogOptions extends LoginParts {
 
 type TableAnswer = Awaited<ReturnType<RestClient["call"]>>;
 
-/** How long before their expiry credentials are renewed. A job and its upload end within this time. */
+/**
+ * How long before their expiry the storage credentials from the catalog are renewed. A job that converts records or merges files, including
+ * its upload, ends within this time.
+ */
 const RENEW_BEFORE_MS = 300_000;
 /**
  * The shortest and the longest time for which storage credentials from the catalog are used before they are renewed. The limits matter when
@@ -72,7 +77,7 @@ export class OutsideCatalog implements Catalog {
     const send = (location?: string): Promise<TableAnswer> =>
       this.#client.call({ path: `${this.#namespacePath}/tables`, body: { ...table, location, "stage-create": false }, wantsAccess: true });
     let answer = await send();
-    // Glue does not choose a location itself, so the request must name one.
+    // AWS Glue does not choose a location for a new table, and rejects a request without one. So the request is repeated with a location.
     if (answer.status === 400 && /location/i.test(answer.errorMessage)) {
       const root = namespace.location?.replace(/\/+$/, "") || (store.keptIn === "region" ? store.uri : undefined);
       const remedy = "Give the namespace a location in the catalog, or set table.store to a bucket.";
@@ -119,7 +124,8 @@ export class OutsideCatalog implements Catalog {
       if (created.status !== 409 && created.status >= 300) throw this.#client.toTrouble(created, "create namespaces");
       answer = await read();
     }
-    // A 403 is tolerated, because the broker may be allowed only to create tables.
+    // A 403 for reading the namespace is tolerated. The broker may have the permission to create tables in it, without the permission to
+    // read its properties.
     if (answer.status !== 200 && answer.status !== 403) throw this.#client.toTrouble(answer, "read the namespace");
     return toProperties(answer.body?.properties);
   }
@@ -176,7 +182,10 @@ function listRequirements(metadata: TableMetadata, updates: readonly TableUpdate
   ];
 }
 
-/** Returns the credentials of the entry with the longest prefix that covers the folder. */
+/**
+ * Picks the storage credentials for a table from the catalog's `storage-credentials` list. Each entry applies to a URI prefix. The entry
+ * with the longest prefix of the table's location wins.
+ */
 function chooseCredentials(entries: unknown, location: string): StorageAccess {
   const folder = `${normalizeUri(location)}/`;
   const covering = (Array.isArray(entries) ? entries : [])

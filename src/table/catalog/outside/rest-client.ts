@@ -1,4 +1,7 @@
-/** Sends requests to an external Iceberg REST catalog, as its `/v1/config` directs. It retries only after a failed authentication. */
+/**
+ * Sends requests to an external Iceberg REST catalog. It takes the URL prefix and default properties from the catalog's `/v1/config`
+ * endpoint. A request is retried only if the catalog rejects its credentials, or refuses to hand out storage credentials.
+ */
 import { isObject } from "../../../base/text/json.ts";
 import type { Trouble } from "../../../base/trouble.ts";
 import { MAX_METADATA_BYTES, printLongJson } from "../../iceberg/metadata-file.ts";
@@ -8,18 +11,18 @@ import { catalogTrouble, isUnavailable, type RestAnswer, sendRest } from "./rest
 export type Properties = Readonly<Record<string, string>>;
 
 export interface RestCall {
-  /** The request path, relative to the catalog's prefix. */
+  /** The request path, such as "namespaces/weir/tables". It is appended to the catalog's base URL. */
   readonly path: string;
   /** A request without a body is a GET. */
   readonly body?: object;
-  /** Asks for the credentials of the table's store. */
+  /** Whether to ask the catalog for temporary credentials to the table's object storage (Iceberg's "vended credentials"). */
   readonly wantsAccess?: boolean;
 }
 
 interface Session {
-  /** The catalog's base URL, which ends with the prefix. */
+  /** The catalog's base URL: its URI, then `/v1`, then the `prefix` property from its `/v1/config` response, if there is one. */
   readonly url: string;
-  /** The catalog's defaults and overrides. */
+  /** The properties from the catalog's `/v1/config` response, with its `overrides` applied over its `defaults`. */
   readonly properties: Properties;
 }
 
@@ -93,7 +96,8 @@ export class RestClient {
     // not reach another server. Also, a catalog behind a proxy often names an address that only it can reach.
     const moved = URL.parse(overrides.uri ?? "");
     const base = moved?.origin === new URL(uri).origin ? moved.origin + moved.pathname.replace(/\/+$/, "") : uri;
-    // A prefix is percent-encoded already, and may have several parts.
+    // The catalog's `prefix` property is already percent-encoded, and may contain slashes. So `%` and `/` are kept, and only other unsafe
+    // characters are escaped.
     const parts = (properties.prefix ?? "").split("/").filter((part) => part !== "");
     const url = [base, "v1", ...parts.map((part) => part.replace(/[^\w.~:%-]+/g, escapeAll))].join("/");
     if (URL.parse(url)?.href !== url || url.length > 2_000) {

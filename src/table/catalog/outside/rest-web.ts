@@ -21,7 +21,7 @@ export type RestRequest = Pick<HttpRequest, "url" | "method" | "headers" | "body
 
 export interface SignedRequest extends RestRequest {
   readonly secrets: readonly string[];
-  /** If this is undefined, the runtime's trusted certificate authorities are used. */
+  /** The certificate authorities to trust for this request, as PEM text. If it is undefined, the runtime's default ones are used. */
   readonly ca?: string | undefined;
 }
 
@@ -32,7 +32,7 @@ export interface RestAnswer {
   /** The type and message of an error. They are "" if the response has none. */
   readonly errorType: string;
   readonly errorMessage: string;
-  /** The request and the response in one line. */
+  /** A one-line summary for error messages: the request's method and URL, and the response's status and error. */
   readonly description: string;
 }
 

@@ -47,7 +47,7 @@ export class AvroFileWriter<Item> {
     this.#marker = random.fillBytes(new Uint8Array(MARKER_BYTES));
   }
 
-  /** The uncompressed size of the records. */
+  /** The total size of the Avro records that were added, before compression. */
   get contentBytes(): number {
     return this.#endedBytes + this.#block.length;
   }

@@ -7,7 +7,9 @@ import type { Random } from "../../../base/random.ts";
 import { parseFileName } from "../../files/file-names.ts";
 import type { ManifestEntry } from "./manifest-format.ts";
 
-/** Retention never removes a file with this time. */
+/**
+ * Stands for the age of a data file that is unknown. It is a time so far in the future that the table's retention never removes the file.
+ */
 export const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
 const IDS_PER_MS = 100n;

@@ -1,4 +1,4 @@
-/** The records of manifest lists and manifests, with the names and field ids of Iceberg's format 2. */
+/** The Avro records of Iceberg's manifest lists and manifests, with the names and field ids of table format version 2. */
 import type { ColumnStats, DataFile } from "../../files/data-file.ts";
 import { KAFKA_PARTITION } from "../../rows/kafka-columns.ts";
 import { type FieldShape, optional, type RecordShape, required, type Shape } from "./avro-shapes.ts";
@@ -92,7 +92,10 @@ export interface ManifestFile {
   readonly split_offsets?: readonly number[] | undefined;
 }
 
-/** A record of a manifest. What is undefined is inherited from the manifest list. */
+/**
+ * One entry of an Iceberg manifest, which describes one file. An undefined snapshot id or sequence number is inherited from the manifest's
+ * entry in the manifest list.
+ */
 export interface ManifestEntry {
   readonly status: number;
   readonly snapshot_id?: bigint | undefined;
@@ -106,7 +109,10 @@ function byColumn(id: number, name: string, keyId: number, value: Shape): FieldS
   return optional(id, name, { items: { name: `k${keyId}_v${keyId + 1}`, fields }, itemId: undefined });
 }
 
-/** `partitionFieldId` is undefined in a table without partitions. */
+/**
+ * Returns the Avro schema of a manifest entry. `partitionFieldId` is the id of the table's Iceberg partition field, or undefined if the
+ * table is not partitioned.
+ */
 export function getEntryShape(partitionFieldId: number | undefined): RecordShape {
   const partition = partitionFieldId === undefined ? [] : [optional(partitionFieldId, KAFKA_PARTITION, "int")];
   const file = [

@@ -8,7 +8,10 @@ import { countLiveFiles, type Manifest } from "./manifest-format.ts";
 import { findLabel } from "./manifest-names.ts";
 import { getFill } from "./manifest-writer.ts";
 
-/** The maximum number of small manifests of one kind and content type. */
+/**
+ * The number of less than half full manifests at which an Iceberg commit merges some of them. They are counted separately for each
+ * `ManifestKind`, and for data and delete files.
+ */
 const MAX_SMALL_MANIFESTS = 8;
 const SETTLED_FILL = 0.5;
 /**

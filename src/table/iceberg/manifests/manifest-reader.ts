@@ -23,15 +23,23 @@ export interface SequencedFile extends OpenFile {
   readonly sequenceNumber: number;
 }
 
-/** The cached summary of a manifest's live entries. */
+/**
+ * The cached summary of an Iceberg manifest. It covers the files that are part of the table, and not the entries with the status "deleted".
+ */
 export interface ManifestDigest {
   readonly openFiles: readonly SequencedFile[];
   readonly lastSequenceNumber: number;
-  /** The earliest time from which retention counts for one of the manifest's files. */
+  /**
+   * The time of the newest row in the manifest's oldest data file. The table's retention removes none of the manifest's files before it has
+   * passed this time.
+   */
   readonly oldestMs: number;
 }
 
-/** The caches of all tables, by URI. A file never changes. */
+/**
+ * The caches of parsed manifest lists and of manifest summaries, shared by all Iceberg tables and keyed by URI. They never get stale,
+ * because the files are immutable.
+ */
 export interface ManifestCaches {
   readonly lists: LruCache<readonly Manifest[]>;
   readonly digests: LruCache<ManifestDigest>;
@@ -69,7 +77,7 @@ export class ManifestReader {
     return manifests;
   }
 
-  /** The manifests that have live files. */
+  /** Reads a manifest list, from the cache if possible. It leaves out the manifests whose entries all have the status "deleted". */
   async readLiveManifests(listPath: string): Promise<readonly Manifest[]> {
     return this.#caches.lists.get(listPath) ?? this.noteList(listPath, await this.readList(listPath));
   }
@@ -130,8 +138,8 @@ export class ManifestReader {
   }
 
   /**
-   * Returns the earliest time from which retention counts for one of the manifest's files. Weir's manifests have that time in their name,
-   * so only a manifest of another engine must be read.
+   * Returns the time of the newest row in the manifest's oldest data file, which tells whether the table's retention affects the manifest.
+   * Weir's manifests have that time in their file name. Only a manifest of another engine must be read.
    */
   async findOldestMs(manifest: Manifest): Promise<number> {
     return (findLabel(this.#layout, manifest.manifest_path) ?? (await this.readDigest(manifest))).oldestMs;

@@ -56,7 +56,7 @@ class ManifestBuilder {
   readonly #content: number;
   readonly #writer: AvroFileWriter<ManifestEntry>;
   readonly #digest: DigestBuilder;
-  /** These two counts are indexed by entry status. */
+  /** The number of files and of rows in the manifest. Each array is indexed by the status of an entry: existing, added or deleted. */
   readonly #files = [0, 0, 0];
   readonly #rows = [0, 0, 0];
   readonly #partitions = new Set<number | undefined>();

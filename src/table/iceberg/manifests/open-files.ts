@@ -10,7 +10,7 @@ import type { TableLayout } from "./table-layout.ts";
 
 export const READS_AT_ONCE = 4;
 
-/** Returns the files grouped by their manifest, in the order of `manifests`. */
+/** Returns the files that merge and upsert jobs may replace, grouped by their manifest, in the order of `manifests`. */
 export async function findOpenFiles(
   layout: TableLayout,
   reader: ManifestReader,

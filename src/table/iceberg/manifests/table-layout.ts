@@ -17,7 +17,10 @@ export interface TableLayout extends TableFolderId {
   readonly entryShape: RecordShape;
 }
 
-/** Whether a job may replace the file. */
+/**
+ * Whether a merge or upsert job may replace this file of the table. In an append table, only Weir's own data files below `FULL_FILE_BYTES`
+ * are replaced.
+ */
 export function isOpenFile({ isPartitioned, location }: TableLayout, file: ManifestFile): boolean {
   if (isPartitioned) return file.partition[KAFKA_PARTITION] !== undefined;
   return (
