@@ -18,7 +18,10 @@ export interface ListenerAcceptLimits {
 
 export interface AcceptLimits extends ListenerAcceptLimits {
   readonly maxPerAddress: number;
-  /** The connection limits by address, in the form that `canonicalAddress` writes. */
+  /**
+   * The maximum number of connections for single IP addresses, from `max.connections.per.ip.overrides`. Each key is an address as
+   * `canonicalAddress` formats it.
+   */
   readonly addressOverrides: ReadonlyMap<string, number>;
   /**
    * The number of seconds over which the rates are averaged. After a quiet time, this many seconds' worth of connections may arrive at
@@ -54,8 +57,8 @@ export function readAcceptLimits(config: Config): AcceptLimits {
 }
 
 /**
- * Parses `max.connections.per.ip.overrides`, which is "ADDRESS:COUNT,...". The error has Kafka's wording. Kafka also accepts host names,
- * which would have to be resolved here.
+ * Parses `max.connections.per.ip.overrides`, which is "ADDRESS:COUNT,...". An error has Kafka's wording. Unlike Kafka, Weir rejects host
+ * names other than localhost, because they would have to be resolved here.
  */
 export function parseAddressOverrides(text: string): { readonly overrides: ReadonlyMap<string, number> } | { readonly error: string } {
   const name = "max.connections.per.ip.overrides";
@@ -67,7 +70,7 @@ export function parseAddressOverrides(text: string): { readonly overrides: Reado
     const count = item.slice(colon + 1).trim();
     if (!/^[+-]?\d{1,10}$/.test(count)) return { error: `For input string: "${count}"` };
     const host = item.slice(0, colon).trim();
-    // Kafka refuses brackets in this setting.
+    // An address in brackets, such as [::1], is invalid in this setting, as it is in Kafka.
     const address = host.startsWith("[") ? undefined : canonicalAddressOrLocalhost(host);
     if (address === undefined) invalid.push(host);
     else overrides.set(address, Number(count));
@@ -89,7 +92,8 @@ export function listenerLimitOf(name: string): ListenerLimit | undefined {
 const SECURITY_KEY = /^(ssl|sasl)\.|^(principal\.builder\.class|connections\.max\.reauth\.ms)$/;
 
 /**
- * Returns a listener-specific key as a setting with the limits of its general setting. Returns undefined if it cannot be set per listener.
+ * Returns the definition of a key `listener.name.NAME.KEY`. It is the definition of KEY, with the same type and valid values, under the
+ * full name. Returns undefined if KEY cannot be set for a single listener.
  */
 export function findListenerSetting(name: string): Setting | undefined {
   const setting = getListenerSetting(name);

@@ -8,14 +8,17 @@ const HOST_NAME = /^(?=.{1,253}$)(?![\d.]+$)\w[\w-]*(\.\w[\w-]*)*\.?$/;
 const KEYWORDS = ["hostname", "route"] as const;
 
 export interface AdvertisedHostInput {
-  /** Null or empty selects the default. */
+  /** The value of `advertised.host`. Null or an empty text selects the default. */
   readonly text: string | null;
   readonly source: string;
   readonly hostName: string;
   readonly hasRemoteSide: boolean;
 }
 
-/** Throws Trouble "config-bad-value". */
+/**
+ * Parses `advertised.host`. The default is `route` if the WAL has a remote replica, and otherwise `hostname`. Throws Trouble
+ * "config-bad-value".
+ */
 export function parseAdvertisedHost({ text, source, hostName, hasRemoteSide }: AdvertisedHostInput): AdvertisedHost {
   const value = text?.trim() ?? "";
   if (value === "") return { method: hasRemoteSide ? "route" : "hostname", host: hostName, isSet: false };

@@ -72,7 +72,10 @@ export class BrokerConfig implements Config {
   private readonly sources: ReadonlyMap<string, string>;
   private readonly derived: Readonly<Record<string, number>>;
 
-  /** `values` are normalised already. Throws Trouble "config-bad-value" for values that do not go together. */
+  /**
+   * Each of `values` must already have been validated and normalised by itself. Throws Trouble "config-bad-value" for an invalid
+   * combination of values.
+   */
   constructor(values: ReadonlyMap<string, SetValue>, memoryLimitBytes: number, hostName: string, cores = 1) {
     this.values = new Map(values);
     this.sources = new Map([...values].map(([name, { source }]) => [name, source]));
@@ -212,7 +215,10 @@ export class BrokerConfig implements Config {
     return brokerId;
   }
 
-  /** With `https://`, the TLS settings of listeners apply to this one too, under the listener name `name`. */
+  /**
+   * Reads the address of one of the two HTTP listeners, or returns undefined if it is turned off. If the address begins with `https://`,
+   * the `ssl.*` settings apply as for a Kafka listener with the name `name`.
+   */
   private readHttpListener(name: HttpListenerName): HttpListenerConfig | undefined {
     const key = HTTP_LISTENER_SETTINGS[name];
     const text = this.get(key);

@@ -20,7 +20,7 @@ export const CLIENT_METRICS_SETTINGS: readonly ClientMetricsSetting[] = [
   { name: "metrics", type: "list", default: "", doc: "Telemetry metric name prefix list" },
 ];
 
-/** Kafka has an error code for each `kind`. */
+/** An invalid setting of a client metrics subscription. `kind` selects the error code, INVALID_REQUEST or INVALID_CONFIG. */
 export interface ClientMetricsError {
   readonly kind: "request" | "config";
   readonly message: string;

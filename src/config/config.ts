@@ -1,4 +1,6 @@
-/** The frozen configuration as the modules see it. Settings are declared once in `settings.ts`; this is their typed view. */
+/**
+ * The typed interface through which the rest of the broker reads its configuration. The settings themselves are declared in `settings.ts`.
+ */
 
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { SizeLimits } from "./limits.ts";
@@ -13,7 +15,7 @@ export interface ListenerConfig {
   /** The host as written. "" means all interfaces. */
   readonly host: string;
   readonly port: number;
-  /** Undefined for PLAINTEXT, and for an advertised listener. */
+  /** The listener's TLS and SASL settings. They are undefined for PLAINTEXT, and for an advertised listener. */
   readonly security?: ListenerSecurity | undefined;
 }
 
@@ -39,7 +41,7 @@ export interface AdvertisedHost {
 export interface HttpListenerConfig extends HostAndPort {
   /** Undefined for plain HTTP. */
   readonly tls?: TlsConfig | undefined;
-  /** `ssl.principal.mapping.rules` */
+  /** The setting `ssl.principal.mapping.rules`, which maps the name in a client certificate to a user. */
   readonly principalRules?: string;
 }
 
@@ -48,11 +50,13 @@ export type WalConfig =
   | { readonly kind: "file"; readonly path: string; readonly sizeBytes: number }
   | { readonly kind: "memory" };
 
-/** A bucket of `wal` or of `zone.buckets`. */
+/** A bucket that stores WAL replicas, as named in the setting `wal` or `zone.buckets`. */
 export interface SideBucket {
   /** The bucket's URL in the syntax of `object.store`, without the options below. The metadata log records this text. */
   readonly store: string;
-  /** The option `sdkOnly`, as it was written. */
+  /**
+   * The URL option `sdkOnly`, if it is given. If true, the bucket is accessed only through the AWS SDK, and not by Weir's own HTTP client.
+   */
   readonly sdkOnly?: boolean;
   /** The options that add headers to requests, such as `sse`. */
   readonly headerOptions?: NonNullable<StorePlace["headerOptions"]>;
@@ -65,8 +69,9 @@ export interface ZoneBucket extends SideBucket {
 }
 
 /**
- * The remote WAL replica of `wal=s3:`, `wal=express:` and of a mirror. `store`: "" for the cluster's bucket, or a value in the syntax of
- * `object.store`.
+ * Where the WAL's remote replica is stored, according to the setting `wal`: on another broker ("peer"), in a bucket of `zone.buckets`
+ * ("express"), in either of those ("auto"), or in one given bucket. For "bucket", `store` is a URL in the syntax of `object.store`, or ""
+ * for the cluster's bucket.
  */
 export type WalRemoteConfig =
   | { readonly kind: "peer" }
@@ -74,7 +79,7 @@ export type WalRemoteConfig =
   | { readonly kind: "auto" }
   | ({ readonly kind: "bucket" } & SideBucket);
 
-/** Linux AIO or threads. `auto` chooses the one that works. */
+/** How the WAL's device is written: with Linux AIO, or by threads. `auto` chooses the one that works. */
 export type WalWriteMethod = "auto" | "aio" | "threads";
 
 export interface Config {
@@ -92,13 +97,16 @@ export interface Config {
    * takes keys such as `listener.name.*`.
    */
   getDynamic(name: string): { readonly own: string | undefined; readonly forAll: string | undefined };
-  /** The default that this cluster has kept from an earlier release. Undefined: the usual default applies. */
+  /**
+   * Returns the setting's default from an earlier release, if this cluster has kept it through an upgrade. Returns undefined if the current
+   * default applies.
+   */
   getClusterDefault(name: string): string | undefined;
   /** Returns the value that the file, the environment or an override has set. */
   getStatic(name: string): string | undefined;
   /** Returns whether the setting's static value was read from a config provider or from a file of secrets, and so must not be shown. */
   isIndirect(name: string): boolean;
-  /** For each key that `getStatic` knows, the line, variable or option that set it. */
+  /** Maps each key that was set at startup to the file line, environment variable or command-line option that set it. */
   listSources(): ReadonlyMap<string, string>;
 
   readonly nodeId: number;
@@ -111,7 +119,7 @@ export interface Config {
   readonly advertisedListeners: readonly ListenerConfig[];
   readonly advertisedHost: AdvertisedHost;
   readonly httpListener: HttpListenerConfig | undefined;
-  /** Serves only the schema registry. */
+  /** The HTTP listener of `schema.registry.listener`, which serves only the schema registry. */
   readonly registryListener: HttpListenerConfig | undefined;
   /** Where other brokers reach this one. */
   readonly peerListener: HostAndPort;
@@ -125,14 +133,17 @@ export interface Config {
   readonly table: TableConfig;
   /** This broker's share of the memory that its machine or cgroup allows. */
   readonly memoryBytes: number;
-  /** The size of the ring buffer in memory. The default derives from the cgroup's memory limit. */
+  /**
+   * The size of the WAL's ring buffer in memory, in which writes are built and recent records are cached. The default derives from the
+   * broker's memory limit.
+   */
   readonly ringCapacityBytes: number;
   /** The memory for requests. When it is used up, sockets are no longer read. */
   readonly requestMemoryBytes: number;
   /** The sizes of the block cache and of the private memory for catch-up reads. */
   readonly blockCacheBytes: number;
   readonly catchUpMemoryBytes: number;
-  /** The uploader closes an object when it reaches this payload size or this age. */
+  /** Records are uploaded from the WAL to the bucket when they amount to `uploadSizeBytes`, or have waited for `uploadIntervalMs`. */
   readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;

@@ -1,18 +1,22 @@
 /** Settings of a new topic that make it a fork (a copy-on-write clone) of another one. The topic does not store them. */
 
-/** The topic whose log the new one begins with. */
+/** The name of the topic to clone. The new topic begins with that topic's records. */
 export const FORK_SOURCE = "weir.fork.source";
 
 /**
- * The offset at which each partition is forked, in partition order, such as "120,98+". "98+" means after all records that are in the object
- * store, once those reach offset 98. The response names the offsets that were used.
+ * The offset of the source topic at which each partition is forked, in partition order, such as "120,98+". "120" means exactly that offset.
+ * "98+" means the end of the records that have been uploaded to the object store, once that end has reached 98. The response has the
+ * offsets that were used.
  */
 export const FORK_AT = "weir.fork.at";
 
 /** "true": the fork also has the records that log compaction has removed from the source, as far as they are kept. */
 export const FORK_UNCLEANED = "weir.fork.uncleaned";
 
-/** In the response to a request with `FORK_UNCLEANED`: for each partition, the offset from which no record is missing. */
+/**
+ * Appears in the CreateTopics response if the fork includes records that log compaction had removed (`FORK_UNCLEANED`). Its value has, for
+ * each partition, the offset from which no record is missing.
+ */
 export const FORK_COMPLETE_FROM = "weir.fork.complete.from";
 
 /**

@@ -1,4 +1,7 @@
-/** Which brokers may take another HTTP port if the default port is in use. Probes, scrapers and proxies rely on the port of all others. */
+/**
+ * Decides whether a broker may use another HTTP port if the default port is taken. Only brokers for tests and first trials may. Probes,
+ * metrics scrapers and proxies rely on the port of a deployed broker.
+ */
 import type { Config } from "./config.ts";
 import { isMemoryMode } from "./memory-mode.ts";
 
@@ -11,7 +14,10 @@ export const FALLBACK_HTTP_PORTS = [18080, 0] as const;
 /** The settings that do not show that a broker is deployed for real. A broker with only these may still take another HTTP port. */
 const INCIDENTAL: ReadonlySet<string> = new Set(["cloud", "logger.level", "logger.format"]);
 
-/** True for a broker without settings, and for one with `--memory` whose settings do not name its HTTP address. */
+/**
+ * Returns whether the broker may use another HTTP port if the default port is taken. That is so if it has no settings other than
+ * `INCIDENTAL` ones, or if it runs with `--memory` and sets neither `http.listener` nor `console.url`.
+ */
 export function mayChooseHttpPort(config: Pick<Config, "listSources">): boolean {
   const keys = [...config.listSources().keys()];
   if (isMemoryMode(config)) return !keys.includes("http.listener") && !keys.includes("console.url");

@@ -38,7 +38,7 @@ export interface SizeLimits {
   /** Includes the batch header, as `max.message.bytes` does. */
   readonly largestBatchBytes: number;
   readonly largestCommitBytes: number;
-  /** The setting that limits the batch size, for messages. */
+  /** The setting that determines `largestBatchBytes`. Error messages name it. */
   readonly boundBy: "socket.request.max.bytes" | "ring.capacity.bytes" | "wal";
 }
 
@@ -67,7 +67,10 @@ export function deriveSizeLimits({ ringCapacityBytes, walCapacityBytes = Number.
   return { largestBatchBytes: least.bytes, largestCommitBytes, boundBy: least.boundBy };
 }
 
-/** Returns the size of `wal=memory:`, so that it accepts the same batches as the ring. */
+/**
+ * Returns the size of a WAL in memory (`wal=memory:`). It is chosen so that the WAL accepts batches as large as the ring buffer does,
+ * within 64 to 512 MiB.
+ */
 export function deriveMemoryWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, 64 * MEBIBYTE, 512 * MEBIBYTE);
 }
@@ -105,14 +108,18 @@ export function describeLargestBatch({ largestBatchBytes, boundBy }: SizeLimits)
   return `${largestBatchBytes}, the largest record batch that this broker can store (${bounds[boundBy]})`;
 }
 
-/** The memory limit from which the default ring accepts batches of 64 MiB. A machine that is sold with 1 GiB has a little less. */
+/**
+ * With at least this much memory, a broker's default ring buffer for the WAL is large enough for batches of 64 MiB. The value is below 1
+ * GiB, because a machine that is sold with 1 GiB has a little less.
+ */
 const ROOMY_LIMIT_BYTES = 0.9 * GIBIBYTE;
 const ROOMY_RING_BYTES = RING_PARTS * 66 * MEBIBYTE;
 
 /** Defaults of the memory settings, for a process that may use `limitBytes`. Their sum stays well below it. */
 export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string, number>> {
   const leastRingBytes = limitBytes < ROOMY_LIMIT_BYTES ? 32 * MEBIBYTE : ROOMY_RING_BYTES;
-  // A larger ring costs page faults and resident memory. The device and the block cache serve the records that have left the ring.
+  // The WAL's ring buffer is capped at 512 MiB, because a larger one costs page faults and resident memory. Older records are read from the
+  // WAL device or the block cache instead.
   const ringBytes = clampToPages(limitBytes / 8, leastRingBytes, 512 * MEBIBYTE);
   return {
     "ring.capacity.bytes": ringBytes,
@@ -124,8 +131,9 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
 }
 
 /**
- * The memory for state that clients create, for a process that may use `limitBytes`. A broker that is alone in its cluster needs no room
- * for the state of a broker that it takes over. Decision 0071 has the measurements.
+ * Returns the memory limits for state that clients create, such as producer ids, groups and committed offsets, for a process that may use
+ * `limitBytes`. A broker that is alone in its cluster allows more, because it never inherits a failed broker's state. Decision 0071 in
+ * docs/decisions has the measurements.
  */
 export function deriveClientStateLimits(limitBytes: number, isAlone = false): ClientStateLimits {
   const share = (parts: number): number => Math.floor(limitBytes / parts);
@@ -133,20 +141,29 @@ export function deriveClientStateLimits(limitBytes: number, isAlone = false): Cl
   return { producers: share(8), transactional_ids: share(8), groups: total, members: total, offsets: total, share_state: total, total };
 }
 
-/** The partitions in all fetch sessions. Each takes about 400 bytes, so they get a tenth of the memory. */
+/**
+ * Returns the maximum number of partitions in all fetch sessions together, for a process that may use `limitBytes`. Each takes about 400
+ * bytes, so they can take a tenth of the memory.
+ */
 export function deriveFetchPartitionLimit(limitBytes: number): number {
   return Math.floor(limitBytes / 4_096);
 }
 
-/** With fewer file descriptors, the broker's own ones could use up the reserve, so none is kept. */
+/**
+ * Normally a tenth of the process's file descriptors is kept free of client connections. With fewer descriptors than this, no such reserve
+ * is kept, because the broker's own files could use it up.
+ */
 const FEWEST_SHARED_DESCRIPTORS = 4_096;
 
-/** The memory for one connection. An idle one takes 4.9 kB with the kernel's part, and 11.3 kB with TLS. The rest is left to the broker. */
+/**
+ * The memory that is budgeted for one connection. An idle one takes 4.9 kB including kernel memory, or 11.3 kB with TLS. The difference is
+ * left for the rest of the broker.
+ */
 const CONNECTION_BYTES = { plain: 6 * 1024, tls: 14 * 1024 };
 
 /**
- * Returns the number of connections above which an application's growth is limited. One application is stopped 5% above it, and leaves
- * file descriptors free.
+ * Returns the number of connections above which the broker limits how many more each client application may open. It follows from the
+ * memory and from 90 % of the file descriptors. One application can exceed it by 5 %, which still leaves descriptors free.
  */
 export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descriptorCount = Number.POSITIVE_INFINITY): number {
   const byDescriptors = descriptorCount < FEWEST_SHARED_DESCRIPTORS ? Number.POSITIVE_INFINITY : descriptorCount * 0.9;
@@ -154,7 +171,8 @@ export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descr
 }
 
 /**
- * The least time for which an admin request waits for the controller, if the client's timeout is too short to be meant as one. Such a
- * client only wants the change to be started, and may treat a timeout as success. So the change is not withdrawn at this deadline.
+ * The minimum time for which an admin request waits for the controller, even if the client's timeout is shorter. A client with such a short
+ * timeout only wants the change to be started, and may treat a timeout as success. So the change is not cancelled when this time has
+ * passed.
  */
 export const MIN_DEADLINE_MS = 1_000;

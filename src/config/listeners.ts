@@ -1,6 +1,6 @@
 /**
- * `listeners`, `advertised.listeners` and the listeners of HTTP and of other brokers: parsed and checked as Kafka does, in Kafka's words
- * where it has some.
+ * Parses and validates `listeners` and `advertised.listeners` as Kafka does, with Kafka's error messages where it has them. It also parses
+ * the addresses of the HTTP listeners and of `peer.listener`.
  */
 import { mistake } from "../base/trouble.ts";
 import type { HostAndPort, ListenerConfig } from "./config.ts";
@@ -145,7 +145,10 @@ export function parseHttpListener(key: string, text: string, source: string): Ho
   return place;
 }
 
-/** The default is the host of the first listener and any free port. Throws Trouble "config-bad-value". */
+/**
+ * Parses `peer.listener`, the address at which other brokers connect to this one. The default is the host of the first listener and any
+ * free port. Throws Trouble "config-bad-value".
+ */
 export function parsePeerListener(text: string | null, source: string, listeners: readonly ListenerConfig[]): HostAndPort {
   if (text === null) return { host: listeners[0]?.host ?? "", port: 0 };
   const place = parseHostAndPort(text);

@@ -85,7 +85,7 @@ export class LiveConfig implements Config {
     this.#advertisedListeners = fillEmptyHosts(this.#fixed.advertisedListeners, host);
   }
 
-  /** Applies the size limits again once the WAL is open, because the WAL limits batches too. */
+  /** Replaces the limits on the batch size. It is called once the WAL is open, because the WAL's size limits batches too. */
   limitSizes(limits: SizeLimits): void {
     this.#sizeLimits = limits;
     this.#revision++;
@@ -105,8 +105,8 @@ export class LiveConfig implements Config {
   }
 
   /**
-   * Applies the defaults that the cluster has kept from an earlier release. Only `get` and `getList` use them, so they do not work for
-   * numbers or booleans. Passing the same map again changes nothing.
+   * Applies the defaults of settings that this cluster has kept from an earlier release. `get` and `getList` use them, but `getNumber` and
+   * `getBoolean` do not. Passing the same map again changes nothing.
    */
   followDefaults(clusterDefaults: ReadonlyMap<string, string>): void {
     if (clusterDefaults === this.#clusterDefaults) return;

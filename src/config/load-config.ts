@@ -1,7 +1,8 @@
 /**
- * Joins the properties file, the environment and the overrides into a frozen Config. The strongest source of a key wins before its value is
- * checked. Keys and variables that are not settings are listed in warnings, unless `unknown-keys.ts` takes them for mistakes. Reads nothing
- * itself: all input is given, so that tests and the simulator can give theirs.
+ * Builds a broker's immutable configuration from the properties file, the environment and the command-line overrides. If several of them
+ * set a key, only the value with the highest precedence is validated. An unknown key or variable causes a warning, or an error if
+ * `unknown-keys.ts` considers it a mistake. This file does no I/O of its own. All input is passed in, so that tests and the simulator can
+ * supply it.
  */
 
 import type { Environment } from "../base/system/process-environment.ts";
@@ -41,9 +42,12 @@ export interface ConfigInput {
   /** The number of cores that this process may use. The default is 1. */
   readonly cores?: number;
   readonly hostName: string;
-  /** The files that settings point to. Default: there are none. */
+  /** Reads the files that settings refer to. By default, no such file exists. */
   readonly files?: ConfigFiles;
-  /** Set for a command that serves no clients. A takeover or a restore must not fail because a secret of a listener is out of its reach. */
+  /**
+   * Set for a command that serves no clients, such as a failover or a restore. Errors in the listeners' security settings are then ignored,
+   * because the command must not fail just because it cannot read a listener's secret.
+   */
   readonly opensNoListener?: boolean;
 }
 
@@ -89,7 +93,7 @@ export function overrideConfig(
   return new BrokerConfig(new Map([...values, ...changed]), memoryLimitBytes, hostName, cores);
 }
 
-/** Throws Trouble "config-bad-value". */
+/** Returns the settings that `--override` and `--memory` give on the command line. Throws Trouble "config-bad-value". */
 export function readCommandLine({ overrides, inMemory }: Pick<ConfigInput, "overrides" | "inMemory">): readonly GivenValue[] {
   const places = inMemory ? ["wal", "object.store"] : [];
   return [
@@ -99,7 +103,7 @@ export function readCommandLine({ overrides, inMemory }: Pick<ConfigInput, "over
 }
 
 interface Sources {
-  /** In order of precedence, the highest last. */
+  /** The settings from all sources in order of precedence, the highest last. */
   readonly settings: readonly GivenValue[];
   readonly environment: SortedVariables;
   readonly providers: ConfigProviders;
@@ -226,7 +230,9 @@ function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: L
   }
 }
 
-/** A mistyped name is shown with the probable correct name. */
+/**
+ * Returns the name of an ignored environment variable for a warning. If it looks mistyped, the setting that was probably meant is added.
+ */
 function describeIgnored({ key, variable }: EnvironmentSetting): string {
   const meant = SETTINGS.has(key) ? undefined : findMistypedKey(key, SETTINGS.keys());
   return meant === undefined ? variable : `${variable} (did you mean ${meant}?)`;

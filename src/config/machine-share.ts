@@ -34,7 +34,10 @@ export function readCapacity(config: Settings, cores: number): number {
   return readLimit(config, "broker.capacity", Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, cores)));
 }
 
-/** Returns undefined for a WAL in memory without stated limits, which has no rate limiter. */
+/**
+ * Returns the configured IOPS and throughput limits of the WAL's volume. Returns undefined if the WAL is in memory and no limit is set, in
+ * which case its writes are not rate-limited.
+ */
 export function readVolumeLimits(config: Settings & Pick<Config, "wal">): StatedVolumeLimits | undefined {
   const read = (name: Limit): number | undefined => {
     const limit = readLimit(config, name, Number.POSITIVE_INFINITY);
@@ -47,7 +50,9 @@ export function readVolumeLimits(config: Settings & Pick<Config, "wal">): Stated
   return { iops, bytesPerSecond, walCount: filePath === undefined ? 1 : config.getNumber("machine.brokers") };
 }
 
-/** A limit of a whole volume. `source` quotes the setting that it follows from. */
+/**
+ * An IOPS or throughput limit of a whole volume. `setting` is the setting that it follows from, and `source` describes that for messages.
+ */
 export interface VolumeTotal {
   readonly value: number;
   readonly setting: SettingName;
@@ -64,7 +69,10 @@ export function readVolumeTotal(config: Settings & Pick<Config, "wal">, name: Ex
   return { value: share * walCount, setting, source: `${setting} is ${config.getNumber(setting)}${each}` };
 }
 
-/** Warns of limits that look like the machine's, but that each of its `brokerCount` brokers applies in full. */
+/**
+ * Warns if a per-broker limit such as `broker.capacity` is set on a machine with several brokers, and its counterpart `machine.*` is not.
+ * The operator may have meant the whole machine, but each broker applies the value in full.
+ */
 export function listUndividedLimits(config: Settings & Pick<Config, "wal">, brokerCount: number): readonly ConfigWarning[] {
   const sharesVolume = getWalKind(config.wal).filePath !== undefined;
   return (Object.keys(MACHINE_SETTINGS) as Limit[])

@@ -52,5 +52,5 @@ function leastAlong(readTextFile: ReadTextFile, root: string, path: string, file
   return least;
 }
 
-/** "max" is no limit. */
+/** Parses a cgroup's memory limit. Anything but a number, such as "max", means no limit. */
 const parseBytes = (text: string): number => (/^\d+$/.test(text) ? Number(text) : Number.POSITIVE_INFINITY);

@@ -14,8 +14,8 @@ export interface MemoryDefault {
   readonly key: SettingName;
   readonly value: string;
   /**
-   * The setting that is the lower bound of this one. If the user has set that one, Kafka's default stays, because `value` may be out of
-   * bounds.
+   * The name of the setting that is the lower bound for `key`. If the user has set that bound, `key` keeps Kafka's default, because `value`
+   * might be below it.
    */
   readonly least?: SettingName;
 }
@@ -23,14 +23,15 @@ export interface MemoryDefault {
 export const MEMORY_DEFAULTS: readonly MemoryDefault[] = [
   { key: "group.initial.rebalance.delay.ms", value: "0" },
   { key: "group.streams.initial.rebalance.delay.ms", value: "0" },
-  // A member of these groups learns of a new assignment only with its next heartbeat.
+  // Shorten the heartbeat and assignment intervals, because a member of these groups learns of a new assignment only with its next
+  // heartbeat.
   ...(["consumer", "share", "streams"] as const).flatMap((type): readonly MemoryDefault[] => [
     { key: `group.${type}.assignment.interval.ms`, value: "0", least: `group.${type}.min.assignment.interval.ms` },
     { key: `group.${type}.heartbeat.interval.ms`, value: "500", least: `group.${type}.min.heartbeat.interval.ms` },
     { key: `group.${type}.min.heartbeat.interval.ms`, value: "500" },
   ]),
-  // Merging runs often to free memory. One live record, such as a consumer's committed offset, keeps a whole object of deleted records
-  // until a merge has copied it.
+  // Merge segment objects often, to free memory. One live record, such as a consumer's committed offset, keeps a whole object of deleted
+  // records in memory until a merge has copied that record.
   { key: "merge.interval.ms", value: "15000" },
 ];
 
@@ -50,13 +51,19 @@ export function getReplacedObjectRetentionMs(config: Pick<Config, "listSources" 
   return isMemoryMode(config) && !config.isSet("replaced.object.retention.ms") ? 0 : config.getNumber("replaced.object.retention.ms");
 }
 
-/** How much is kept for `weir topic undelete`. The bytes are those of the objects that the deleted topics refer to. */
+/**
+ * With `--memory`, the maximum number of deleted topics, partitions and bytes that are kept for `weir topic undelete`. The bytes are those
+ * of the objects that the deleted topics refer to.
+ */
 export const MEMORY_UNDELETE_LIMITS = { topics: 1_000, partitions: 10_000, bytes: 128 * 1024 ** 2 } as const;
 
 const { topics, partitions, bytes } = MEMORY_UNDELETE_LIMITS;
 
-/** The rule as a sentence, for the log and for errors. */
+/** Describes `MEMORY_UNDELETE_LIMITS` in a sentence, for the log and for errors. */
 export const MEMORY_UNDELETE_RULE = `With --memory, the oldest deleted topics are purged above ${topics} topics, ${partitions} partitions or ${bytes / 1024 ** 2} MiB.`;
 
-/** How long an unreferenced object stays for readers that have just looked it up. A read from memory does not wait for a network. */
+/**
+ * With `--memory`, the delay before an object that is no longer referenced is deleted, so that reads that have just begun can finish. It is
+ * short because a read from memory does not wait for a network.
+ */
 export const MEMORY_GARBAGE_GRACE_MS = 2_000;

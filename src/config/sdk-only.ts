@@ -1,8 +1,9 @@
 /**
- * Which buckets this process reaches only through the AWS SDK. The option `sdkOnly` of `object.store` is the default for all others.
+ * Decides which buckets this process accesses only through the AWS SDK, and not with Weir's own HTTP client. The URL option `sdkOnly` says
+ * so. Its value in `object.store` is the default for all other buckets.
  *
- * Invariant: the option never enters the metadata log. So it can differ between brokers and change at any restart, a bucket keeps its
- * address, and an earlier release can parse every stored URL.
+ * Invariant: the option is never written to the metadata log. So it can differ between brokers and change at any restart. A bucket's stored
+ * URL stays the same, and an earlier release can parse it.
  */
 import { addOption, removeOption } from "../base/text/place-options.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";

@@ -1,6 +1,6 @@
 /**
- * The type that declares a setting. Kafka's come from `kafka-settings.ts` (generated), ours and the meaning that Weir gives to Kafka's from
- * `settings.ts`.
+ * The types that declare a broker setting. Kafka's settings are declared in `kafka-settings.ts`, which is generated, and Weir's own in
+ * `weir-settings.ts`. `settings.ts` says what each of Kafka's settings does in Weir.
  */
 export type SettingType = "boolean" | "string" | "int" | "short" | "long" | "double" | "list" | "class" | "password" | "size";
 
@@ -41,8 +41,11 @@ export interface GroupSetting<BrokerName extends string = string> extends KafkaD
 }
 
 /**
- * "used": Weir acts on it. "reported": it is only reported as the default of a topic setting.
- * "none": it has no effect, and setting it logs a warning. "kraft": likewise, but it belongs to Kafka's quorum and has its own warning.
+ * What a broker setting does in Weir:
+ * - "used": Weir acts on it.
+ * - "reported": it is only reported as the default of a topic setting.
+ * - "none": it has no effect, and setting it logs a warning.
+ * - "kraft": the same as "none", for a setting of Kafka's KRaft quorum.
  */
 export type SettingMeaning = "used" | "reported" | "none" | "kraft";
 

@@ -1,7 +1,7 @@
 /**
- * Derives each broker's configuration when one `weir start` runs several brokers (`brokers=N|auto`). Node ids and ports count up, each WAL
- * has a place of its own, and `machine.brokers` makes each take its share of the machine (`machine-share.ts`). Everything else is the same
- * for all.
+ * Derives each broker's configuration when one `weir start` runs several brokers (`brokers=N|auto`). Node ids and ports count up from the
+ * configured ones, and each broker gets its own WAL file or device. The setting `machine.brokers` makes each broker use only its share of
+ * the machine (`machine-share.ts`). All other settings are the same for all brokers.
  */
 
 import { formatHostAndPort } from "../base/ip-address.ts";
@@ -23,16 +23,21 @@ export interface BrokerShare {
   readonly nodeId: number;
   /** True if the broker chooses its node id at the start. `nodeId` then only tells the brokers of this machine apart. */
   readonly choosesId: boolean;
-  /** The local part of its `wal`. */
+  /** The broker's WAL file or device in the syntax of the setting `wal`, without the remote replica. */
   readonly wal: string;
   /** Each entry is "KEY=VALUE". They override the configuration that they were derived from. */
   readonly overrides: readonly string[];
 }
 
-/** Maps each listed device, or the first file, to the node id in its header. */
+/**
+ * The node id that is recorded in the header of each existing WAL on this machine. The keys are the devices that `wal` lists, or the first
+ * broker's WAL file.
+ */
 export type DeviceOwners = ReadonlyMap<string, number>;
 
-/** The memory for each broker with `auto`. With less, a broker accepts only small batches (`limits.ts`). */
+/**
+ * With `brokers=auto`, at most one broker is started for this much memory. With less, a broker accepts only small batches (`limits.ts`).
+ */
 const BYTES_PER_BROKER = 1024 ** 3;
 const LARGEST_PORT = 65535;
 
@@ -165,7 +170,10 @@ function assignDevices(devices: readonly string[], firstId: number, count: numbe
   return used.map((device) => device ?? free.shift()!);
 }
 
-/** Ports that are close together would collide when they are incremented for each broker. */
+/**
+ * Throws if two configured ports are closer together than the number of brokers, or a port is too high. Each further broker adds 1 to every
+ * port, so such ports would collide. For example, 9092 and 9093 collide with two brokers.
+ */
 function checkPorts(config: BrokerConfig, count: number): void {
   const places = [
     ...config.listeners.map(({ host, port }) => ({ key: "listeners" as const, host, port })),
@@ -190,7 +198,7 @@ const renderListeners = (listeners: readonly ListenerConfig[], index: number): s
 const renderHttpListener = (http: HttpListenerConfig | undefined, index: number): string =>
   http === undefined ? "" : `${http.tls === undefined ? "" : "https://"}${renderPlace(http, index)}`;
 
-/** Port 0, which means any free port, is not incremented. */
+/** Returns HOST:PORT for the machine's broker number `index`, which is added to the port. Port 0, which means any free port, stays 0. */
 function renderPlace({ host, port }: { readonly host: string; readonly port: number }, index: number): string {
   return formatHostAndPort(host, port === 0 ? 0 : port + index);
 }

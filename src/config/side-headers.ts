@@ -1,8 +1,9 @@
 /**
- * Which headers this process sends to a bucket of WAL replicas (`objectstore/s3/s3-header-options.ts`).
+ * Chooses the extra HTTP headers, such as those for server-side encryption, that this process sends to a bucket of WAL replicas
+ * (`objectstore/s3/s3-header-options.ts`). They come from options in the bucket's URL.
  *
- * Invariant: these options never enter the metadata log. So a bucket keeps its address when they change, an earlier release can parse every
- * stored URL, and a replica that was created before a policy demanded a header can still be sealed.
+ * Invariant: these options are never written to the metadata log. So a bucket's stored URL stays the same when they change, and an earlier
+ * release can parse it. Also, a replica that was created before a bucket policy demanded a header can still be fenced (sealed).
  */
 import { addOption } from "../base/text/place-options.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
@@ -13,7 +14,10 @@ import { parseObjectStore } from "./storage-urls.ts";
 
 type BucketsConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
 
-/** Adds this process's header options to `store`, which is a URL as the metadata log records it. "" stays "". */
+/**
+ * Adds this process's URL options for extra headers, such as `sse`, to a bucket URL from the metadata log. Only s3:// URLs change. So "",
+ * which stands for the cluster's bucket, is returned as it is.
+ */
 export function addSideHeaders(config: BucketsConfig, store: string): string {
   return store.startsWith("s3://") ? renderHeaderOptions(findOptions(config, store)).reduce(addOption, store) : store;
 }
@@ -22,12 +26,15 @@ function findOptions({ objectStore, walRemote, zoneBuckets }: BucketsConfig, sto
   const sides = [...(walRemote?.kind === "bucket" && walRemote.store !== "" ? [walRemote] : []), ...zoneBuckets];
   const named = sides.find((side) => side.store === store);
   if (named !== undefined) return named.headerOptions;
-  // The URL is another broker's, or a former one. A takeover must write to it, so the closest configured bucket lends its options.
+  // This broker's settings do not name the URL, so it is another broker's or was configured earlier. A failover must still write to it. Use
+  // the header options of the most similar configured bucket.
   const wanted = parseObjectStore(store, "wal");
   const places = [...sides.map((side) => ({ ...parseObjectStore(side.store, "wal"), headerOptions: side.headerOptions })), objectStore];
   const same = places.find((place) => place.uri.startsWith("s3://") && getBucket(place) === getBucket(wanted));
   if (same !== undefined) return same.headerOptions;
-  // A directory bucket takes only its own key, and a KMS key works only in its region. The bucket may also have another owner.
+  // Borrow the options of another bucket only if it is on the same server and in the same region, because a KMS key works only in its
+  // region. Directory buckets are excluded, because each accepts only its own key. `expectedBucketOwner` is dropped, because the owner may
+  // differ.
   const isAlike = (place: StorePlace): boolean =>
     !isDirectoryBucket(getBucket(place)) && place.server === wanted.server && place.access["s3.region"] === wanted.access["s3.region"];
   if (!isAlike(wanted)) return undefined;

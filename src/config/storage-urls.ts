@@ -11,14 +11,14 @@ import { DEFAULT_WAL_FILE_BYTES } from "./wal-kinds.ts";
 
 /** The minimum WAL size. Below it, not even the largest default batch fits into a quarter of the WAL. */
 const SMALLEST_WAL_BYTES = 16 * 1024 ** 2;
-/** A WAL file's size is a multiple of this block size, which a value such as "10GB" is not. */
+/** The size of a WAL file is rounded down to a multiple of this block size. A configured size such as "10GB" may not be one. */
 const WAL_FILE_STEP_BYTES = 4096;
 const WAL_FORM =
   "block:DEVICE, file:PATH?size=4GiB, bucket:, express:, mirror:DEVICE,auto:, mirror:DEVICE,peer:, mirror:DEVICE,express:, mirror:DEVICE,bucket: or memory:";
 const MIRROR_FORM =
   "mirror:LOCAL,REMOTE, where LOCAL is block:DEVICE or file:PATH?size=4GiB, and REMOTE is auto:, peer:, express:, bucket: or the URL of a bucket";
 const BUCKET_KINDS = STORE_KINDS.filter(({ scheme }) => scheme.endsWith("//"));
-/** Such as "s3|gs". */
+/** The URL schemes of buckets as alternatives of a regular expression, such as "s3|gs". */
 const BUCKET_SCHEMES = BUCKET_KINDS.map(({ scheme }) => scheme.slice(0, -"://".length)).join("|");
 const BUCKET = new RegExp(`^(?:bucket|${BUCKET_SCHEMES}):`);
 /** Splits `mirror:LOCAL,REMOTE` at the last comma that is followed by a kind of remote replica, because LOCAL may contain commas too. */
@@ -26,12 +26,15 @@ const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:auto|peer|express|bucket|${BUCKE
 const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:auto|peer|express|bucket|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
 
 export interface WalSides {
-  /** The local part, as input for `splitWal` and `parseWal`. */
+  /**
+   * The part of the setting `wal` that names the local device or file, such as "block:/dev/nvme1n1". It is "memory:" if there is none.
+   * `splitWal` and `parseWal` take it as input.
+   */
   readonly local: string;
   readonly remote: WalRemoteConfig | undefined;
 }
 
-/** Splits a value of `wal`. Throws Trouble "config-bad-value". */
+/** Splits a value of the setting `wal` into its local device and its remote replica. Throws Trouble "config-bad-value". */
 export function parseWalSides(text: string, source: string): WalSides {
   const value = text.trim();
   const fail = (expected: string) => badValue("wal", text, expected, source);
@@ -58,7 +61,10 @@ export function parseWalSides(text: string, source: string): WalSides {
   return { local: local.trim(), remote: parseRemote(remote) };
 }
 
-/** The inverse of `parseWalSides`. The cluster's bucket is spelled as in `written`. */
+/**
+ * Formats a value of the setting `wal`, as the inverse of `parseWalSides`. The cluster's bucket has two spellings, "s3:" and "bucket:". The
+ * result uses the one in `written`, the operator's original value.
+ */
 export function renderWalSides({ local, remote }: WalSides, written = "s3:"): string {
   if (remote === undefined) return local;
   const text =
@@ -67,7 +73,8 @@ export function renderWalSides({ local, remote }: WalSides, written = "s3:"): st
 }
 
 /**
- * `block:` can name a device for each of several brokers. Returns the local part of `wal` for each. Any other value applies to all brokers.
+ * Splits a list of WAL devices into one value for each broker. "block:/dev/a,/dev/b" gives "block:/dev/a" and "block:/dev/b". Any other
+ * value is returned as the only element.
  */
 export function splitWal(text: string): readonly string[] {
   const value = text.trim();
@@ -83,12 +90,12 @@ export function isDeviceList(local: string): boolean {
   return /^\s*block:.*,\s*\/dev\//.test(local);
 }
 
-/** The local parts of a value of `wal` that has been checked. */
+/** Lists the local devices or files that the setting `wal` names, such as "block:/dev/nvme1n1". The setting must already be validated. */
 export function listDevices(config: Pick<Config, "get">): readonly string[] {
   return splitWal(parseWalSides(config.get("wal"), "the configuration").local);
 }
 
-/** The local part of `wal`. Throws Trouble "config-bad-value". */
+/** Parses the part of the setting `wal` that names the local device: `block:`, `file:` or `memory:`. Throws Trouble "config-bad-value". */
 export function parseWal(text: string, source: string): WalConfig {
   const value = text.trim();
   const fail = (expected: string) => badValue("wal", text, expected, source);
@@ -129,7 +136,7 @@ export function parseBucket(value: string, fail: (expected: string) => Error): S
   return place;
 }
 
-/** Returns the store of a WAL replica in a bucket. `store` is as in `WalRemoteConfig`. */
+/** Returns the bucket that stores a WAL replica. `store` is its URL, or "" for the cluster's bucket, `ofCluster`. */
 export function findSideStore(store: string, ofCluster: StorePlace): StorePlace {
   return store === "" ? ofCluster : parseObjectStore(store, "wal");
 }

@@ -16,13 +16,16 @@ export const noEffect = (note: string): TopicMeaning => ({ acts: false, note });
 export interface TopicSetting {
   readonly name: string;
   readonly type: TopicSettingType;
-  /** The value if neither the topic nor a synonym is set. A boolean or a number with "" has no default, and is read as undefined. */
+  /**
+   * The value that applies if neither the topic nor one of the broker settings in `synonyms` sets one. For a boolean or a number, "" means
+   * that there is no default, and the value is read as undefined.
+   */
   readonly defaultValue: string;
   /** Broker settings that give the default, the strongest first. */
   readonly synonyms: readonly TopicSynonym[];
   /**
-   * The cluster format from which a topic may have the setting, as a key of `FORMAT_LEVELS` in `metadata/cluster-format.ts`. The compiler
-   * checks the key in that file. "any" is only for the settings that the first release knew.
+   * The oldest version of the cluster's metadata format with which a topic may have this setting. It is a key of `FORMAT_LEVELS` in
+   * `metadata/cluster-format.ts`, where the compiler checks it. "any" is only for the settings that the first release knew.
    */
   readonly format: string;
   /** Whether a client may set it on `__consumer_offsets`, `__transaction_state` and `__share_group_state`. */
@@ -41,12 +44,18 @@ export interface TopicSetting {
   /** Any other limit of the value. */
   readonly check?: SettingCheck;
 
-  /** DescribeConfigs lists the setting only for topics that set it. This is Kafka's word, and has nothing to do with internal topics. */
+  /**
+   * If true, DescribeConfigs lists the setting only for topics that set it. Kafka calls such a config internal. That has nothing to do with
+   * internal topics.
+   */
   readonly isInternal?: true;
   /** The value is a name and cannot be a secret, so a bug report shows it. Other free text is hidden there. */
   readonly isName?: true;
-  /** The setting chooses the brokers that serve the topic. On a tenant's topic, a change of it needs an ACL on the cluster. */
+  /** True if the setting affects which brokers serve the topic. Changing it on a tenant's topic needs an ACL on the cluster resource. */
   readonly isPlacement?: true;
-  /** The setting decides which records a topic accepts or keeps. `weir link verify` compares it even if both topics inherit it. */
+  /**
+   * True if the setting decides which records a topic accepts or keeps. `weir link verify` then compares it between the source and the copy
+   * of a topic, even if neither sets it explicitly.
+   */
   readonly isAlwaysCompared?: true;
 }

@@ -52,8 +52,8 @@ export function getSynonymName(synonym: TopicSynonym): SettingName {
 }
 
 /**
- * Converts a broker setting's value to the unit of the topic setting that it is a synonym of. Whatever is below zero stands for no limit
- * (KafkaConfig.logRetentionTimeMillis).
+ * Converts the value of a broker setting to the unit of the topic setting whose default it gives. For example, `log.retention.hours=1`
+ * gives "3600000" for `retention.ms`. A negative value gives "-1", for no limit, as in KafkaConfig.logRetentionTimeMillis.
  */
 export function convertSynonymValue(synonym: TopicSynonym, value: string): string {
   if (typeof synonym === "string") return value;
@@ -62,7 +62,10 @@ export function convertSynonymValue(synonym: TopicSynonym, value: string): strin
   return synonym.unit === "ms" ? value : String(amount * (synonym.unit === "hours" ? 3_600_000 : 60_000));
 }
 
-/** The value that a topic without this configuration has on this broker: the first synonym that is set, else Kafka's default. */
+/**
+ * Returns a topic setting's default on this broker. It is the first of the corresponding broker settings (synonyms) that is set, or else
+ * Kafka's default.
+ */
 export function getBrokerDefault(config: Config, setting: TopicSetting): string {
   return findBrokerValue(config, setting) ?? setting.defaultValue;
 }
@@ -91,8 +94,8 @@ export function getTopicValue(configs: Configs, name: TopicSettingName, config?:
   const setting = BY_NAME.get(name)!;
   const text = configs.get(name) ?? (config && findBrokerValue(config, setting));
   if (text === undefined) return DEFAULTS.get(setting);
-  // A stored text that cannot be parsed falls back to the default. A numeric setting never does, because a default retention could
-  // delete records.
+  // If the stored text cannot be parsed, use the default. For a numeric setting use `Number(text)` instead, because falling back to the
+  // default retention could delete records.
   return parseValue(setting, text) ?? (typeof DEFAULTS.get(setting) === "number" ? Number(text) : DEFAULTS.get(setting));
 }
 
@@ -102,7 +105,9 @@ export function parseTopicValue(name: TopicSettingName, text: string | null | un
   return text === undefined || text === null ? undefined : parseValue(BY_NAME.get(name)!, text);
 }
 
-/** As `parseTopicValue`, for a client that has a topic's settings from DescribeConfigs. */
+/**
+ * Finds a topic setting in the entries of a DescribeConfigs response, and parses its value. Returns undefined if it is absent or invalid.
+ */
 export function findDescribedValue<Name extends TopicSettingName>(
   described: readonly { readonly name: string; readonly value: string | null }[] | undefined,
   name: Name,

@@ -39,8 +39,8 @@ export function splitList(value: string): readonly string[] {
 }
 
 /**
- * Converts a value such as "3d" to the number that Kafka's setting takes. It is only for text that a person has written, because the
- * protocol has no units. Throws as `normaliseValue`.
+ * Converts a value with a unit, such as "3d", to the plain number that the setting takes. It is used only for configuration that a person
+ * has written, because values in Kafka's protocol have no units. Throws Trouble "config-bad-value".
  */
 export function resolveUnit(setting: Setting, raw: string, source: string): string {
   if (setting.type !== "int" && setting.type !== "long") return raw;

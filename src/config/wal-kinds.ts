@@ -12,7 +12,7 @@ export interface WalOpener<Device> {
 }
 
 export interface WalKind {
-  /** The path of the file or block device. Undefined: the WAL ends with its process. */
+  /** The path of the WAL's file or block device. It is undefined for a WAL in memory, which is lost when its process ends. */
   readonly path: string | undefined;
   /** The path, if the WAL is a regular file. Its file system allocates blocks at the first write, and may be a network file system. */
   readonly filePath: string | undefined;
@@ -23,7 +23,10 @@ export interface WalKind {
    * data.
    */
   readonly formatsItself: boolean;
-  /** True if the volume can be attached to another machine while this process runs. This process's lock does not hold there. */
+  /**
+   * True if the WAL's volume can be attached to another machine while this process runs. This process's lock on the device has no effect on
+   * that machine.
+   */
   readonly canMove: boolean;
   /** KIND:PATH, for messages and for `MemberInfo.walPlace`. */
   describe(resolvePath?: (path: string) => string): string;
@@ -34,7 +37,10 @@ export interface WalKind {
   open<Device>(opener: WalOpener<Device>): Device;
   /** Whether another process on `machineId` can open the WAL of a broker that ran on `ownerMachineId`. */
   isReachableFrom(machineId: string, ownerMachineId: string): boolean;
-  /** The WAL of the broker with this index under `brokers=N`. Undefined: the operator lists one for each broker. */
+  /**
+   * Returns the WAL of the machine's broker number `index`, with `brokers=N`. Returns undefined for a block device, because the operator
+   * must list one for each broker.
+   */
   deriveForBroker(index: number): WalKind | undefined;
 }
 

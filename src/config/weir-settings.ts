@@ -316,7 +316,7 @@ export const WEIR_SETTINGS = [
     "size",
     null,
     "Memory ring: write buffer and tail cache. Default: an eighth of the memory limit, 32 MiB to 512 MiB, and at least 198 MiB from 1 GiB of memory on.",
-    // The ring is one array. The runtime allows no larger array, and uploads address it with 32 bits.
+    // The maximum is 4 GiB, because the ring buffer is one array. The runtime allows no larger array, and uploads address it with 32 bits.
     { min: 16 * MEBIBYTE, max: 4 * 1024 * MEBIBYTE },
   ),
   ours(

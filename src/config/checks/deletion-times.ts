@@ -12,9 +12,9 @@ type Settings = Pick<Config, "getNumber">;
  */
 export const INTERVALS_TO_REWRITE = 2;
 /**
- * The number of merge intervals (`merge.interval.ms`) from the end of a deleted topic's undelete period until its objects are rewritten. It
- * is more than for other deletions, because that end is also noticed only at the next merge check, and a restart in between costs another
- * interval.
+ * The number of merge intervals (`merge.interval.ms`) from the moment when a deleted topic can no longer be undeleted until its objects
+ * have been rewritten without its records. It is twice `INTERVALS_TO_REWRITE`, because that moment is noticed only at the next periodic
+ * merge check, and a restart in between costs another interval.
  */
 const INTERVALS_AFTER_EXPIRY = 2 * INTERVALS_TO_REWRITE;
 

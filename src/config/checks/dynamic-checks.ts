@@ -19,7 +19,7 @@ const CORDONED = "cordoned.log.dirs";
 const DEDUPE_BUFFER = "log.cleaner.dedupe.buffer.size";
 const MEBIBYTE = 1_048_576;
 const RETENTION = ["log.retention.ms", "log.retention.bytes", "log.local.retention.ms", "log.local.retention.bytes"];
-/** The value that means "use the limits of log.retention". */
+/** The value of `log.local.retention.ms` and `log.local.retention.bytes` that means "the same as `log.retention.ms` or `.bytes`". */
 const AS_THE_LOG = -2n;
 const NO_LIMIT = -1n;
 
@@ -31,7 +31,10 @@ export interface ProposedConfig {
   readonly changed: ReadonlySet<string>;
 }
 
-/** `configs` holds all dynamic settings that would be set for one broker (`isForOne`) or for all brokers. */
+/**
+ * Returns the settings that this broker would have after a dynamic change, so that they can be validated first. `configs` is the complete
+ * new set of dynamic settings, for one broker if `isForOne` is true, and otherwise for all brokers.
+ */
 export function proposeConfig(now: Config, configs: ReadonlyMap<string, string>, isForOne: boolean): ProposedConfig {
   const dynamic = (name: string): string | undefined => {
     const { own, forAll } = now.getDynamic(name);

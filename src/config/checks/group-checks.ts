@@ -23,7 +23,7 @@ export const TOPOLOGY_PLUGIN = "org.apache.kafka.server.streams.InMemoryTopology
 export const GROUP_TYPES = ["consumer", "share", "streams"] as const;
 type GroupType = (typeof GROUP_TYPES)[number];
 
-/** A group-level setting that must lie between two broker settings, inclusive. */
+/** A setting of a single consumer, share or streams group. Its value must lie between the broker settings `least` and `most`, inclusive. */
 export interface GroupBound {
   readonly type: GroupType;
   /** The name of the group-level setting. */
@@ -45,7 +45,10 @@ export const GROUP_BOUNDS: readonly GroupBound[] = [
   ...BOUNDED_FOR_SHARE_GROUPS.map((rest) => bound("share", rest, false)),
 ];
 
-/** The return type is inferred, so that the compiler checks the names that are put together here. */
+/**
+ * Builds a `GroupBound` from a group type and the rest of a setting's name, such as "consumer" and "session.timeout.ms". The return type is
+ * inferred, so that the compiler checks that the resulting names are known settings.
+ */
 function bound<Type extends GroupType, Rest extends string>(type: Type, rest: Rest, isCheckedAtStart: boolean) {
   const [least, most] = [`group.${type}.min.${rest}`, `group.${type}.max.${rest}`] as const;
   return { type, name: `${type}.${rest}`, forAll: `group.${type}.${rest}`, least, most, isCheckedAtStart } as const;
@@ -53,7 +56,7 @@ function bound<Type extends GroupType, Rest extends string>(type: Type, rest: Re
 
 export interface SettingMistake {
   readonly key: KafkaSettingName;
-  /** The text that follows "KEY must be". */
+  /** What the setting should be, as the end of the error message "KEY must be ...". */
   readonly expected: string;
 }
 

@@ -1,11 +1,12 @@
 /**
- * How one setting that a client sends is parsed and checked, in the words of Kafka's ConfigDef: used by `topic-settings.ts` and
- * `setting-errors.ts`. A check returns the second half of Kafka's message ("Value must be at least 1") or undefined when the value is fine.
+ * Parses and validates the value of one setting that a client sends, with the error messages of Kafka's ConfigDef. `topic-settings.ts` and
+ * `setting-errors.ts` use it. A check returns the second half of Kafka's message, such as "Value must be at least 1", or undefined if the
+ * value is valid.
  */
 export type TopicSettingType = "boolean" | "string" | "int" | "long" | "double" | "list";
 export type SettingValueType = TopicSettingType | "short";
 
-/** `value` is parsed: a boolean, a string, a number, a bigint (type long) or a list of strings. */
+/** The parsed value of a setting. A setting of type long gives a bigint. */
 export type ParsedSetting = boolean | string | number | bigint | readonly string[];
 /**
  * Validates a parsed value, and returns the complaint or undefined. If only one element of a list is wrong, it returns that element as

@@ -33,7 +33,7 @@ const RUN_TIME_ONLY: ReadonlySet<string> = new Set([
   "follower.replication.throttled.rate",
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ]);
-/** Kafka changes these at run time for one listener at a time (SslConfigs.RECONFIGURABLE_CONFIGS). */
+/** Matches the TLS settings that Kafka can change at run time only with a listener's prefix (SslConfigs.RECONFIGURABLE_CONFIGS). */
 const PER_LISTENER_ONLY = /^ssl\.(key\.password|(key|trust)store\..*)$/;
 const SECRETS: readonly string[] = [...SETTINGS.values()].filter(({ type }) => type === "password").map(({ name }) => name);
 /**
@@ -51,7 +51,10 @@ export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {
   return GROUP_SETTINGS.values();
 }
 
-/** Returns whether a broker setting cannot be changed at run time. As in Kafka, an unknown name is stored for whoever reads it. */
+/**
+ * Returns whether a broker setting cannot be changed at run time. The result is false for an unknown name, which is accepted and stored as
+ * in Kafka.
+ */
 export function isFixedAtStart(name: string): boolean {
   const setting = SETTINGS.get(name);
   const key = listenerKeyOf(name);
@@ -85,7 +88,10 @@ export const valueType = (type: Setting["type"]): SettingValueType =>
 
 const showSet = (names: readonly string[]): string => `[${[...names].sort().join(", ")}]`;
 
-/** Checks all settings that would apply to one broker (`isForOne`) or to all. */
+/**
+ * Validates the complete set of dynamic settings that a client wants for one broker (`isForOne`) or for all brokers. Returns the error
+ * message, or undefined if they are valid.
+ */
 export function findBrokerConfigError(config: Config, configs: ReadonlyMap<string, string>, isForOne: boolean): string | undefined {
   const names = [...configs.keys()];
   const fixed = names.filter((name) => SETTINGS.get(name)?.updateMode === "read-only");
@@ -123,7 +129,7 @@ export function findBrokerConfigError(config: Config, configs: ReadonlyMap<strin
   return findIntervalError(config, configs) ?? findProposalError(proposeConfig(config, configs, isForOne));
 }
 
-/** `group.TYPE.assignment.interval.ms` lies between the broker's own limits. */
+/** Returns an error message if a `group.TYPE.assignment.interval.ms` in `configs` is outside the broker's minimum and maximum for it. */
 function findIntervalError(config: Config, configs: ReadonlyMap<string, string>): string | undefined {
   for (const type of GROUP_TYPES) {
     const name = `group.${type}.assignment.interval.ms`;
@@ -140,7 +146,7 @@ const RACK_TAGS = "streams.rack.aware.assignment.tags";
 const TASK_OFFSET_INTERVAL = "streams.task.offset.interval.ms";
 const ISO_DURATION = /^by_duration:P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?$/i;
 
-/** Checks all settings that would apply to a group. */
+/** Validates the complete set of settings that a client wants for a consumer, share or streams group. Returns the error message, if any. */
 export function findGroupConfigError(config: Config, configs: ReadonlyMap<string, string>): string | undefined {
   for (const name of configs.keys()) if (!GROUP_SETTINGS.has(name)) return `Unknown group config name: ${name}`;
   const tags = splitList(configs.get(RACK_TAGS) ?? "");

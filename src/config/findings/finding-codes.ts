@@ -1,4 +1,7 @@
-/** The codes of the findings about applications. They are the labels of a metric, and `findings.silenced` names them. */
+/**
+ * The codes of the findings, which are problems that brokers detect in client applications, such as a stuck consumer group. The codes are
+ * used as metric labels, and in the setting `findings.silenced`.
+ */
 
 export const FINDING_CODES = [
   "transaction-hanging",

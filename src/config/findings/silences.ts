@@ -1,12 +1,13 @@
 /**
- * The setting `findings.silenced`. Each entry is CODE:group:GROUP or CODE:application:CLIENT_ID, such as `group-stuck:group:billing`.
- * A name is percent-encoded like a part of a URL, because commas separate the entries.
+ * The setting `findings.silenced`, which suppresses reports of problems in client applications (findings). Each entry is CODE:group:GROUP
+ * or CODE:application:CLIENT_ID, such as `group-stuck:group:billing`. A name is percent-encoded like a part of a URL, because commas
+ * separate the entries.
  */
 import { ours } from "../setting.ts";
 import { FINDING_CODES, isFindingCode } from "./finding-codes.ts";
 
 export const SILENCED = "findings.silenced";
-/** DescribeConfigs cannot return a value above 32,767 bytes to old clients. */
+/** The maximum length of `findings.silenced` in bytes. DescribeConfigs cannot return a value above 32,767 bytes to old clients. */
 const BYTES_MAX = 30_000;
 
 export const SILENCED_SETTING = {
@@ -30,7 +31,10 @@ export function writeSilence({ code, scope, name }: Silence): string {
   return `${code}:${scope}:${encodeURIComponent(name.toWellFormed())}`;
 }
 
-/** It accepts any code, because a later release may have stored one that this release does not know. */
+/**
+ * Parses one entry of `findings.silenced`, or returns undefined if it is malformed. Any code is accepted, because a later release may have
+ * stored one that this release does not know.
+ */
 export function tryReadSilence(entry: string): Silence | undefined {
   const [, code, scope, name] = /^([a-z-]+):(group|application):(.*)$/s.exec(entry) ?? [];
   if (code === undefined) return undefined;
@@ -41,14 +45,17 @@ export function tryReadSilence(entry: string): Silence | undefined {
   }
 }
 
-/** Says why a silence could never match a finding. */
+/** Returns an error message if this entry of `findings.silenced` could never match a finding, for example because its code is unknown. */
 export function findSilenceError({ code, scope }: Pick<Silence, "code" | "scope">): string | undefined {
   if (!isFindingCode(code)) return `no finding has the code ${JSON.stringify(code)}; the codes are ${FINDING_CODES.join(", ")}`;
   if (code === "transaction-hanging") return `${code} has no group and no application, so it cannot be silenced`;
   return scope === "group" && !code.startsWith("group-") ? `${code} is not about a group, so silence it for an application` : undefined;
 }
 
-/** `stored` entries are not checked. Another release may have accepted one, and it must not block every change of the cluster's settings. */
+/**
+ * Validates a new value of `findings.silenced`, and returns an error message or undefined. Entries that are already in the current value
+ * (`stored`) are not checked. Another release may have accepted one, and it must not block every change of the cluster's settings.
+ */
 export function findSilencesError(entries: readonly string[], stored: readonly string[] = []): string | undefined {
   if (Buffer.byteLength(entries.join()) > BYTES_MAX) return `the list is longer than ${BYTES_MAX} bytes`;
   for (const entry of new Set(entries).difference(new Set(stored))) {

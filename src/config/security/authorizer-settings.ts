@@ -34,7 +34,7 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
   };
 }
 
-/** The claims of a token that have its groups. */
+/** Returns the names of the OAuth token claims that list the user's groups, from `authorizer.groups.claims`. */
 export const listGroupClaims = (config: Pick<Config, "getList">): readonly string[] => config.getList(GROUP_CLAIMS);
 
 /** Lists the settings that are set but have no effect, because there is no authorizer. */
@@ -42,7 +42,7 @@ export function listUnusedAuthorizerSettings(config: Pick<Config, "get" | "isSet
   return config.get(CLASS_NAME) === "" ? ([SUPER_USERS, ALLOW_EVERYONE, LOG_ONLY] as const).filter((name) => config.isSet(name)) : [];
 }
 
-/** Separated by semicolons, because distinguished names have commas. */
+/** Parses `super.users`. Its entries are separated by semicolons, because distinguished names contain commas. */
 function listSuperUsers(text: string): readonly string[] {
   const names = text
     .split(";")

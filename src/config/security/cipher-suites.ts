@@ -19,13 +19,13 @@ const TLS_12: ReadonlyMap<string, string> = new Map(
 );
 
 export interface CipherChoice {
-  /** Undefined selects the library's defaults. */
+  /** The cipher suites for TLS 1.2 in OpenSSL's syntax. Undefined selects the TLS library's defaults. */
   readonly ciphers: string | undefined;
-  /** The TLS versions for which the list has suites. */
+  /** The TLS versions for which `ssl.cipher.suites` has at least one suite. */
   readonly versions: readonly TlsVersion[];
 }
 
-/** Throws Trouble "config-bad-value" for a list that cannot be enforced. */
+/** Translates `ssl.cipher.suites` for the TLS library. Throws Trouble "config-bad-value" if the library cannot enforce the list. */
 export function parseCipherSuites(text: string, source: string): CipherChoice {
   const names = splitList(text);
   if (names.length === 0) return { ciphers: undefined, versions: ["TLSv1.2", "TLSv1.3"] };
@@ -48,8 +48,8 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
  * TLS 1.2.
  */
 export function chooseClientSuites(text: string): CipherChoice {
-  // OpenSSL's @SECLEVEL=0 and @SECLEVEL=1 are removed. The runtime's TLS library has no security levels, and makes the checks of those
-  // two anyway.
+  // Remove OpenSSL's @SECLEVEL=0 and @SECLEVEL=1. The runtime's TLS library has no security levels, and always makes the checks of these
+  // two levels.
   const names = splitList(text.replace(/:?@SECLEVEL=[01]/, ""));
   if (!names.some((name) => /^(TLS|SSL)_/.test(name))) return { ciphers: names.join(":") || undefined, versions: ["TLSv1.2", "TLSv1.3"] };
   const hasAllOf13 = TLS_13.every((name) => names.includes(name));

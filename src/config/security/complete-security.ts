@@ -17,7 +17,10 @@ export interface CompletedSecurity {
   readonly warnings: readonly ConfigWarning[];
 }
 
-/** Changes `given`. Throws Trouble "config-security-ignored" or "config-bad-jaas". */
+/**
+ * Adds to `given` the security settings that come from a container image's variables and from the JAAS file. Throws Trouble
+ * "config-security-ignored" or "config-bad-jaas".
+ */
 export function completeSecurity(
   given: Map<string, SetValue>,
   plan: ListenerPlan,
@@ -62,7 +65,10 @@ function refuseRealmProperty(properties: SystemProperties): void {
   );
 }
 
-/** Rejects the system properties with which Java would accept fewer clients. */
+/**
+ * Rejects the Java system properties that would make Kafka's TLS stricter, such as revocation checks. Weir does not apply them, so ignoring
+ * them would admit more clients than the operator intends.
+ */
 function refuseTlsProperties(properties: SystemProperties, given: ReadonlyMap<string, SetValue>): void {
   const refuse = (name: string, remedy: string): never => {
     throw ignoredSecurity(`-D${name} (${properties.get(name)?.source}) is a security setting that Weir does not support`, remedy);

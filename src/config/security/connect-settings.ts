@@ -14,7 +14,7 @@ export interface ConnectSettings {
 const URLS = "console.connect.urls";
 const TRUSTSTORE = "console.connect.truststore.location";
 
-/** Returns undefined if it is not set. Throws Trouble "config-bad-value". */
+/** Reads the settings `console.connect.*`. Returns undefined if `console.connect.urls` is empty. Throws Trouble "config-bad-value". */
 export function readConnectSettings(config: Pick<Config, "get" | "getList">, source = "configuration"): ConnectSettings | undefined {
   const texts = config.getList(URLS);
   if (texts.length === 0) return undefined;

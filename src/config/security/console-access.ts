@@ -8,7 +8,7 @@ import { getHttpListener, HTTP_LISTENER_SETTINGS, type HttpListenerName } from "
 
 export interface ConsoleAccess {
   readonly mode: "open" | "login" | "off";
-  /** Names the setting that decides. */
+  /** The explanation of `mode` for operators. It names the setting that decides. */
   readonly reason: string;
 }
 
@@ -72,7 +72,7 @@ export function listLastPasswordListeners(config: Config): readonly string[] {
   const hasOnlyOthers =
     (hasCertificates || mechanisms.length > 0) && mechanisms.every((name) => name === "OAUTHBEARER" || name === "GSSAPI");
   if (!hasOnlyOthers || config.isSet("http.passwords.enable")) return [];
-  // With an authorizer, an open console and /metrics take logins too.
+  // With an authorizer, a listener accepts passwords even if its console is open, because the console and /metrics then also allow a login.
   const hasAuthorizer = readAuthorizerSettings(config) !== undefined;
   return (["http", "registry"] as const)
     .filter((name) => getHttpListener(config, name) !== undefined && (hasAuthorizer || readConsoleAccess(config, name).mode === "login"))

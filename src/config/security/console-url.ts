@@ -11,7 +11,7 @@ export interface ConsoleUrl {
 
 const KEY = "console.url";
 
-/** The first segment of every view's path. console/pages/frame/routes.tsx has the views. */
+/** The first path segment of each page of the web console. console/pages/frame/routes.tsx defines the pages. */
 export const VIEW_NAMES: readonly string[] = [
   "topics",
   "schemas",
@@ -29,7 +29,7 @@ export const VIEW_NAMES: readonly string[] = [
  */
 const OWN_NAMES = [...VIEW_NAMES.filter((name) => name !== "connectors"), "api", "assets", "registry", "healthz", "readyz", "metrics"];
 
-/** Returns undefined if it is not set. Throws Trouble "config-bad-value". */
+/** Parses `console.url`. Returns undefined if it is not set. Throws Trouble "config-bad-value". */
 export function readConsoleUrl(config: Pick<Config, "get">, source = "configuration"): ConsoleUrl | undefined {
   const text = config.get(KEY);
   if (text === "") return undefined;

@@ -18,7 +18,7 @@ import { renderJaasEntry } from "./jaas-syntax.ts";
 import type { ListenerPlan, SaslListener } from "./listener-plan.ts";
 import { ignoredSecurity, isSecurityKey } from "./security-settings.ts";
 
-/** Used by Confluent's and Apache's images. */
+/** The directory in which Confluent's and Apache's container images expect key stores and password files. */
 const SECRETS_DIRECTORY = "/etc/kafka/secrets";
 const SECRET_FILES = [
   ["KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"],
@@ -47,11 +47,14 @@ const TRUST_STORE = ["ssl.truststore.location", "ssl.truststore.certificates", "
 export interface ImageUser {
   readonly user: string;
   readonly password: string;
-  /** In upper case. */
+  /** The SCRAM mechanism in upper case, such as "SCRAM-SHA-256". */
   readonly mechanism: string;
 }
 
-/** Adds settings to `given`. All methods throw Trouble "config-security-ignored". */
+/**
+ * Translates the security variables of Kafka's container images into settings, and adds those to `given`. All methods may throw Trouble
+ * "config-security-ignored".
+ */
 export class ImageVariables {
   /** The variables that were applied. */
   readonly used = new Set<string>();
@@ -69,13 +72,16 @@ export class ImageVariables {
     this.#isBitnami = Object.keys(environment).some((name) => BITNAMI_VARIABLE.test(name));
   }
 
-  /** Older images of Bitnami refuse to start without TLS or SASL unless this variable allows it. */
+  /**
+   * Throws if `ALLOW_PLAINTEXT_LISTENER` is set to "no" and no listener has TLS or SASL. Older Bitnami images refuse to start in that case
+   * too.
+   */
   refusePlaintext({ hasTls, hasSasl }: ListenerPlan): void {
     if (hasTls || hasSasl || !/^(no|false|0)$/i.test(this.#environment.ALLOW_PLAINTEXT_LISTENER ?? "")) return;
     throw ignoredSecurity("ALLOW_PLAINTEXT_LISTENER forbids a broker without TLS and SASL", "set listeners, or set the variable to yes");
   }
 
-  /** `NAME_FILE` names a file with the value of NAME, for every security setting. */
+  /** Applies the environment variables `NAME_FILE` of security settings. Such a variable names a file that contains the value of `NAME`. */
   addFileVariables(plan: ListenerPlan): void {
     for (const { key: fileKey, value: path, variable } of readEnvironment(this.#environment)) {
       if (!variable.endsWith("_FILE") || SETTINGS.has(fileKey) || path === "") continue;
@@ -104,12 +110,15 @@ export class ImageVariables {
     }
   }
 
-  /** Bitnami's image has a default for the mechanisms. */
+  /** Sets `sasl.enabled.mechanisms` to the default of Bitnami's image, if Bitnami's variables are in use and the setting is empty. */
   addMechanisms(): void {
     if (this.#isBitnami) this.#fill("sasl.enabled.mechanisms", () => ({ value: BITNAMI_MECHANISMS, source: "default of Bitnami's image" }));
   }
 
-  /** The environment with the options for Java that Bitnami's image reads from files. */
+  /**
+   * Returns the environment, with `KAFKA_OPTS` and `JAVA_TOOL_OPTIONS` read from files if their `_FILE` variables are set, as in Bitnami's
+   * image.
+   */
   readJavaEnvironment(): Environment {
     const fromFiles = ["KAFKA_OPTS", "JAVA_TOOL_OPTIONS"].filter((name) => this.#environment[`${name}_FILE`]);
     return { ...this.#environment, ...Object.fromEntries(fromFiles.map((name) => [name, this.#take(name)?.value])) };
@@ -151,7 +160,7 @@ export class ImageVariables {
   }
 
   #addSecretsDirectory(): void {
-    // The images open the trust store only to check clients, so its files need not exist otherwise.
+    // The container images open the trust store only to verify client certificates. Without `ssl.client.auth`, its files need not exist.
     const checksClients = [...this.#given].some(([key, { value }]) => key.endsWith(CLIENT_AUTH) && !/^(none)?$/i.test(value.trim()));
     const isNeeded = ([, key]: readonly [string, string]): boolean => checksClients || !key.includes("trust");
     for (const [variable, key] of SECRET_FILES.filter(isNeeded)) {
@@ -164,7 +173,8 @@ export class ImageVariables {
       const name = this.#environment[variable];
       if (!name || this.#isOfPemFile(key)) continue;
       const path = join(SECRETS_DIRECTORY, name);
-      // A store that is named by its own setting may need no password, and the image's directory need not exist then.
+      // Require the password file only if the store also comes from the image's `_FILENAME` variable. A store that is configured by
+      // `ssl.*.location` may need no password, and the image's secrets directory need not exist then.
       const store = key.includes("trust") ? "KAFKA_SSL_TRUSTSTORE_FILENAME" : "KAFKA_SSL_KEYSTORE_FILENAME";
       if (this.used.has(store) || exists(this.#files, path)) this.#fill(key, () => this.#readFile(variable, path, SECRETS_DIRECTORY));
     }
@@ -194,7 +204,7 @@ export class ImageVariables {
     const password = this.#take("KAFKA_CERTIFICATE_PASSWORD");
     const keys = isPem ? ["ssl.key.password"] : ["ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"];
     for (const key of keys.filter((each) => !this.#isOfPemFile(each))) this.#fill(key, () => password);
-    // Unlike Kafka, this image asks for client certificates unless it is told otherwise.
+    // Unlike Kafka, Bitnami's image requires client certificates by default.
     if (keyStore !== undefined) this.#fill(CLIENT_AUTH, () => ({ value: "required", source: "default of KAFKA_TLS_CLIENT_AUTH" }));
   }
 
@@ -247,7 +257,7 @@ export class ImageVariables {
       try {
         return key.endsWith(locationKey) && Buffer.from(this.#files.read(value.trim())).includes("-----BEGIN");
       } catch {
-        // The listener reports a store that cannot be read.
+        // Ignore a store that cannot be read. The listener reports that error when it opens the store.
         return false;
       }
     });

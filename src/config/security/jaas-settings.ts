@@ -1,7 +1,7 @@
 /**
- * The JAAS entries of listeners. As in Kafka, `listener.name.NAME.MECHANISM.sasl.jaas.config` comes first, then the section
+ * Reads the JAAS entries of listeners. As in Kafka, `listener.name.NAME.MECHANISM.sasl.jaas.config` comes first, then the section
  * `NAME.KafkaServer` of the JAAS file, then `KafkaServer`. Weir takes the users of PLAIN, the trust store of OAUTHBEARER and the keytab of
- * GSSAPI from them. An entry that would lose users or a restriction stops the start.
+ * GSSAPI from them. The broker refuses to start if it would have to ignore an entry's users or restrictions.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -41,7 +41,7 @@ export function addJaasFile(given: Map<string, SetValue>, listeners: readonly Sa
     try {
       return lacking.length === 0 ? [] : addSection(given, { name, mechanisms: lacking }, openFile(), known);
     } catch (error) {
-      // SCRAM takes nothing from an entry, so its listeners do not depend on the file.
+      // If only SCRAM mechanisms lack a JAAS entry, an error in the JAAS file is just a warning. SCRAM reads nothing from that file.
       if (error instanceof Trouble && lacking.every((mechanism) => mechanism.startsWith("scram"))) return [error.message];
       throw error;
     }
@@ -74,8 +74,8 @@ function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslList
 }
 
 /**
- * Returns the keys whose entries are partly or wholly without effect, but weaken no security. Throws Trouble "config-bad-jaas" or
- * "config-security-ignored".
+ * Validates all `sasl.jaas.config` settings. Returns the keys of those that Weir ignores wholly or in part, where that is harmless. Throws
+ * Trouble "config-bad-jaas" for an invalid entry, and "config-security-ignored" if ignoring one would weaken security.
  */
 export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners: readonly SaslListener[]): readonly string[] {
   const idle: string[] = [];
@@ -91,7 +91,7 @@ export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners
   return idle;
 }
 
-/** Returns false if a part of the entry has no effect. */
+/** Validates the JAAS entry of one SASL mechanism. Returns false if Weir ignores a part of it. Throws if it cannot be accepted. */
 function checkEntry(where: string, text: string, mechanism: string): boolean {
   const entry = parseJaasEntry(text);
   const isScram = mechanism.startsWith("scram");
@@ -145,7 +145,10 @@ const LOGIN_OPTION =
 
 const isHarmlessTokenOption = (option: string): boolean => LOGIN_OPTION.test(option) || (option.startsWith("ssl.") && SETTINGS.has(option));
 
-/** What to set in place of an option that decides which tokens are accepted. */
+/**
+ * Pairs of a pattern and a remedy, for the JAAS options that restrict OAuth tokens and that Weir does not support. The remedy names the
+ * setting to use instead.
+ */
 const TOKEN_SETTINGS: readonly (readonly [RegExp, string])[] = [
   [/issuer/i, "set sasl.oauthbearer.expected.issuer"],
   [/audience/i, "set sasl.oauthbearer.expected.audience"],

@@ -7,7 +7,7 @@
  */
 
 export interface JaasEntry {
-  /** The class as written. */
+  /** The login module's class name, as it is written in the entry. */
   readonly className: string;
   /** The class without its package: "ScramLoginModule". */
   readonly loginModule: string;
@@ -25,7 +25,7 @@ export interface JaasMistake {
  */
 const dialect = (...parts: readonly RegExp[]): RegExp => new RegExp(parts.map(({ source }) => source).join("|"), "sy");
 const BLOCK_COMMENT = /\/\*.*?(?:\*\/|$)/;
-/** java.io.StreamTokenizer: one slash begins a comment, and the end of a line ends a quoted text. */
+/** The tokenizer that behaves like java.io.StreamTokenizer. A single slash begins a comment, and the end of a line ends a quoted text. */
 const JAVA = dialect(
   /[\0- ]+/,
   BLOCK_COMMENT,

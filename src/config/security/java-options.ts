@@ -12,7 +12,7 @@ import { type JaasEntry, parseJaasFile } from "./jaas-syntax.ts";
 
 export const JAAS_PROPERTY = "java.security.auth.login.config";
 
-/** In order of precedence, the highest last. */
+/** The environment variables that may contain Java system properties, in order of precedence, the highest last. */
 const VARIABLES = [
   "JAVA_TOOL_OPTIONS",
   "JDK_JAVA_OPTIONS",
@@ -48,7 +48,10 @@ export class JaasFile {
   readonly #properties: SystemProperties;
   readonly #sections: ReadonlyMap<string, readonly JaasEntry[]>;
 
-  /** `location` is a path or a `file:` URL, and what named it. Throws Trouble "config-bad-jaas". */
+  /**
+   * Reads and parses a JAAS file. `location.value` is its path or `file:` URL, and `location.source` says where that was configured. Throws
+   * Trouble "config-bad-jaas".
+   */
   constructor(location: SetValue, properties: SystemProperties, files: ConfigFiles) {
     this.#path = location.value.replace(/^file:(\/\/(?=\/))?/, "");
     this.#source = location.source;

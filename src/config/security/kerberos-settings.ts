@@ -11,7 +11,7 @@ export const SERVICE_NAME = "sasl.kerberos.service.name";
 export const NAME_RULES = "sasl.kerberos.principal.to.local.rules";
 
 export interface KerberosConfig extends ServiceKey {
-  /** The text of `NAME_RULES`. */
+  /** The value of `sasl.kerberos.principal.to.local.rules`. */
   readonly nameRules: string;
   /** The service name that clients are expected to request. As in Kafka, the one in the broker's principal is what counts. */
   readonly serviceName: string | undefined;
@@ -28,12 +28,15 @@ export const isKerberosEntry = ({ loginModule }: JaasEntry): boolean => loginMod
 export const hasOnlyKerberosOptions = ({ options }: JaasEntry): boolean => [...options.keys()].every((name) => KNOWN_OPTION.test(name));
 export const isOptionOn = ({ options }: JaasEntry, name: string): boolean => options.get(name)?.toLowerCase() === "true";
 
-/** Java takes a path, also after `FILE:` or `file://`. */
+/** Returns the path in the JAAS option `keyTab`. As in Java, it may have the prefix `FILE:` or `file://`. */
 export function readKeytabPath(text: string | undefined): string | undefined {
   return text?.replace(/^file:(\/\/(?=\/))?/i, "") || undefined;
 }
 
-/** Throws Trouble "config-bad-jaas" if the entry and the setting differ, as Kafka does. */
+/**
+ * Returns the Kerberos service name from the JAAS entry or from `sasl.kerberos.service.name`. If both have one and they differ, it throws
+ * Trouble "config-bad-jaas", as Kafka fails too.
+ */
 export function chooseServiceName(entry: JaasEntry | undefined, ofSetting: string | undefined): string | undefined {
   const ofEntry = entry?.options.get("serviceName");
   if (ofEntry && ofSetting && ofEntry !== ofSetting) {

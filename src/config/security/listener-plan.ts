@@ -1,6 +1,6 @@
 /**
- * Which listeners a broker will have. This is known before their security is read, because it decides which settings, variables and files
- * apply.
+ * Determines which listeners a broker will open, and whether each has TLS or SASL. This is done before the security settings are read,
+ * because it decides which settings, variables and files apply.
  */
 
 import { parseListeners } from "../listeners.ts";
@@ -26,12 +26,15 @@ export interface PlannedListener {
 }
 
 export class ListenerPlan {
-  /** Includes the HTTP listeners that have TLS. */
+  /** The listeners that the broker opens: the Kafka listeners, and those HTTP listeners that have TLS. */
   readonly opened: readonly PlannedListener[];
   readonly hasTls: boolean;
   readonly hasSasl: boolean;
   readonly hasTlsController: boolean;
-  /** The KRaft controller listeners. A broker's file has their settings although `listeners` does not name them. */
+  /**
+   * The names of the KRaft controller listeners, which Weir does not open. A Kafka broker's properties file may have settings for them even
+   * if `listeners` does not name them.
+   */
   readonly #controllers: readonly string[];
 
   /** Throws Trouble "config-bad-value". */

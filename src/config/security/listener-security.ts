@@ -1,6 +1,6 @@
 /**
- * How a listener authenticates its clients: Kafka's `ssl.*` and `sasl.*` settings, those of one listener (`listener.name.NAME.`) before the
- * general ones.
+ * Reads how a listener authenticates its clients, from Kafka's `ssl.*` and `sasl.*` settings. A listener's own settings
+ * (`listener.name.NAME.`) override the general ones.
  */
 
 import type { TlsVersion } from "../../base/transport.ts";
@@ -18,7 +18,7 @@ export interface ListenerSecurity {
   readonly tls?: TlsConfig | undefined;
   /** Undefined for SSL. */
   readonly sasl?: SaslConfig | undefined;
-  /** `ssl.principal.mapping.rules` */
+  /** The setting `ssl.principal.mapping.rules`, which maps the name in a client certificate to a user. */
   readonly principalRules: string;
 }
 
@@ -46,7 +46,7 @@ export function readListenerSecurity(protocol: SecurityProtocol, settings: Setti
  * is ignored, and only the listener's own counts, as in Kafka (KIP-684).
  */
 export function readTls(settings: SettingReader, isLogin: boolean): TlsConfig {
-  // An empty value counts as not set, as elsewhere.
+  // A setting with an empty value counts as not set.
   const find = (key: string): string | undefined => settings.find(key) || undefined;
   const suites = parseCipherSuites(find("ssl.cipher.suites") ?? "", settings.sourceOf("ssl.cipher.suites"));
   const clientAuth = isLogin || settings.isOwn("ssl.client.auth") ? find("ssl.client.auth") : "none";
@@ -63,10 +63,11 @@ const KEYSTORE_SOURCES = ["ssl.keystore.location", "ssl.certificate.location", "
 const TRUSTSTORE_SOURCES = ["ssl.truststore.location", "ssl.ca.location", "ssl.truststore.certificates"];
 
 /**
- * Returns the function that looks up a listener's key store or trust store settings. The listener's own setting wins over the general one,
- * under any of its alternative names. Kafka's settings are inherited one by one, as in Kafka. The settings that only Weir has, such as
- * `ssl.keystore.key.location`, are not inherited by a listener that sets one of `sources` itself, because the general key file would not
- * fit its certificate.
+ * Returns the function that looks up one part of a listener's key store or trust store, such as its password. A part may have several
+ * alternative setting names. The listener's own setting under any of these names wins over the general one.
+ *
+ * General Kafka settings are inherited one by one, as in Kafka. But a listener that names its own store (by one of `sources`) does not
+ * inherit the settings that only Weir has, such as `ssl.keystore.key.location`. The general key file would not match its certificate.
  */
 function findOfListener(settings: SettingReader, sources: readonly string[]): FindStoreSetting {
   const hasOwnStore = sources.some((name) => settings.isOwn(name) && settings.find(name) !== "");
@@ -82,10 +83,13 @@ function findOfListener(settings: SettingReader, sources: readonly string[]): Fi
 }
 
 const SERVED_VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
-/** Java's names of versions that Java itself no longer enables. */
+/** Java's names of the obsolete SSL and TLS versions. They are accepted in `ssl.enabled.protocols`, but never enabled. */
 const OLD_VERSIONS: ReadonlySet<string> = new Set(["SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"]);
 
-/** `ssl.enabled.protocols`, bounded by `ssl.protocol` as in Kafka, and by what the cipher suites allow. */
+/**
+ * Returns the lowest and highest TLS version that a listener accepts. They come from `ssl.enabled.protocols`, limited by `ssl.protocol` as
+ * in Kafka, and by the versions for which cipher suites are configured (`ofSuites`).
+ */
 function boundVersions(settings: SettingReader, ofSuites: readonly TlsVersion[]): Pick<TlsConfig, "minVersion" | "maxVersion"> {
   const key = "ssl.enabled.protocols";
   const text = settings.find(key) ?? "";

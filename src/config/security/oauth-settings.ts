@@ -1,4 +1,6 @@
-/** `sasl.oauthbearer.*`: whose tokens a listener with OAUTHBEARER accepts, and where the keys come from that have signed them. */
+/**
+ * Reads the settings `sasl.oauthbearer.*` of a listener. They say which OAuth tokens it accepts, and where it gets the keys to verify them.
+ */
 
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { mistake, type Trouble } from "../../base/trouble.ts";
@@ -6,9 +8,12 @@ import { badValue, isLoopbackHost, splitList } from "../values.ts";
 import type { SettingReader } from "./setting-reader.ts";
 
 export interface OAuthConfig {
-  /** `https:`, `file:`, or `http:` on this machine. */
+  /** The URL of the token issuer's signing keys (JWKS). It is an `https:` or `file:` URL, or `http:` on a loopback address. */
   readonly keysUrl: string;
-  /** The URL for messages, without credentials, and without any part that a provider has supplied. */
+  /**
+   * The form of `keysUrl` that messages may show. Credentials are removed. If a config provider has supplied the URL, this is the setting's
+   * name instead.
+   */
   readonly shownKeysUrl: string;
   /** Undefined accepts any issuer. */
   readonly issuer: string | undefined;
@@ -20,14 +25,20 @@ export interface OAuthConfig {
   readonly refreshMs: number;
   readonly retryMs: number;
   readonly maxRetryMs: number;
-  /** A JAAS entry; its `ssl.truststore.*` say who may sign the certificate of `keysUrl`. "": none. Never to be logged or stored. */
+  /**
+   * The listener's JAAS entry for OAUTHBEARER, or "" if it has none. Its options `ssl.truststore.*` name the certificate authorities that
+   * are trusted for `keysUrl`. It must never be logged or stored.
+   */
   readonly jaas: string;
 }
 
 const PREFIX = "sasl.oauthbearer.";
 const KEYS_URL = `${PREFIX}jwks.endpoint.url`;
 
-/** In `settings`, the mechanism's own settings override the listener's. Throws Trouble "config-bad-value". */
+/**
+ * Reads the settings `sasl.oauthbearer.*` of a listener. `settings` must already give precedence to the keys with the prefix
+ * `listener.name.NAME.oauthbearer.`. Throws Trouble "config-bad-value".
+ */
 export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
   const find = (key: string): string => settings.find(PREFIX + key)?.trim() ?? "";
   const keysUrl = find("jwks.endpoint.url");
@@ -72,7 +83,9 @@ export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
   };
 }
 
-/** Returns whether the keys cannot be changed on their way from the issuer. */
+/**
+ * Returns whether the signing keys for OAuth tokens can be fetched from `url` without the risk that somebody on the network changes them.
+ */
 function isTrustworthy(url: string): boolean {
   const { protocol, hostname } = URL.canParse(url) ? new URL(url) : { protocol: "", hostname: "" };
   return protocol === "https:" || protocol === "file:" || (protocol === "http:" && isLoopbackHost(hostname));

@@ -18,16 +18,22 @@ export interface OidcSettings {
   readonly groupClaims: readonly string[];
   /** These users may log in, even if the name is that of a super user or of a user with a password. */
   readonly listedUsers: ReadonlySet<string>;
-  /** Group principals. Their members may log in, unless the user name is already taken. */
+  /**
+   * The entries `Group:NAME` of `console.oidc.users`. Their members may log in, unless the name is that of a super user or of a user with a
+   * password.
+   */
   readonly listedGroups: readonly string[];
-  /** Accounts that are not listed may log in. */
+  /**
+   * Whether accounts of the OpenID provider may log in even if `console.oidc.users` does not list them. That is so if it is empty or has
+   * `*`.
+   */
   readonly takesOthers: boolean;
-  /** Undefined selects the public certificate authorities. */
+  /** The path of the file with the certificate authorities that are trusted for the OpenID provider. Undefined selects the public ones. */
   readonly truststore: string | undefined;
   readonly clockSkewSeconds: number;
 }
 
-/** The minimum length of the client secret. The key of the cookies derives from it. */
+/** The minimum length of `console.oidc.client.secret`. The key that protects the console's login cookies is derived from that secret. */
 const MIN_SECRET_LENGTH = 16;
 
 type Settings = Pick<Config, "get" | "getList" | "getBoolean" | "getNumber">;
@@ -38,7 +44,7 @@ export function limitsStrangers(config: Settings): boolean {
   return authorizer !== undefined && !authorizer.isAllowedWithoutAcl && !authorizer.isLogOnly;
 }
 
-/** Nobody on the network can read or change what is sent there. */
+/** Returns whether nobody on the network can read or change requests to this URL, because it uses HTTPS or a loopback address. */
 export const isSafeUrl = ({ protocol, hostname }: URL): boolean =>
   protocol === "https:" || (protocol === "http:" && isLoopbackHost(hostname));
 

@@ -14,7 +14,7 @@ export interface SaslConfig {
   readonly mechanisms: readonly string[];
   /** The maximum session lifetime by mechanism. With 0, a session lasts as long as the connection, or as the client's token. */
   readonly maxSessionMs: Readonly<Record<string, number>>;
-  /** A JAAS entry with passwords; "": none. Never to be logged or stored. */
+  /** The listener's JAAS entry for PLAIN, or "" if it has none. It contains passwords, and must never be logged or stored. */
   readonly plainJaas: string;
   /** Set where OAUTHBEARER is among the mechanisms. */
   readonly oauth?: OAuthConfig;

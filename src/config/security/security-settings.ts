@@ -26,14 +26,14 @@ type Treatment = "obeyed" | "harmless" | Refusal;
 const OWN_CLASS = "remove it: Weir cannot load Java classes";
 
 export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
-  // Other classes are refused by authorizer-settings.ts.
+  // Only Kafka's StandardAuthorizer is supported. authorizer-settings.ts rejects any other class.
   "authorizer.class.name": "obeyed",
   "principal.builder.class": { remedy: `${OWN_CLASS}; ssl.principal.mapping.rules maps certificates to principals` },
   "security.providers": { remedy: OWN_CLASS },
   "create.topic.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (CREATE) decide who may create topics` },
   "alter.config.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (ALTER_CONFIGS) decide who may change settings` },
   "client.quota.callback.class": { remedy: `${OWN_CLASS}; set client quotas with kafka-configs.sh` },
-  // Brokers reach each other by TLS with certificates of their own, whatever these say.
+  // These two have no effect, because Weir's brokers always connect to each other by TLS, with certificates that they create themselves.
   "security.inter.broker.protocol": "harmless",
   "inter.broker.listener.name": "harmless",
   "connections.max.reauth.ms": "obeyed",
@@ -66,7 +66,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "ssl.trustmanager.algorithm": { remedy: "remove it: Weir checks certificates as PKIX does", harmless: ["SunX509"] },
   "ssl.keymanager.algorithm": "harmless",
   "ssl.secure.random.implementation": "harmless",
-  // These configure a broker as a client of other brokers.
+  // In Kafka this applies when a broker connects to other brokers, so it restricts no client.
   "ssl.endpoint.identification.algorithm": "harmless",
   // These protect the connections between brokers, which use separate certificates in Weir.
   "ssl.allow.dn.changes": "harmless",
@@ -141,7 +141,10 @@ export function ignoredSecurity(message: string, remedy: string): Trouble {
   return mistake("config-security-ignored", message, remedy);
 }
 
-/** Throws Trouble "config-security-ignored" for the first setting that would not be obeyed. `given`: all keys that are set, known or not. */
+/**
+ * Throws Trouble "config-security-ignored" for the first security setting that Weir would not apply. `given` has all keys that are set,
+ * including unknown ones.
+ */
 export function refuseIgnoredSecurity(given: ReadonlyMap<string, SetValue & { readonly shownKey?: string }>, plan: ListenerPlan): void {
   for (const [name, { value, source, shownKey = name }] of given) {
     if (value.trim() === "" || plan.isOfController(name)) continue;
@@ -184,7 +187,10 @@ function findListenerRemedy(name: string, value: string, plan: ListenerPlan, giv
   return findProtocolRemedy(listener, key, value, given);
 }
 
-/** Finds the remedy for a listener-specific setting that requires authentication, on a listener whose protocol lets everybody in. */
+/**
+ * Detects a listener-specific setting that asks for authentication, on a listener whose security protocol cannot provide it. Returns what
+ * the operator should do, or undefined if there is no such conflict.
+ */
 function findProtocolRemedy(
   listener: PlannedListener,
   key: string,

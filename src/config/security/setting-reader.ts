@@ -9,7 +9,7 @@ export interface SettingReader {
   isSet(key: string): boolean;
   /** Returns whether the key is set specifically for this listener. */
   isOwn(key: string): boolean;
-  /** Returns whether the value was read from a provider, and so must not be shown. */
+  /** Returns whether the value came from a config provider or a file of secrets, and so must not be shown. */
   isIndirect(key: string): boolean;
   sourceOf(key: string): string;
 }

@@ -24,7 +24,7 @@ const NAMES = {
 } as const;
 
 type Store<Part extends string> = { readonly [Each in Part]?: string | undefined } & {
-  /** The names under which the parts were set, where they are not the first of the table. Errors use them. */
+  /** For each part of the store that was set under an alternative name, such as librdkafka's, that name. Error messages use it. */
   readonly names?: { readonly [Each in Part]?: string };
 };
 
@@ -36,7 +36,10 @@ export interface StoresConfig {
   readonly truststore: TruststoreConfig;
 }
 
-/** Finds which of the names of one part applies. Returns undefined if none is set. */
+/**
+ * Looks up one part of a key store or trust store, given the alternative setting names for that part. Returns the name and value of the one
+ * that applies, or undefined if none is set.
+ */
 export type FindStoreSetting = (names: readonly string[]) => { readonly name: string; readonly value: string } | undefined;
 
 export function readKeystore(find: FindStoreSetting): KeystoreConfig {
@@ -63,7 +66,7 @@ export function listStoreFiles({ keystore, truststore }: StoresConfig): readonly
   return [keystore.location, keystore.keyLocation, truststore.location].filter((path) => path !== undefined);
 }
 
-/** The key may also have the prefix of a listener. */
+/** Returns whether `key` is a setting of a key store or trust store, with or without a listener's prefix. */
 export function isStoreSetting(key: string): boolean {
   const names = [...Object.values(NAMES.keystore), ...Object.values(NAMES.truststore)].flat();
   return names.some((name) => key === name || key.endsWith(`.${name}`));

@@ -1,15 +1,22 @@
 /**
- * What the runtime would take from the environment to weaken TLS. Weir's own connections state their checks explicitly
- * (`base/tls-options.ts`). The AWS SDK also connects by itself for credentials, so the process as a whole must not obey these either.
+ * Guards against environment variables with which the JavaScript runtime would weaken TLS. Weir's own connections set their certificate
+ * checks explicitly (`base/tls-options.ts`). But the AWS SDK opens connections of its own to get credentials, so these variables must have
+ * no effect anywhere in the process.
  */
 import { mistake } from "../../base/trouble.ts";
 
 export const NO_CHECK_VARIABLE = "NODE_TLS_REJECT_UNAUTHORIZED";
 
-/** The runtime reads these options before the program starts, so they can only be refused. */
+/**
+ * Matches the runtime options that log TLS keys or allow TLS 1.0 or 1.1. The runtime applies them before the program starts, so the program
+ * can only refuse to run.
+ */
 const UNSAFE_OPTION = /^--tls-(keylog|min-v1\.[01])(?==|$)/;
 
-/** `options` are the runtime's, which it takes from BUN_OPTIONS. Throws Trouble "config-security-ignored". */
+/**
+ * Throws Trouble "config-security-ignored" if an option of the JavaScript runtime would weaken TLS. The runtime takes `options` from the
+ * environment variable BUN_OPTIONS.
+ */
 export function refuseUnsafeRuntimeOptions(options: readonly string[]): void {
   for (const option of options) {
     const name = UNSAFE_OPTION.exec(option)?.[0];

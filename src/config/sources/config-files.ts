@@ -3,7 +3,7 @@ import { readFileSync, realpathSync } from "node:fs";
 import { decodeTextFile } from "../../base/text/text-file.ts";
 import { codeOf } from "../../base/trouble.ts";
 
-/** Both methods throw the system's error, whose `code` is the only part that messages show. */
+/** Reads the files that settings refer to. Both methods throw the operating system's error. Messages show only its `code`. */
 export interface ConfigFiles {
   read(path: string): Uint8Array;
   /** The absolute path without symbolic links. */

@@ -12,7 +12,7 @@ export interface EnvironmentSetting {
   readonly variable: string;
 }
 
-/** In order of precedence, the highest last. */
+/** The prefixes of the environment variables that give settings, in order of precedence, the highest last. */
 const PREFIXES = ["KAFKA_", "KAFKA_CFG_", "WEIR_"] as const;
 
 /**
@@ -54,7 +54,10 @@ export function readEnvironment(variables: Environment): readonly EnvironmentSet
 
 export const sourceOfVariable = (variable: string): string => `environment variable ${variable}`;
 
-/** Kafka's image reads CLUSTER_ID without a prefix. */
+/**
+ * Returns the variable's prefix from `PREFIXES`. CLUSTER_ID counts as a KAFKA_ variable, because Kafka's container image reads it without a
+ * prefix.
+ */
 function findPrefix(variable: string): (typeof PREFIXES)[number] | undefined {
   return variable === "CLUSTER_ID" ? "KAFKA_" : PREFIXES.findLast((each) => variable.startsWith(each));
 }

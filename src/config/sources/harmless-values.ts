@@ -11,7 +11,7 @@ export const HIDDEN = "[hidden]";
 
 const toSet = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/));
 
-/** The settings whose values are names, or lists of names. */
+/** The settings whose values are only names or lists of names, and so may be shown to outsiders. */
 const NAMES = toSet(
   `advertised.host authorizer.class.name authorizer.groups.claims broker.rack brokers cluster.id config.providers console.hosts
   controller.listener.names cost.zone.buckets errors.deadletterqueue.topic.name.prefix group.consumer.assignors group.streams.assignors
@@ -21,7 +21,7 @@ const NAMES = toSet(
 const PLACES = toSet(
   "advertised.listeners http.listener listeners object.store peer.listener schema.registry.listener table.store wal zone.buckets",
 );
-/** Of these settings only the hosts are shown, because a path can be a credential too. */
+/** The settings whose values are URLs. Only their scheme, host and port are shown, because a path can be a credential too. */
 const WEB_ADDRESSES = toSet(
   "console.connect.urls console.oidc.issuer console.url sasl.oauthbearer.jwks.endpoint.url table.catalog.oauth2.uri table.catalog.uri",
 );
@@ -40,7 +40,10 @@ export function findBrokerSetting(name: string): Setting | undefined {
   return SETTINGS.get(ofListener) ?? SETTINGS.get(ofListener.slice(ofListener.indexOf(".") + 1));
 }
 
-/** `isIndirect` says that a provider or a file of secrets has given the value. */
+/**
+ * Returns a broker setting's value as it may be shown to outsiders, with possible secrets replaced by "[hidden]". `isIndirect` means that
+ * the value came from a config provider or a file of secrets.
+ */
 export function showBrokerValue({ name, type, limits }: Setting, value: string, isIndirect = false): string {
   if (type === "password") return HIDDEN;
   if (!isFreeText(type) || limits.values !== undefined) return value;

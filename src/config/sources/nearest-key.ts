@@ -28,7 +28,7 @@ function editDistance(left: string, right: string, most: number): number {
 /** The key length from which two wrong letters count as a typing mistake. Short keys can differ by two letters without being related. */
 const LONG_KEY_LENGTH = 10;
 
-/** `num_partitions`, `numPartitions` and `Num.Partitions` are one key. */
+/** Normalises a key for comparison, so that `num_partitions`, `numPartitions` and `Num.Partitions` are equal. */
 const squeeze = (key: string): string => key.toLowerCase().replace(/[^a-z0-9]/g, "");
 
 /**
@@ -38,8 +38,8 @@ const squeeze = (key: string): string => key.toLowerCase().replace(/[^a-z0-9]/g,
 const hidePairs = (key: string): string => key.replace(/\b(min|max)\b/g, "?").replace(/\b(host|port)\b/g, "@");
 
 /**
- * The known key that `unknown` is a typing mistake of: one letter is wrong, or two in a long key. Case and separators do not count. Undefined when no
- * known key is that near.
+ * Returns the known key of which `unknown` is probably a typo, or undefined if there is none. One letter may differ, or two in a long key.
+ * Case and separators are ignored.
  */
 export function findMistypedKey(unknown: string, known: Iterable<string>): string | undefined {
   const squeezed = squeeze(unknown);

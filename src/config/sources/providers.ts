@@ -1,9 +1,10 @@
 /**
- * Kafka's configuration providers (KIP-297, KIP-421, KIP-887, KIP-993): `${ALIAS:PATH:KEY}` in a value stands for a secret that is kept
- * elsewhere. Kafka leaves a placeholder that it cannot resolve in the value, so that its text becomes the password. Here it is an error.
+ * Implements Kafka's config providers (KIP-297, KIP-421, KIP-887, KIP-993). A placeholder `${ALIAS:PATH:KEY}` in a value stands for a
+ * secret that is kept elsewhere. If Kafka cannot resolve a placeholder, it leaves it in the value, so that its text becomes the password.
+ * In Weir that is an error.
  *
- * Only what a process is started with is resolved. Settings that clients change at run time never get here, so a client cannot read the
- * broker's files or environment through them.
+ * Placeholders are resolved only in the settings with which a process starts, and never in dynamic settings. So a client cannot use them to
+ * read the broker's files or environment.
  */
 import { join, sep } from "node:path";
 import type { Environment } from "../../base/system/process-environment.ts";
@@ -42,12 +43,15 @@ export interface ProviderWorld {
   readonly files: ConfigFiles;
 }
 
-/** Why one placeholder has no value, and what to do. */
+/** Creates the error for a placeholder that cannot be resolved, from the reason and the remedy. */
 type Fail = (reason: string, remedy: string) => Trouble;
 
 export class ConfigProviders {
   readonly #aliases: ReadonlySet<string>;
-  /** Keys in lower case, because the names of environment variables have no case. */
+  /**
+   * The settings `config.providers` and `config.providers.*`. The keys are in lower case, because a key that comes from an environment
+   * variable has lost its case.
+   */
   readonly #declarations: ReadonlyMap<string, string>;
   readonly #world: ProviderWorld;
   /** The resolved secrets, by the key of their setting. */
@@ -68,7 +72,7 @@ export class ConfigProviders {
     return [...this.#literalKeys].sort();
   }
 
-  /** Keys of the settings for which a provider has given an empty text, as a failed deployment leaves it. */
+  /** The keys of the settings for which a config provider has returned an empty text. That often means that a secret was not deployed. */
   get emptyKeys(): readonly string[] {
     return [...this.#resolved].filter(([, secrets]) => secrets.includes("")).map(([key]) => key);
   }
@@ -77,7 +81,10 @@ export class ConfigProviders {
     return [...value.matchAll(PLACEHOLDER)].some(([, alias = ""]) => this.#aliases.has(alias));
   }
 
-  /** A provider's value is not searched for placeholders again. Throws Trouble "config-provider-failed". */
+  /**
+   * Replaces the placeholders `${ALIAS:PATH:KEY}` in a setting's value with what the config providers return. The inserted text is not
+   * searched for placeholders again. Throws Trouble "config-provider-failed".
+   */
   resolve(key: string, set: SetValue): SetValue {
     if (isProviderKey(key)) return set;
     const secrets: string[] = [];
@@ -98,7 +105,9 @@ export class ConfigProviders {
     return { value, source: set.source, isIndirect: true };
   }
 
-  /** Runs `check`. If it throws a Trouble about a resolved setting, the resolved values are taken out of it. */
+  /**
+   * Runs `check`. If it throws a Trouble about a setting whose value came from a config provider, that value is hidden in the error's text.
+   */
   hidingValues<T>(check: () => T): T {
     try {
       return check();
@@ -106,8 +115,8 @@ export class ConfigProviders {
       if (!(error instanceof Trouble) || error.code === "config-provider-failed") throw error;
       const secrets = [...this.#resolved].flatMap(([key, values]) => (isAbout(error, key) ? values : []));
       if (secrets.length === 0) throw error;
-      // In the message, the single elements of a secret list are hidden too, because it can name one. In the remedy they are not,
-      // because it lists the valid elements.
+      // If a secret is a list, also hide each of its elements in the message, which may quote just one. Do not hide them in the remedy,
+      // which may list the valid elements.
       const message = hide(error.message, [...secrets, ...secrets.flatMap((secret) => secret.split(/[,;]/))]);
       const remedy = error.remedy === undefined ? {} : { remedy: hide(error.remedy, secrets) };
       const { code, retryable, exitCode } = error;

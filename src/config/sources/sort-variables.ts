@@ -11,11 +11,16 @@ export const findSetting = (key: string): Setting | undefined => SETTINGS.get(ke
 
 export interface SortedVariables {
   readonly settings: readonly GivenValue[];
-  /** Unknown names, and known ones whose values are wrong for a broker. */
+  /**
+   * The variables that are not applied: those with an unknown name, and those whose value suggests that they are meant for another program.
+   */
   readonly ignored: readonly EnvironmentSetting[];
 }
 
-/** `allKeys` are the keys of all sources. */
+/**
+ * Separates the environment variables that are broker settings from those that must be ignored. `allKeys` has the keys that are set in the
+ * properties file, the environment and on the command line.
+ */
 export function sortVariables(
   variables: readonly EnvironmentSetting[],
   allKeys: readonly string[],
@@ -49,7 +54,10 @@ function listStoreVariablesOfClients(variables: readonly EnvironmentSetting[], a
   return [...(hasTwoIdentities ? identity : []), ...(needsAuthority ? [] : ["KAFKA_SSL_CA_LOCATION"])];
 }
 
-/** Settings that clients have under the same name, with other values: KAFKA_COMPRESSION_TYPE=none is an application's. */
+/**
+ * The settings that Kafka clients have under the same name, but with other valid values. For example, KAFKA_COMPRESSION_TYPE=none is
+ * invalid for a broker, so it must be meant for an application.
+ */
 const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
   "compression.type",
   "connections.max.idle.ms",
@@ -64,7 +72,8 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
 const SEGMENT_SETTINGS = /^log\.(segment\.bytes|roll\.(ms|hours)|index\.(interval|size\.max)\.bytes)$/;
 
 /**
- * Detects a value that is invalid for a broker, in a variable that may be meant for another program. Elsewhere an invalid value is an
+ * Returns whether a KAFKA_ variable is probably meant for another program, and so is ignored. Apart from a few special cases, that is so if
+ * its value is invalid and the setting is one that clients share, or has no effect in Weir. For all other settings an invalid value is an
  * error, because a setting such as retention must not be ignored.
  */
 function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigProviders): boolean {
@@ -88,8 +97,8 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
 }
 
 /**
- * Matches an advertised listener on a loopback address, which may be the local end of a tunnel to the default listener. It does not make
- * the broker listen on all interfaces.
+ * Matches a single PLAINTEXT listener that is advertised on a loopback address. That may be the local end of a tunnel to the default
+ * listener. So such a value of `advertised.listeners` does not make the broker listen on all interfaces.
  */
 const LOOPBACK_ADDRESS = /^\s*PLAINTEXT:\/\/(localhost|127\.0\.0\.1):\d+\s*$/i;
 

@@ -1,6 +1,7 @@
 /**
- * Settings from a properties file and from the command line, for brokers and for commands. A key is not always a name: a PEM block or a
- * JAAS entry without backslashes falls apart into lines, and each is read as a key. So messages show only keys that look like names.
+ * Reads settings from a properties file and from the command line, for brokers and for CLI commands. A key may be part of a secret. For
+ * example, if a PEM block or a JAAS entry lacks the backslashes that continue its lines, each line is read as a key. So messages show only
+ * keys that look like setting names.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { SetValue } from "../values.ts";
@@ -13,7 +14,7 @@ export interface PropertiesFile {
 
 export interface GivenValue extends SetValue {
   readonly key: string;
-  /** The key, or its position if it may be part of a secret. */
+  /** How messages refer to the key. It is the key itself, or its position in the file or command line if it may be part of a secret. */
   readonly shownKey: string;
 }
 
@@ -52,7 +53,10 @@ export function readFileSettings(file: PropertiesFile | undefined): readonly Giv
   });
 }
 
-/** `option` is "--override" or "--command-property". Throws Trouble with this `code`. */
+/**
+ * Parses the KEY=VALUE arguments of a command-line option, which is "--override" or "--command-property". Throws a Trouble with the code
+ * `code` if one is malformed.
+ */
 export function readArgumentSettings(option: string, texts: readonly string[], code: string): readonly GivenValue[] {
   return texts.map((text, index) => {
     const place = `${option} number ${index + 1}`;
@@ -68,7 +72,10 @@ export function readArgumentSettings(option: string, texts: readonly string[], c
 
 const GUARD_LINE = /^\s*(authorizer\.class\.name|ssl\.client\.auth|listener\.name\.[\w.-]+|listener\.security\.protocol\.map)\s*=/;
 
-/** The number of a line that sets a security setting, and that a backslash has joined to the property in line `first`. */
+/**
+ * Checks whether a stray backslash makes a security setting part of the value that begins on line `first`. Returns the line number of that
+ * setting, or undefined.
+ */
 function findSwallowedLine(lines: readonly string[], first: number): number | undefined {
   for (let line = first; /(?<!\\)(\\\\)*\\$/.test(lines[line - 1] ?? ""); line++) {
     if (GUARD_LINE.test(lines[line] ?? "")) return line + 1;

@@ -1,9 +1,9 @@
 /**
- * The names under which the metadata log stores dynamic broker settings.
+ * Maps dynamic broker settings to the names under which the metadata log stores them. Only `logger.level` is stored under another name.
  *
- * `logger.level` is read-only in release 0.2.0. If such a broker found it among the dynamic settings, it would reject every further change
- * of them. It keeps a name that it does not know, so the level is stored under another name. That needs no cluster format, and a rollback
- * stays possible.
+ * In release 0.2.0, `logger.level` is read-only. If a broker of that release found it among the dynamic settings, it would reject every
+ * further change of them. It does accept a name that it does not know. So the other name needs no new metadata format, and a rollback stays
+ * possible.
  */
 
 const LEVEL = "logger.level";

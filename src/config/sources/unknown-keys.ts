@@ -1,6 +1,7 @@
 /**
- * Which keys that are not settings stop the start. Most do not: Kafka's files hold the keys of plug-ins and of older versions, and other
- * programs write variables with our prefixes. A mistyped key in a file does, and so does a mistyped security setting from any source.
+ * Decides which unknown configuration keys stop the broker from starting. Most do not, because Kafka's properties files contain keys of
+ * plug-ins and of older versions, and other programs set variables with the same prefixes. A typo of a known key stops the start if it is
+ * in a file. A typo of a security setting does so in any source.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { ListenerPlan } from "../security/listener-plan.ts";
@@ -45,21 +46,27 @@ export interface UnknownKey {
   readonly isVariable: boolean;
 }
 
-/** Throws Trouble "config-unknown-key". */
+/**
+ * Throws Trouble "config-unknown-key" if an unknown key looks like a typo of a known setting. For an environment variable, only typos of
+ * security settings count.
+ */
 export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKey): void {
   const near = findMistypedKey(key, SETTINGS.keys());
   if (near !== undefined && (!isVariable || (isGuardVariable(near) && value.trim() !== "")))
     throw unknownKey(subject, `did you mean ${near}?`);
   if (SWITCHED_OFF.test(value.trim()) && !/^allow/i.test(key)) return;
-  // This handles a line of an environment file that was put into a properties file.
+  // A shell line such as `export KAFKA_X=value` in a properties file is read as the key "export". Take the variable's name from the value.
   const name = key === "export" ? (value.split("=")[0] ?? "") : key;
   const meant = findMeantGuard(name) ?? findMeantGuard(name.toLowerCase().replaceAll("_", "."));
   if (meant !== undefined) throw unknownKey(subject, `did you mean ${meant}?`);
 }
 
-/** Applies to a broker that has TLS or SASL. Throws Trouble "config-unknown-key". */
+/**
+ * Throws Trouble "config-unknown-key" for an unknown `ssl.*` or `sasl.*` key, unless it is known to be harmless. It is called only for a
+ * broker that has TLS or SASL.
+ */
 export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { hasTls, hasSasl }: ListenerPlan): void {
-  // These switches do not exist, but the broker has the TLS or SASL that they ask for.
+  // `ssl.enabled` and `sasl.enabled` are not real settings. They are tolerated if the broker does have the TLS or SASL that they ask for.
   if ((hasTls && /^ssl\.enabled?$/.test(key)) || (hasSasl && /^sasl\.enabled?$/.test(key))) return;
   if (!/^(ssl|sasl)\./.test(key) || SWITCHED_OFF.test(value.trim()) || HARMLESS_KEY.some((pattern) => pattern.test(key))) return;
   throw unknownKey(subject, "it would not protect any listener: remove it, or look up its name in docs/configuration.md");

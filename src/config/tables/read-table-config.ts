@@ -10,7 +10,10 @@ import { type OtherPlaces, parseTableStore } from "./table-store.ts";
 type Settings = OtherPlaces & Pick<Config, "getNumber" | "getBoolean" | "getStatic"> & { sourceOf(name: string): string };
 type Auth = OutsideCatalogConfig["auth"];
 
-/** The share of the memory limit that table workers may use by default, beside the broker's buffers and the decoder. */
+/**
+ * The share of the broker's memory limit that the child processes which write Iceberg tables may use by default. The rest is for the
+ * broker's buffers and the schema decoder.
+ */
 const WORKERS_MEMORY_SHARE = 1 / 4;
 
 /** The default of `table.workers`. */
@@ -47,7 +50,7 @@ export function readTableConfig(config: Settings): TableConfig {
   };
 }
 
-/** The settings that only some kinds of login read. */
+/** The settings of the external Iceberg catalog that apply only with some values of `table.catalog.auth`, each with those values. */
 const AUTH_SETTINGS: readonly (readonly [SettingName, readonly Auth[]])[] = [
   ["table.catalog.credential", ["bearer", "oauth2"]],
   ["table.catalog.oauth2.uri", ["oauth2"]],

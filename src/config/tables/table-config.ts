@@ -8,7 +8,7 @@ export type TableMode = (typeof TABLE_MODES)[number];
 export const MAX_TABLE_NAME_LENGTH = 200;
 export const TABLE_NAME = new RegExp(`^[a-z0-9_]{1,${MAX_TABLE_NAME_LENGTH}}$`);
 
-/** The `weir.table` settings of a topic whose table is on. */
+/** The settings `weir.table*` of a topic that is kept as an Iceberg table. */
 export interface TopicTable {
   readonly mode: TableMode;
   /** Lower-case letters, digits and `_`. */
@@ -17,7 +17,7 @@ export interface TopicTable {
   readonly historyMs: number;
   /** Whether the topic sets `weir.table.history.ms` itself. Only then does it apply in a catalog that expires snapshots on its own. */
   readonly isHistorySet?: boolean;
-  /** -1: no limit. */
+  /** For how long rows are kept in the table, from `weir.table.retention.ms`. -1 means no limit. */
   readonly retentionMs: number;
 }
 
@@ -30,7 +30,7 @@ export interface OutsideCatalogConfig {
   readonly oauth2Uri: string | undefined;
   readonly oauth2Scope: string | undefined;
   readonly signingName: string | undefined;
-  /** The catalog merges and deletes files itself. */
+  /** True if the external catalog merges and deletes the tables' files itself, from `table.catalog.maintains`. */
   readonly maintains: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The broker's settings for Iceberg tables. `read-table-config.ts` checks them together. */
+/** Declares the broker's settings for Iceberg tables. `read-table-config.ts` validates their combinations. */
 import { ours } from "../setting.ts";
 
 const MEBIBYTE = 1024 ** 2;

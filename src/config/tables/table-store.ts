@@ -8,17 +8,23 @@ import { badValue } from "../values.ts";
 
 export type OtherPlaces = Pick<Config, "get" | "objectStore" | "wal" | "walRemote" | "zoneBuckets">;
 
-/** A cluster's folder has its id as a name. */
+/**
+ * Matches a path that begins with a cluster's folder in the object store. That folder is named after the cluster id, which has 22
+ * characters.
+ */
 const IN_CLUSTER_FOLDER = /^[\w-]{22}\//;
 
-/** The default, in the syntax of `object.store`. */
+/** Returns the default of `table.store`, which is the folder `tables` below `object.store`, with the same URL options. */
 export function deriveTableStore(objectStore: string): string {
   if (objectStore === "memory:") return objectStore;
   const { path } = splitOptions(objectStore);
   return `${path.replace(/\/+$/, "")}/tables${objectStore.slice(path.length)}`;
 }
 
-/** Parses a value that was set explicitly. Throws Trouble "config-bad-value". */
+/**
+ * Parses an explicit value of `table.store`. Throws Trouble "config-bad-value" if it is invalid, or overlaps with a location of Weir's
+ * other data.
+ */
 export function parseTableStore(text: string, source: string, others: OtherPlaces): StorePlace {
   const fail = (expected: string) => badValue("table.store", text, expected, source);
   const store = parseObjectStore(text, source, "table.store");
@@ -49,7 +55,9 @@ function listPlaces(config: OtherPlaces): readonly (readonly [key: string, place
   ];
 }
 
-/** Returns the canonical spelling of a place, with a trailing slash. */
+/**
+ * Returns a storage location in a canonical form with a trailing slash, so that `startsWith` tells whether one location contains another.
+ */
 function toFolder(place: string): string {
   const { path } = splitOptions(place.trim());
   if (!/^\w+:\/\//.test(path) || path.startsWith("file:")) {

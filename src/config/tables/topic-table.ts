@@ -18,23 +18,26 @@ export interface ConfiguredTopic {
   readonly configs: ReadonlyMap<string, string>;
 }
 
-/** Also true for a key with that prefix that is no setting. */
+/** Returns whether a topic config is `weir.table` or begins with `weir.table.`, even if no such setting exists. */
 export function isTableSetting(name: string): boolean {
   return name === TABLE_SETTING || name.startsWith(`${TABLE_SETTING}.`);
 }
 
-/** Returns undefined if the table is off. */
+/** Returns the topic's `weir.table`, or undefined if it is "off", so that the topic is not kept as an Iceberg table. */
 export function readTableMode(configs: ConfiguredTopic["configs"]): TableMode | undefined {
   const mode = getTopicValue(configs, TABLE_SETTING);
   return mode === "off" ? undefined : mode;
 }
 
-/** The name that the settings ask for, also while the table is off. */
+/**
+ * Returns the name of the topic's Iceberg table: `weir.table.name`, or one derived from the topic's name. It does so even with
+ * `weir.table=off`.
+ */
 export function readTableName({ name, configs }: ConfiguredTopic): string {
   return getTopicValue(configs, TABLE_NAME_SETTING) || name.toLowerCase().replace(/[.-]/g, "_");
 }
 
-/** Returns undefined if the table is off. */
+/** Reads the settings of the topic's Iceberg table. Returns undefined if the topic has `weir.table=off`. */
 export function readTopicTable(topic: ConfiguredTopic): TopicTable | undefined {
   const mode = readTableMode(topic.configs);
   if (mode === undefined) return undefined;
@@ -57,7 +60,7 @@ export function readSchemaChoice(
   return schema ? { schema, message: getTopicValue(configs, toMessageSetting(part)) || undefined } : undefined;
 }
 
-/** Finds an error in the combination of values that are each valid. */
+/** Returns an error message if a topic's `weir.table*` settings conflict with each other. Each value must already be valid by itself. */
 export function findTopicTableError(topic: ConfiguredTopic): string | undefined {
   const table = readTopicTable(topic);
   if (table === undefined) return undefined;

@@ -3,7 +3,10 @@ import type { Config } from "../config.ts";
 import { describeLargestBatch, type SizeLimits } from "../limits.ts";
 import { getTopicValue, parseTopicValue } from "../topic-settings.ts";
 
-/** `configs` are the topic's own settings. Without a topic, the broker's `message.max.bytes` applies. */
+/**
+ * Returns the size of the largest record batch that a topic accepts. `configs` has the topic's own settings. If it is omitted, the broker's
+ * `message.max.bytes` applies.
+ */
 export function getMaxBatchBytes(config: Config, configs: ReadonlyMap<string, string> = new Map()): number {
   return Math.min(getTopicValue(configs, "max.message.bytes", config), config.sizeLimits.largestBatchBytes);
 }

@@ -1,6 +1,6 @@
 /**
- * Parses `create.topics`, in the syntax that other Kafka images give KAFKA_CREATE_TOPICS: `orders:6:1,prices:1:1:compact`.
- * A wrong entry does not stop the start, because a compose file may have had it for years without an effect.
+ * Parses `create.topics`, in the syntax that other Kafka images use for KAFKA_CREATE_TOPICS: `orders:6:1,prices:1:1:compact`. An invalid
+ * entry does not stop the broker from starting, because a compose file may have contained it for years without any effect.
  */
 
 export interface FirstTopic {
@@ -19,7 +19,7 @@ export interface FirstTopics {
 }
 
 const ENTRY = /^([^:\s]+)(?::(\d{0,9}|-1)(?::(\d{0,4}|-1)(?::([a-z,]*))?)?)?((?:\s+--config[= ][^\s=]+=\S*)*)$/;
-/** How compose files write a line break for a shell. */
+/** Matches the ways in which compose files write a line break as the value of `create.topics.separator`, such as `$$'\n'`. */
 const SHELL_NEWLINE = /^\$+'\\n'$|^\\n$/;
 
 /**
@@ -46,7 +46,8 @@ export function parseFirstTopics(text: string, separator: string): FirstTopics {
 
 function splitEntries(text: string, separator: string): readonly string[] {
   const others = SHELL_NEWLINE.test(separator) ? [] : [...(separator || " \t")].filter((character) => character !== ",");
-  // The comma of `prices:1:1:compact,delete` belongs to the policy.
+  // Split at the separator characters, and then at line breaks and commas. The comma in `prices:1:1:compact,delete` is part of the cleanup
+  // policy, and does not end the entry.
   const lines = others.reduce((rest, character) => rest.replaceAll(character, "\n"), text);
   const entries = lines.split(/\n|(?<![:=](?:compact|delete)),|,(?!(?:compact|delete)(?:[,\s]|$))/);
   return entries.map((entry) => entry.trim()).filter((entry) => entry !== "");

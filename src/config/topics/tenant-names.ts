@@ -1,4 +1,7 @@
-/** Reads the name of a tenant from a stored name, for brokers and clients. `metadata/maps/tenants.ts` knows which tenants exist. */
+/**
+ * Extracts the tenant from the name under which a tenant's resource, such as a topic, is stored. Brokers and clients both use this file.
+ * `metadata/maps/tenants.ts` knows which tenants exist.
+ */
 
 /** Returns the part of a stored name before the first dot, such as `shop` for `shop.orders`. A tenant of that name need not exist. */
 export function tryReadTenantName(storedName: string): string | undefined {

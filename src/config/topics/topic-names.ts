@@ -1,6 +1,6 @@
 /**
- * The rules of a topic's name, and the names of the topics that the brokers write themselves. `scripts/tidy.ts` rejects a second copy.
- * This file imports nothing, because the console's pages use it too.
+ * The rules for topic names, and the names of the topics that the brokers write themselves. `scripts/tidy.ts` fails if another file repeats
+ * these definitions. This file imports nothing, because the console's pages use it too.
  */
 
 export const MAX_TOPIC_NAME_LENGTH = 249;

@@ -1,8 +1,9 @@
 /**
  * Declares the topic settings that Kafka does not have. Those that begin with `confluent.` have Confluent's names.
  *
- * Internal topics cannot have a zone, a relay or a schema. The partitions of coordinators are spread by number, are never relayed, and
- * have records without schemas. They cannot have a table either, but `api/topics/table-topic.ts` rejects that with a message of its own.
+ * Internal topics cannot have the settings for a zone, for relaying between zones, or for schema checks. Their partitions are spread over
+ * the brokers by count and are never relayed, and their records have no schemas. They cannot be kept as Iceberg tables either, but
+ * `api/topics/table-topic.ts` rejects that with its own message.
  */
 import { atLeast, between } from "../checks/setting-checks.ts";
 import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../tables/table-config.ts";

@@ -12,7 +12,10 @@ const FIELDS = new Map<string, keyof ZoneBucketPrices>([
   ["crossed", "crossedGb"],
 ]);
 
-/** Without `zone.buckets`, it returns the prices that such buckets would have at the vendor of `object.store`. */
+/**
+ * Returns the prices of the low-latency buckets in `zone.buckets`: their vendor's list prices, overridden by `cost.zone.buckets`. If no
+ * such bucket is configured, the vendor of `object.store` is assumed.
+ */
 export function getZoneBucketPrices(config: Pick<Config, "get" | "isSet" | "objectStore" | "zoneBuckets">): ZoneBucketPrices {
   const { vendor, prices } = findSideStore(config.zoneBuckets[0]?.store ?? "", config.objectStore);
   const defaults = vendor.zoneBucketPrices ?? { writes: prices.writes, reads: prices.reads, writtenGb: 0, readGb: 0, crossedGb: 0 };
@@ -24,7 +27,7 @@ export function getZonePrice(config: Pick<Config, "getNumber" | "isSet" | "objec
   return config.isSet("zone.price") ? config.getNumber("zone.price") : config.objectStore.vendor.zonePrice;
 }
 
-/** A price that is not named is that of `defaults`. Throws Trouble "config-bad-value". */
+/** Parses `cost.zone.buckets`. A price that it does not name is taken from `defaults`. Throws Trouble "config-bad-value". */
 export function parseZoneBucketPrices(text: string, source = "the configuration", defaults = EXPRESS_PRICES): ZoneBucketPrices {
   const prices: Partial<Record<keyof ZoneBucketPrices, number>> = {};
   for (const entry of splitList(text).filter((each) => each !== "")) {

@@ -5,7 +5,10 @@ import { parseBucket } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
 import { usesZoneBuckets } from "../wal-kinds.ts";
 
-/** Under load, an object is sent after each `intervalMs`, or earlier when `sendBytes` are waiting. */
+/**
+ * The default limits on the PUT rate to a zone bucket. Under load, an object is written every `intervalMs`, or sooner when `sendBytes` are
+ * waiting.
+ */
 export const ZONE_BUCKET_TIMING = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
 
 const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";

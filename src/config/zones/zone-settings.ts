@@ -27,7 +27,10 @@ export const listenerZoneKey = (listenerName: string): string => `listener.name.
 /** The bits of `::ffff:` before an IPv4 address within IPv6. */
 const MAPPED_BITS = 96;
 
-/** `ZONE=NETWORK,...`, with the longest prefix first. An error begins with the entry that is wrong. */
+/**
+ * Parses `zone.subnets`, which is `ZONE=NETWORK,...`. The result is sorted with the longest prefix first. An error message begins with the
+ * invalid entry.
+ */
 export function parseZoneSubnets(text: string): { readonly subnets: readonly ZoneSubnet[] } | { readonly error: string } {
   const subnets: ZoneSubnet[] = [];
   for (const entry of splitList(text).filter((each) => each !== "")) {
@@ -42,7 +45,7 @@ export function parseZoneSubnets(text: string): { readonly subnets: readonly Zon
   return { subnets: subnets.sort((a, b) => b.prefixBits - a.prefixBits) };
 }
 
-/** Also accepts a single address, and an IPv4 network in IPv4-mapped IPv6 form. */
+/** Parses a network in CIDR notation. It also accepts a single address, and an IPv4 network in IPv4-mapped IPv6 form. */
 function tryParseSubnet(text: string): IpNetwork | undefined {
   const [, address = "", prefix] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
   const bytes = tryParseAddress(address);
