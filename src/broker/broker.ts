@@ -31,11 +31,11 @@ import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
 import type { HttpListeners } from "./wire-http.ts";
 
-/** The longest time that a stopping broker waits for in-flight changes of the HTTP API. */
+/** The longest time that a stopping broker waits for running HTTP API requests that change something. */
 const HTTP_CHANGES_MS = 2_000;
 /**
- * The longest time that a stopping broker waits until the new coordinators of its consumer groups know the members' sessions, and which
- * members have left.
+ * The longest time that a stopping broker waits to tell the new coordinators of its consumer groups about the members: their sessions, and
+ * which of them have left.
  */
 const GROUP_MOVES_MS = 2_000;
 /**
@@ -44,7 +44,10 @@ const GROUP_MOVES_MS = 2_000;
  */
 const DISTRUSTING_DRAIN_MS = 2_000;
 
-/** The components that the drain and the readiness checks use directly. All others are among the `services`. */
+/**
+ * The components that a broker's graceful shutdown and its readiness checks use directly. All other components are registered in
+ * `services`.
+ */
 export interface BrokerParts extends ServingParts {
   readonly services: Services;
   readonly storeChecks: StoreWatchers;
@@ -82,8 +85,8 @@ export interface StartFacts {
 /** The fraction of the shutdown timeout for which the broker waits for requests in flight, before it closes their connections. */
 const REQUESTS_SHARE = 0.4;
 /**
- * The fraction of the shutdown timeout for which the broker waits for others. In that time other brokers move their WAL replicas off this
- * broker or are failed over, and clients move to the new leaders.
+ * The fraction of the shutdown timeout for which a stopping broker waits for other brokers and for clients. In that time, brokers whose WAL
+ * replicas it stores move them elsewhere or are failed over, and clients switch to the new leaders.
  */
 const OTHERS_SHARE = 0.4;
 
@@ -169,8 +172,8 @@ export class Broker {
     if (registry !== undefined) world.logger.info("registry.listening", describeConsole(config, registry.port, "registry"));
     services.start();
     metadata.keepProducerIds();
-    // Loads the coordinators again, because groups and transactions whose records are only in the WAL appear once their partitions are
-    // open.
+    // Open the recovered partitions, and then load the group and transaction coordinators again. State whose records are only in the WAL
+    // can be read only once its partition is open.
     recovered.run(storage.getRecoveredStreams()).then(() => coordinators.loadOwned(), world.onBug);
   }
 
@@ -180,7 +183,7 @@ export class Broker {
     return [...[...owned.storage.admission.getWarnings(), ...server.getWarnings()].map(toCondition), ...services.getWarnings()];
   }
 
-  /** Why topics of `create.topics` do not exist. The broker is ready without them. */
+  /** Returns why topics that the setting `create.topics` lists do not exist yet. They do not keep the broker from being ready. */
   getMissingTopics(): readonly Condition[] {
     return this.parts.firstTopics.getWarnings();
   }
@@ -200,7 +203,8 @@ export class Broker {
     const distrust = storeChecks.getDistrust();
     if (distrust !== undefined) problems.push({ text: `nothing is acknowledged: ${distrust.message}`, cause: findStoreCause(distrust) });
     problems.push(...cluster.fitness.describe().problems);
-    // Opening the recovered partitions is the last step of a start, and ends without an operator's action.
+    // The broker is not ready while it is still opening the partitions that it has recovered from its WAL. That is the last step of a
+    // start, and needs no operator.
     const { count, trouble } = recovered.left;
     if (count > 0 && trouble === undefined) problems.push({ text: `${count} recovered partitions are not open yet` });
     // A missing or damaged WAL lasts until an operator acts. It makes the broker unready, so that a rolling restart that waits for
@@ -276,7 +280,7 @@ export class Broker {
       const othersMs = plannedMs * OTHERS_SHARE;
       const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStaleMembers);
       if (endUserStreams !== undefined) await endUserStreams();
-      // The other brokers are about to reject this broker's connections.
+      // Close the connections to other brokers once this broker has left the cluster, because they would reject them from now on.
       if (hasLeft) await peers.close();
       services.reach("handed-over");
       const answered = server.drain(plannedMs * REQUESTS_SHARE);
@@ -314,7 +318,10 @@ export class Broker {
     return remains === undefined;
   }
 
-  /** Describes what still depends on this broker's WAL or device, or returns undefined if nothing does. */
+  /**
+   * Describes why this broker's WAL or device must be kept after the shutdown, for example for records that were not uploaded. Returns
+   * undefined if there is no such reason.
+   */
   private describeRemains(ended: unknown, isWalEmpty: boolean): string | undefined {
     const { world, replicas, recovered, owned } = this.parts;
     const walIds = replicas.listDependentWals().join(",");

@@ -1,6 +1,6 @@
 /**
- * What a process needs to own partitions: an opened WAL, storage on it, and the partitions' logs. A serving broker has more around it (`wire-up.ts`), and an
- * evacuation has nothing else (`evacuation.ts`).
+ * Constructs what a process needs to lead partitions: an opened WAL, the storage layer on it, and the partitions' logs. A serving broker
+ * adds more (`wire-up.ts`). The process that recovers a failed broker's WAL needs only this (`evacuation.ts`).
  */
 
 import type { Config } from "../config/config.ts";
@@ -50,7 +50,7 @@ export interface OpenWalStep {
   readonly device: WalDevice;
   readonly nodeId: number;
   readonly metadata: BrokerMetadata;
-  /** The metadata log knew this WAL before this process registered. */
+  /** True if the metadata log already listed this WAL before this process registered. */
   readonly wasKnown: boolean;
   /**
    * The I/O limits of the WAL's volume. A process without clients omits them, because it has no produce latency to protect from throttling.
@@ -78,7 +78,7 @@ export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
     ring: world.allocateRing(config.ringCapacityBytes),
     clusterId: image.clusterId,
     nodeId,
-    // A WAL that the log did not know before this registration begins blank.
+    // A WAL that is new to the metadata log has no recorded upload position, and is opened as an empty WAL.
     getCommittedPosition: () => (wasKnown ? getCommittedPosition(metadata) : undefined),
     metadataSlot: image.slot,
     metadataSlotHash: hashText(image.hash),
@@ -109,11 +109,14 @@ export interface OwnedPartitions {
 }
 
 export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "wasKnown" | "volume" | "side" | "isTakenOver"> {
-  /** The part of the store that is this cluster's. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;
   readonly clientState?: ClientState;
-  /** The default is true. If it is false, the process only evacuates the WAL, and somebody is waiting for its uploads. */
+  /**
+   * Whether the process serves clients. The default is true. If false, it only recovers and uploads a failed broker's WAL, so its uploads
+   * are urgent.
+   */
   readonly hasClients?: boolean;
 }
 
@@ -129,8 +132,8 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     damage,
     listStreams: () => ownership.list(),
     store: clusterStore,
-    // The position at which the WAL was opened is used, and not the one in the current metadata. If this process was fenced meanwhile,
-    // that may be its successor's position, beyond the end of this WAL.
+    // Use the upload position from the time when the WAL was opened, and not the one in the current metadata. If this process was fenced
+    // meanwhile, the metadata may have its successor's position, which lies beyond the end of this WAL.
     committedPosition: opened.start,
     commits: metadata,
     ranges,
@@ -165,8 +168,8 @@ const TAKEOVER_CUT_SHARE = 3;
 function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "image">): CutRoom | undefined {
   if (config.isSet("upload.size.bytes")) return undefined;
   const ringBytes = config.ringCapacityBytes;
-  // One upload takes at most a quarter of the WAL. The rest is for records that arrive during uploads and outages. With `wal=s3:` the
-  // limit is a third of the WAL's memory buffer (ring).
+  // One upload takes at most a quarter of the WAL, and at most the size of its ring buffer in memory. The rest of the WAL is for records
+  // that arrive during uploads and outages. With `wal=s3:`, a quarter of the WAL is a third of that buffer.
   const maxBytes = Math.min(ringBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4);
   if (config.get("cluster.brokers") !== "many") return { ringBytes, maxBytes };
   const crowding = { maxBytes, getMsPerRange: () => getCutMsPerRange(metadata.image) };

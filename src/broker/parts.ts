@@ -1,4 +1,7 @@
-/** What the steps of a start (`wire-up.ts`) have constructed so far. Each `wire-` file builds on one of these. */
+/**
+ * The components that exist after each step of a broker's start (`wire-up.ts`). Each `wire-*.ts` file takes one of these interfaces as its
+ * input.
+ */
 import type { Fencing } from "../api/services.ts";
 import type { StoreWork } from "../cluster/fitness/store-work.ts";
 import type { Predecessor } from "../cluster/moves/arrival.ts";
@@ -40,7 +43,10 @@ export interface StoreParts {
   /** The cluster's folder in `store`. */
   readonly clusterStore: ObjectStore;
   readonly work: StoreWork;
-  /** The store without the monitoring by `work`, so that a failed probe for another broker does not count as a failure of this one. */
+  /**
+   * The object store without the tracking of stalled requests by `work`. Probes on behalf of another broker use it, so that their failures
+   * do not count as this broker's own.
+   */
   readonly unwatchedStore: ObjectStore;
 }
 

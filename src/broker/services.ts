@@ -18,11 +18,11 @@ export type Stage = (typeof STAGES)[number];
 export interface Service {
   /** Called once, when the broker begins to serve clients. */
   start?(): void;
-  /** What /readyz reports without making the broker unready. */
+  /** Returns the service's warnings, which /readyz reports without making the broker unready. */
   getWarnings?(): readonly Condition[];
   /** Called when a graceful shutdown begins, for a service that stops a part of its work before it is closed. */
   beginDrain?(): void;
-  /** It may be called twice, because a broker can be fenced during its drain. */
+  /** Stops the service. It may be called twice, because a broker can be fenced during its graceful shutdown. */
   close(): void;
 }
 

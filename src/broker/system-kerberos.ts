@@ -1,4 +1,4 @@
-/** The system's Kerberos for brokers and commands. A process that never asks for it loads none of its code. */
+/** Provides the operating system's Kerberos library (GSSAPI) to brokers and CLI commands. Its code is loaded only on first use. */
 import type { Gssapi } from "../base/gssapi.ts";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { SystemClock } from "../base/system/system-clock.ts";

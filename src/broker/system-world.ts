@@ -60,12 +60,18 @@ import { getSystemGssapi } from "./system-kerberos.ts";
 import { COMMIT, KAFKA_VERSION, VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 
-/** The number of device writes in flight. The probe of the device decides how they are made. */
+/**
+ * The maximum number of writes that a broker's own WAL has in flight on its device. Whether they use Linux AIO or threads is decided when
+ * the device is opened.
+ */
 export const WAL_WRITE_DEPTH = 4;
 
-/** The part of `cli/inheritance.ts` that a world needs. Child processes get all of it. */
+/** The values that a process passes on to its child processes (`cli/inheritance.ts`), as far as `makeSystemWorld` needs them. */
 export interface WorldInheritance {
-  /** The command that an operator runs here to continue without the cluster's former machines. Error messages quote it. */
+  /**
+   * The `weir restore` command line for this configuration. Error messages quote it, so that an operator can continue after the machines
+   * that had the cluster's WALs are lost.
+   */
   readonly restoreCommand: string;
   readonly s3Access: S3Access;
 }

@@ -13,7 +13,7 @@ export class Undo {
     };
   }
 
-  /** Returns `part`, which is closed when the steps run. */
+  /** Registers `part` to be closed if the broker's start fails, and returns it. */
   add<Part extends { close(): unknown } | undefined>(part: Part): Part {
     this.push(() => part?.close());
     return part;
@@ -24,7 +24,7 @@ export class Undo {
       try {
         await step.run();
       } catch {
-        // The error is dropped, as the file's header explains.
+        // Ignore errors from closing, because the error that made the start fail is the one to report.
       }
     }
   }

@@ -1,7 +1,10 @@
 /** The version, commit and platform of this executable. */
 import packageJson from "../../package.json" with { type: "json" };
 
-/** `scripts/build.ts` defines it. It is missing in a program that runs from the source files. */
+/**
+ * The git commit of this build, which `scripts/build.ts` defines at compile time. It is undefined when the program runs from the source
+ * files.
+ */
 declare const BUILD_COMMIT: string | undefined;
 
 export const VERSION: string = packageJson.version;

@@ -1,4 +1,7 @@
-/** Reports the kinds of client state that have no budget. Fetch sessions are reported by their handler. */
+/**
+ * Adds two kinds of client state to the broker's report of such state: the tracked applications, and the consumer lag series. They have a
+ * maximum count and no memory budget. Fetch sessions are similar, but their handler reports them.
+ */
 import { MAX_APPLICATIONS } from "../api/applications/applications.ts";
 import type { LagSources } from "../api/services.ts";
 import { LAG_SERIES_MAX } from "../group/group-metrics.ts";

@@ -36,8 +36,8 @@ export interface Membership {
   /** Lists the WALs of unresponsive brokers whose failover is pending, with what this broker is doing about each. */
   readonly listWaits: () => readonly KnownWait[];
   /**
-   * Lets failovers consider this broker's own access to the object store. Until this call, the broker never asks to be failed over, and
-   * considers itself able to fail over others.
+   * Gives the failover logic the results of this broker's object store health checks. Until this call, the broker never asks to be failed
+   * over, and considers itself able to fail over others.
    */
   followFitness(fitness: Fitness["store"]): void;
   /** Returns whether this broker asks to be failed over, because it cannot write to the object store. */
@@ -166,8 +166,8 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
-      // Failovers stay enabled until the replicas here are released. A replica's broker may be dead, and only this broker can fail it
-      // over.
+      // This broker keeps running failovers (`membership`) until the other brokers' WAL replicas have left its device. The broker of such a
+      // replica may be dead, and only this broker can fail it over.
       const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())
         .finally(() => whenRelayed);

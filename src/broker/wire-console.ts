@@ -21,8 +21,8 @@ import { enableHttpLogins, type HttpHandlers, makeAuthenticator } from "./wire-h
 import type { Security } from "./wire-security.ts";
 
 /**
- * The most logins that may wait for their password check. The applications of many users may start at once, and this number of passwords is
- * hashed within a few seconds.
+ * The maximum number of logins to the schema registry, the Iceberg catalog or the REST Proxy that may wait for their password check. Many
+ * applications may start at once, and this many passwords are hashed within a few seconds.
  */
 const FLEET_PENDING_LOGINS = 500;
 

@@ -23,7 +23,9 @@ import { type WiredShares, wireShares } from "./wire-shares.ts";
 export interface Coordinators extends WiredShares, Service {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  /** Asks the coordinator of a transaction, on whichever broker it is. */
+  /**
+   * Verifies with a transaction's coordinator, on whichever broker that is, that a producer may write to a partition in that transaction.
+   */
   readonly gate: TransactionGate;
   /** Writes transaction markers to the partitions of this broker. */
   readonly markers: MarkerWriter;
@@ -36,7 +38,8 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
   const peers = fencing === undefined ? parts.peers : confirmReplies(parts.peers, fencing.confirmations);
   const common = toCommonOptions(parts);
   const { nodeId } = common;
-  // The coordinators need each other: groups verify the offsets of transactions, and transactions write their markers to groups.
+  // The group and transaction coordinators depend on each other. A group verifies transactional offset commits with the transaction
+  // coordinator, which in turn writes its markers to groups. So `gate` refers to `clusterGate`, which is constructed below.
   const gate: TransactionGate = { verify: (request) => clusterGate.verify(request) };
   const shareParts = wireShares(parts, peers);
   const groups = new GroupCoordinator({
@@ -44,8 +47,8 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     gate,
     shareState: shareParts.shareState,
     shareOwners: shareParts.shareOwners,
-    // These peer calls skip the check that this broker was not failed over. They only announce that a group has moved, and their
-    // response reveals no state that this broker owns.
+    // The group coordinator gets the plain connections to other brokers, without the check that this broker was not failed over. It uses
+    // them only to announce that a group has moved, and the responses reveal no state that this broker owns.
     peers: parts.peers,
     reachSlot: (slot) => metadata.reach(slot),
   });
@@ -74,9 +77,11 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     },
     // Reconciliation ends the transactions that a lost WAL has left open.
     start: () => reconciliation.start(),
-    // Only reconciliation stops when a shutdown begins. The coordinators still answer while the partitions are handed over.
+    // When a graceful shutdown begins, stop only the cleanup of transactions that a lost WAL has left open (`reconciliation`). The
+    // coordinators keep answering while the partitions are handed over.
     beginDrain: () => reconciliation.close(),
-    // Clients that wait for a rebalance would hold up a drain. They are sent to another coordinator, and later requests are refused.
+    // Closing the coordinators answers the clients that wait for a rebalance, which would otherwise delay the shutdown. They are sent to
+    // another coordinator, and later requests are refused.
     close() {
       reconciliation.close();
       groups.close();

@@ -43,7 +43,10 @@ export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairme
   readonly handlers?: HttpHandlers | undefined;
 }
 
-/** Returns undefined if there is no authorizer, so that everybody may read everything. */
+/**
+ * Creates the authenticator for endpoints such as /metrics. Returns undefined if the broker has no authorizer, in which case they need no
+ * login.
+ */
 export function makeHttpAuthenticator(
   config: Config,
   world: World,
@@ -140,7 +143,8 @@ export function enableHttpLogins(
   const takingTokens = config.listeners.filter(({ security }) => security?.sasl?.oauth !== undefined);
   authenticator.follow({
     authorizer,
-    // `allow.everyone.if.no.acl.found` is meant for clients that have authenticated at a listener. An anonymous HTTP caller has not.
+    // Anonymous HTTP callers are passed to the authorizer only if ACLs deny by default, or are not enforced.
+    // `allow.everyone.if.no.acl.found` is meant for clients that have authenticated, and must not give anonymous callers access.
     takesAnonymous: settings?.isLogOnly === true || settings?.isAllowedWithoutAcl === false,
     startLogin: () => new PlainExchange({ store: credentials, hasher, listed: new Map() }),
     startTokenLogins: () =>

@@ -1,4 +1,7 @@
-/** Constructs what measures the lag of groups, what finds the open transactions that cause it, and the metrics of findings and of kafka_exporter. */
+/**
+ * Constructs the measurement of consumer lag, and the search for open transactions that block consumers. It also constructs the metrics
+ * that build on them: those of detected application problems (findings), and those compatible with kafka_exporter.
+ */
 import type { Applications } from "../api/applications/applications.ts";
 import { declareExporterMetrics } from "../api/exporter/exporter-metrics.ts";
 import { FindingMetrics } from "../api/findings/finding-metrics.ts";
@@ -11,8 +14,8 @@ import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
 
 /**
- * Returns undefined if there is no HTTP server, as in the simulator. The lag sampler's timers and calls would change the run of each
- * simulator seed.
+ * Constructs the measurement of consumer lag. Returns undefined if there is no HTTP server, as in the simulator. There, the sampler's
+ * timers and requests would change the sequence of events that each random seed produces.
  */
 export function wireLag(
   parts: ServingParts,

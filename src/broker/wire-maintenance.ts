@@ -12,7 +12,10 @@ import type { RecordHold } from "../partition/record-hold.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
 
-/** Constructs that background work and schedules it at once. It needs no call of `start`. */
+/**
+ * Constructs retention, merging of segment objects, log compaction and the moving of old metadata to the bucket. They are scheduled at
+ * once, so the result needs no call of `start`.
+ */
 export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service {
   const common = { ...toCommonOptions(parts), hold };
   common.partitions.holdCopies(hold);
@@ -35,7 +38,8 @@ export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service 
   });
   const paging = new Paging({ ...common, merger, opener, wholeObjects, isCompacting: (stream) => compaction.isRunning(stream) });
   return {
-    // Retention and merging continue while the partitions are handed over.
+    // When a graceful shutdown begins, stop log compaction and the moving of old metadata. Retention and merging continue while the
+    // partitions are handed over.
     beginDrain() {
       compaction.close();
       paging.close();

@@ -1,4 +1,7 @@
-/** Constructs the zone proxy (relay), which forwards the requests of its zone's clients to leaders in other zones, and its server. */
+/**
+ * Constructs the relay (zone proxy). It forwards the requests of clients in this broker's zone to leaders in other zones, and serves the
+ * requests that other relays forward.
+ */
 
 import { Relay } from "../zones/relay.ts";
 import type { ServingParts } from "./parts.ts";

@@ -17,7 +17,10 @@ export function makeIdleCores({ config, world }: Parts): IdleCores {
   return new IdleCores({ ...world, brokerCount: config.getNumber("machine.brokers"), needsDevices });
 }
 
-/** For a broker with `cluster.brokers=one`. Returns undefined if its object store is in memory, which a second broker could not share. */
+/**
+ * Constructs the warning about a saturated event loop for a broker with `cluster.brokers=one`. Returns undefined if the object store is in
+ * memory, because the advice to run more brokers could not be followed.
+ */
 export function wireLoneSaturation(parts: Parts) {
   const { config, world } = parts;
   if (config.objectStore.keptIn === "memory") return undefined;

@@ -40,7 +40,7 @@ export function makeServer(config: Config, world: World, traffic: ZoneTraffic, c
   });
 }
 
-/** A listener on port 0 is advertised with the port it got. */
+/** Returns the advertised listeners. Where one has port 0, the port that the operating system has assigned to it is filled in. */
 export function withRealPorts(config: Config, opened: readonly ListenerConfig[]): readonly ListenerConfig[] {
   return config.advertisedListeners.map((listener) => {
     const real = opened.find((candidate) => candidate.name === listener.name);

@@ -19,8 +19,8 @@ import type { Cluster } from "./wire-cluster.ts";
 import type { HttpStatus } from "./wire-http.ts";
 
 /**
- * Returns undefined if there is no HTTP server, as in the simulator. Nobody could read the statistics there, and the sampler's timers would
- * change the run of each simulator seed.
+ * Constructs the console's live statistics. Returns undefined if there is no HTTP server, as in the simulator. Nobody could read them
+ * there, and the sampler's timers would change the sequence of events that each random seed produces.
  */
 export function wireStats(
   { world, metadata, owned, server, recovered, clientState }: ServingParts & { readonly recovered: Pick<RecoveredOpening, "left"> },

@@ -88,7 +88,10 @@ export interface StartOptions {
   readonly startedMs?: number;
   /** Users that are created if they are missing, before any client is served. */
   readonly firstUsers?: readonly FirstUser[];
-  /** Set for the first or only broker of `weir start`, which uploads the WALs that have no broker any more. */
+  /**
+   * The WAL locations of all brokers on this machine. It is set only for the first or only broker of `weir start`, which uploads any
+   * leftover WALs for which no broker is started any more.
+   */
   readonly machineWals?: MachineWals | undefined;
   /** Called when the node id is known. A broker without `node.id` chooses it during the start. */
   readonly onNodeId?: (nodeId: number) => void;
@@ -155,7 +158,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   const undo = new Undo();
   const steps = new StepTimes(clock, startedMs);
   try {
-    // 1. Listeners, and the lock of an existing WAL.
+    // Step 1 of the start: check the Kafka listeners, open the HTTP listeners, and lock the WAL if it exists.
     const traffic = new ZoneTraffic(config, world);
     const stateLimits = deriveClientStateLimits(config.memoryBytes, config.get("cluster.brokers") === "one");
     const clientState = new ClientState({ ...world, limits: stateLimits });
@@ -185,11 +188,11 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const lockUndo = undo.push(() => lock.release());
     steps.done("openMs");
 
-    // 2 to 4. The object store, the WAL's header and the metadata log.
+    // Steps 2 to 4 of the start: open the object store, read the WAL's header, and read the metadata log.
     const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
     const { stores, cluster, device, header, advertisedBy, formerNeighbours } = await prepareRegistration(first, lock, start);
 
-    // 5. The registration. Before it, nothing is written to a WAL that the metadata log does not know.
+    // Step 5 of the start: register the broker. Until then, no record is written to a WAL that the metadata log does not know.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown, formerNeighbours }, start);
@@ -198,12 +201,13 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     followConfigs(parts);
     const logins = undo.add(wireLogins(parts, kerberos));
 
-    // 6. The WAL's records.
+    // Step 6 of the start: open the WAL, and recover its records.
     const { nodeId } = cluster;
     const lease = undo.add(wireLease(parts, replicas.peerSides));
     const sides = undo.add(await wireSides(parts, lease));
     const volume = readVolumeLimits(config);
-    // The closures of this function live as long as the broker. None may refer to `opened`, which holds the recovered records.
+    // `opened` holds the records that were recovered from the WAL. No closure in this function may refer to it, because those closures live
+    // as long as the broker, and would keep the records in memory.
     const opened = await openOwnWal({ ...parts, device: replicas.device, nodeId, wasKnown, volume, side: sides.first });
     steps.done("recoverMs");
     lockUndo.forget();
@@ -213,7 +217,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
       wireMirror({ ...parts, buckets: sides, peerSides: replicas.peerSides, wal, lease, isYielding: membership.isYielding }),
     );
 
-    // 7. Serving.
+    // Step 7 of the start: construct the storage and the request handlers, and begin to serve clients.
     const deadlineMs = config.getNumber("request.timeout.ms");
     await logins.setUpUsers(firstUsers);
     const firstTopics = new FirstTopicCreation(parts);
@@ -233,12 +237,15 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   }
 }
 
-/** Steps 2 to 4. Afterwards the device is locked, and has the header with which this process registers. */
+/**
+ * Runs steps 2 to 4 of a broker's start: opens the object store, reads the metadata log, and prepares the WAL. Afterwards the WAL's device
+ * is locked, and has the header with which this process registers.
+ */
 async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLock, start: Start) {
   const { clock, random, logger } = world;
   const { undo, steps, status } = start;
 
-  // 2. The object store.
+  // Step 2 of the start: open the object store, and check that it supports conditional writes.
   const firstHeader = await tryReadHeader(lock.device, world);
   const retry = new StartRetry({ clock, random, logger, isWalClaimed: firstHeader?.claimedBy !== undefined });
   start.onDeviceJudged?.(firstHeader?.claimedBy !== undefined);
@@ -252,11 +259,11 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   const advertisedBy = await chooseAdvertisedHost(config, world.routes, store.serverUrl);
   steps.done("findStoreMs");
 
-  // 3. The WAL's header.
+  // Step 3 of the start: lock the WAL, and read or format its header.
   const foundDevice = await lock.take();
   const foundHeader = await readOrFormatHeader(config, world, foundDevice);
 
-  // 4. The metadata log.
+  // Step 4 of the start: read the metadata log, and upload what earlier processes have left in their WALs.
   const cluster = await retry.run("opening the metadata log", () => openCluster({ config, world, store, header: foundHeader, found }));
   config.assignNodeId(cluster.nodeId);
   start.onNodeId?.(cluster.nodeId);
@@ -315,7 +322,7 @@ async function register(
   return { parts, listeners, advertised, missingWalIds };
 }
 
-/** What steps 1 to 6 have constructed for the services. */
+/** The components that a broker's start has constructed before its background services and request handlers (`wireServices`). */
 interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease" | "sides" | "owned" | "fencing" | "firstTopics"> {
   readonly replicas: Replicas;
   readonly membership: Membership;

@@ -86,7 +86,7 @@ export interface World {
    * Opens the object store for the files of Iceberg tables. Its failures do not count against the broker's health. Rejects with a Trouble.
    */
   openTableStore(place: StorePlace): Promise<ObjectStore>;
-  /** The access settings for AWS services other than S3 that Iceberg tables use. */
+  /** The settings for accessing AWS. Iceberg tables use them for AWS services other than S3. */
   readonly s3Access?: S3Access;
   readonly credentialWatch?: CredentialWatch;
   /** False when `openWalDevice` would create the WAL. */
@@ -99,36 +99,46 @@ export interface World {
   openWalDevice(existing?: WalConfig, options?: { readonly isReadOnly: boolean }): Promise<WalDevice>;
   /** How other processes of this machine find this one and its WAL. */
   describeProcess(config: Config): ProcessPlace;
-  /** These two are for a bug report. A simulated world has neither. */
+  /**
+   * `describeMachine` and `recentLog` supply the machine's details and the latest log lines for a bug report. The simulator has neither.
+   */
   readonly describeMachine?: () => Omit<MachineFields, "version" | "commit">;
   readonly recentLog?: Pick<RecentLog, "list"> | undefined;
   readonly neighbours: Neighbours;
   readonly processor: Processor;
-  /** This is absent if the world takes no CPU profiles. */
+  /** Takes CPU profiles of this process. It is absent where that is not supported. */
   readonly profiler?: Profiler;
   readonly routes: Routes;
   /** Returns the cloud whose termination notices are polled, or undefined if none are. It makes no request itself. */
   findCloud(): Cloud | undefined;
   readonly evacuators: Evacuators;
-  /** Returns a singleton, so its users must not close it. Its code is loaded at the first call. */
+  /**
+   * Returns the process-wide schema decoder, which parses schemas and converts records in a child process. Callers must not close it. Its
+   * code is loaded at the first call.
+   */
   getSchemaDecoder(): SchemaDecoder;
-  /** Starts a process for `schema/decoder/batch-checker.ts`. May throw. */
+  /** Starts a child process that checks record batches against their schemas (`schema/decoder/batch-checker.ts`). It may throw. */
   startChecker(listener: ProcessListener): ConfinedProcess;
-  /** Starts a process that follows the orders of `table/worker/messages.ts`. May throw. */
+  /** Starts a child process that converts records for Iceberg tables. `table/worker/messages.ts` defines its messages. It may throw. */
   startTableWorker(listener: ProcessListener): StreamingProcess;
   /**
    * The kind of the network file system that holds the file, for example "NFS". It is undefined for a local file system, and if the path
    * does not exist.
    */
   findNetworkFileSystem(path: string): Promise<string | undefined>;
-  /** This is absent if the world has no real files. */
+  /**
+   * Finds out whether the WAL or the object store is on a file system in memory. It is absent in the simulator, which has no real files.
+   */
   readonly findMemoryStorage?: (config: Config) => MemoryStorage;
   /**
    * Creates a client for the peer listeners of brokers. It is for a process that checks whether a broker is alive, without being a cluster
    * member.
    */
   makePeerTransport(): Pick<PeerTransport, "connect">;
-  /** The command that an operator runs here to continue without the cluster's former machines. */
+  /**
+   * The `weir restore` command line for this configuration. Error messages quote it, so that an operator can continue after the machines
+   * that had the cluster's WALs are lost.
+   */
   readonly restoreCommand: string;
   /** Listens for other brokers. Rejects with a Trouble. `meter` counts the connections that this process makes. */
   openPeers(config: Config, meter?: MeterPeer): Promise<PeerNetwork>;

@@ -1,9 +1,12 @@
-/** Takes a bounded part of the text of /metrics. With 100,000 partitions, that text has tens of megabytes. */
+/**
+ * Selects a limited number of series from the output of /metrics, for a bug report. With 100,000 partitions, the whole output has tens of
+ * megabytes.
+ */
 import type { ReportParts } from "../../protocol/bug-report-call.ts";
 
 export const SERIES_OF_METRIC = 400;
 const MAX_CHARACTERS = 512 * 1024;
-/** The label that only client-pushed metrics have. They are left out, because clients choose their names. */
+/** The label that identifies the metrics that clients push (KIP-714). A bug report leaves them out, because clients choose their names. */
 const PUSHED = 'client_instance_id="';
 
 /**

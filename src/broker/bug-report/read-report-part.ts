@@ -9,7 +9,10 @@ import type { ReportPart, ReportParts, SettingFields } from "../../protocol/bug-
 import type { World } from "../world.ts";
 import { pickSeries } from "./pick-series.ts";
 
-/** Returns undefined if the world has no real machine, as in the simulator. */
+/**
+ * Collects one part of a bug report from this broker. Returns undefined if the part describes the machine and there is no real one, as in
+ * the simulator.
+ */
 export async function readReportPart(config: Config, world: World, part: ReportPart): Promise<ReportParts[ReportPart] | undefined> {
   if (part === "metrics") return pickSeries((await world.renderMetrics()).join(""));
   if (part === "connectors") return readConnectors(config, world);

@@ -1,4 +1,7 @@
-/** Constructs the checks that the broker can use the object store and that clients reach it. A lone broker only reports stalls. */
+/**
+ * Constructs the checks that this broker can use the object store, and that clients can reach it. With `cluster.brokers=one` there is no
+ * other broker to compare with, so it only reports stalled object store requests.
+ */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -46,7 +49,10 @@ const UNREADY_AFTER_MS = 5_000;
 const IMPAIRED_AFTER_MS = 30_000;
 const WARN_AFTER_MS = 15_000;
 
-/** `shared` is undefined with `cluster.brokers=one`. */
+/**
+ * Constructs the health checks of a broker. `shared` has the parts that only a cluster of several brokers needs, and is undefined with
+ * `cluster.brokers=one`.
+ */
 export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkMeter } | undefined): Fitness {
   const { world, owned, work } = parts;
   const stalls = new StallWatch({ ...world, work, sides: owned.wal.sides });
@@ -80,11 +86,12 @@ export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkM
 }
 
 /**
- * One archived object can fail every read for a while, so stalled reads alone are only a warning. Storage reports failing uploads itself.
+ * Sorts stalled object store requests by their severity for /readyz. Stalled reads are only a warning, because one object in an archive
+ * storage class can make every read fail for a while. Stalled uploads are left out if the storage layer already reports their error.
  */
 function describeStalls(stalls: StallWatch, { storage }: OwnedPartitions): Findings {
   const ofUploads = storage.storeTrouble === undefined ? stalls.describe("uploads", IMPAIRED_AFTER_MS) : undefined;
-  // A full store does not recover by itself.
+  // Warn at once if writes of the metadata log fail because the object store is full, which does not go away by itself.
   const ofLog = stalls.describe("log", stalls.find("log")?.trouble?.code === "store-full" ? 0 : WARN_AFTER_MS);
   return {
     problems: [stalls.describe("wal", UNREADY_AFTER_MS)].filter((found) => found !== undefined),

@@ -22,7 +22,7 @@ export interface JobToolParts {
   readonly crc32c: Crc32c;
   readonly blockCodecs: compression.BlockCodecs;
   readonly keyTables: KeyTables;
-  /** The amount of free memory that is kept for the blocks of the next object. */
+  /** The amount of freed memory, in bytes, that is kept for reuse by the next segment object that a job writes. */
   readonly objectBytes: number;
   /** In tests, reused memory is first filled with a poison pattern. */
   readonly poisonReleased?: boolean;

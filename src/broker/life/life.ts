@@ -27,7 +27,9 @@ export type LifeEnd =
   | { readonly kind: "fenced"; readonly trouble: Trouble };
 
 const QUIET_MS = 60_000;
-/** The minimum time for a drain after a termination notice, even if the notice's deadline has already passed. */
+/**
+ * The minimum time that is planned for a graceful shutdown after the cloud's termination notice, even if the notice's deadline has passed.
+ */
 const LEAST_DRAIN_MS = 2_000;
 
 /** Resolves when the broker serves. Rejects with a Trouble if it cannot start. */
@@ -85,7 +87,10 @@ export class Life {
     if (watch !== undefined) this.#follow(watch);
   }
 
-  /** Drains without waiting for another broker, and ends with "stopped". */
+  /**
+   * Shuts the broker down gracefully after a signal such as SIGTERM. Unlike after a termination notice, it does not wait for a replacement
+   * broker. `whenEnded` then resolves with "stopped".
+   */
   stop(signal: string): void {
     this.#isStopping = true;
     this.#drain(signal, Number.POSITIVE_INFINITY);
@@ -116,8 +121,8 @@ export class Life {
 
   #judgeDrain(isClean: boolean): LifeEnd {
     if (this.#isStopping) return { kind: "stopped", isClean };
-    // If the metadata log does not record the stop, the process must exit. Other brokers on its machine do not fail over a process that
-    // is alive.
+    // After "left" the process stays alive. That is allowed only if the metadata log records the broker's stop. Otherwise the process must
+    // exit, because other brokers on its machine do not fail over a broker whose process is alive.
     return isClean && this.broker.isStopRecorded ? { kind: "left" } : { kind: "stopped", isClean: false };
   }
 }

@@ -18,7 +18,10 @@ import { listOtherBuckets } from "../wal/wanted-buckets.ts";
 import type { Sides } from "../wal/wire-sides.ts";
 
 export interface StoreWatchers extends Service {
-  /** Returns why this broker does not trust the store, and so acknowledges nothing. */
+  /**
+   * Returns the failed safety check of the object store, such as ignored conditional writes, or undefined. While there is one, the broker
+   * acknowledges no writes.
+   */
   getDistrust(): Trouble | undefined;
 }
 
@@ -44,7 +47,8 @@ export function wireStoreChecks(
     const sideBucket = findSideBucket();
     if (sideBucket === undefined) return;
     await sides.probe(sideBucket, signal, races).catch((error: unknown) => {
-      // A WAL replica reports the outages of its bucket itself, and a mirrored WAL does not need that bucket.
+      // Ignore outages of the WAL's bucket here. The WAL replica reports them itself, and a mirrored WAL can move to another bucket. Only
+      // missing support for conditional writes is passed on.
       if (!(error instanceof Trouble)) throw error;
       if (error.code === "store-no-conditional-writes") throw blameWalSetting(error, config);
     });

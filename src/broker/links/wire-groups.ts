@@ -1,4 +1,7 @@
-/** Constructs what a broker does for the consumer groups of cluster links, in its group coordinator and as the link controller. */
+/**
+ * Constructs the services that copy consumer groups over cluster links. One part runs in every group coordinator, and the other on the
+ * broker that controls the links.
+ */
 import { LINK_GROUPS } from "../../link/groups/group-call.ts";
 import { GroupHolds } from "../../link/groups/group-holds.ts";
 import { OrderSender } from "../../link/groups/group-orders.ts";

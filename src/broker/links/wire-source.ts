@@ -1,4 +1,7 @@
-/** Constructs the clients of the source clusters of cluster links, the links' plans, and the schema registry's view of a copy. */
+/**
+ * Constructs three parts of cluster links: the clients that connect to source clusters, the planning of a link, and the hook by which the
+ * schema registry waits for its copied topic to catch up.
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";

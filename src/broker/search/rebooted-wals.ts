@@ -1,9 +1,10 @@
 /**
- * Finds the unreplicated WALs of brokers that were not started again after this machine's reboot, so that their partitions can fail over.
+ * Finds the WALs of brokers that ran on this machine before its reboot and were not started again, so that their partitions can fail over.
+ * It applies to WALs without a remote replica.
  *
- * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a broker's WAL is looked for only
- * if another WAL from the same earlier boot is in use on this machine (`metadata/maps/reboots.ts`). The failover also requires that the
- * broker does not respond when it is suspected in the metadata log.
+ * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a broker's WAL is searched for
+ * only if another WAL from the same earlier boot is in use on this machine (`metadata/maps/reboots.ts`). The failover also requires that
+ * the broker does not respond when it is suspected in the metadata log.
  */
 import type { Config } from "../../config/config.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -13,7 +14,10 @@ import type { MemberInfo } from "../../metadata/record-parts.ts";
 import type { World } from "../world.ts";
 import { type SearchWorld, WalSearch } from "./wal-search.ts";
 
-/** The interval between searches. A volume may be attached or mounted long after the boot. */
+/**
+ * The interval between searches for a broker's WAL on this machine. The search is repeated, because a volume may be attached or mounted
+ * long after the boot.
+ */
 const SEARCH_EVERY_MS = 5_000;
 
 interface Search {

@@ -47,7 +47,10 @@ export class WalSearch {
     return typeof found === "string" ? { kind: (await this.#isLocked(found)) ? "locked" : "free", place: found } : found;
   }
 
-  /** Takes no lock, so it cannot delay the start of the WAL's broker. */
+  /**
+   * Returns the location of the WAL `walId` on this machine, or undefined if it is not found. It does not lock the WAL, so it cannot delay
+   * the start of the WAL's broker.
+   */
   async tryFindPlace(walId: string): Promise<string | undefined> {
     const found = await this.#search(walId);
     return typeof found === "string" ? found : undefined;

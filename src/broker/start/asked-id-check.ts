@@ -45,8 +45,9 @@ export async function checkAskedId(config: Config, world: World, cluster: Opened
 }
 
 /**
- * Returns whether this broker was a member before. It is recognized by its WAL, or by its address if the WAL does not outlive a process.
- * For a broker that has stopped cleanly, only the peer host is known.
+ * Returns whether this broker has been a member of the cluster before. It is recognized by its WAL's header. If its WAL is only in memory
+ * or in a bucket, it is recognized by its advertised address. The registration of a cleanly stopped broker has no listeners, so the host of
+ * its `peer.listener` is compared instead.
  */
 function hasRunHere(config: Config, { image }: OpenedCluster, { claimedBy }: WalHeader): boolean {
   const isHere = (broker: BrokerView): boolean =>

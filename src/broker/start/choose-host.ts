@@ -9,7 +9,9 @@ import type { LiveConfig } from "../../config/live-config.ts";
 import { isLoopbackHost } from "../../config/values.ts";
 import type { Routes } from "../../machine/routes.ts";
 
-/** Fills the empty hosts of `config`, and resolves with a few words for the log on how the host was chosen. */
+/**
+ * Fills the empty hosts of the advertised listeners in `config`. Resolves with a few words for the log that say how the host was chosen.
+ */
 export async function chooseAdvertisedHost(config: LiveConfig, routes: Routes, serverUrl: string | undefined): Promise<string> {
   const { method, host: hostName, isSet } = config.advertisedHost;
   if (method !== "route") return method === "hostname" ? "host name" : "advertised.host";
@@ -26,7 +28,8 @@ async function findAddress(routes: Routes, serverUrl: string | undefined): Promi
     const address = await routes.tryFindSource(proxy ?? url.hostname);
     const route = proxy === undefined ? `route to ${url.hostname}` : `route to the proxy ${proxy}`;
     if (address !== undefined && !isLoopbackHost(address)) return { address, reason: route };
-    // The object store itself is on this machine. If only a proxy is, the main network interface is used below, as that proxy would.
+    // A loopback route without a proxy means that the object store is on this machine, so the host name is used. If only the proxy is on
+    // this machine, the code below takes the main network interface, as that proxy would.
     if (address !== undefined && proxy === undefined) return { address: undefined, reason: `the ${route} is on loopback` };
   }
   const address = routes.tryFindMainAddress();

@@ -53,13 +53,16 @@ export function openUnlessTaken<Opened>(transport: Transport, port: number, open
   }
 }
 
-/** A program that listens only for IPv6 leaves 127.0.0.1 free, but it gets the requests for `localhost`. */
+/**
+ * Returns whether another program listens on this port at [::1]. The port is then still free on 127.0.0.1, but that program would get the
+ * requests for `localhost`.
+ */
 function isTakenForIpv6(transport: Transport, port: number): boolean {
   try {
     transport.listen({ host: "::1", port, backlog: 1 }, NOBODY).close();
     return false;
   } catch (error) {
-    // Any other error means that this machine has no IPv6.
+    // An error other than "port in use" means that this machine has no IPv6, so the port is not taken.
     return codeOf(error) === "listen-port-in-use";
   }
 }

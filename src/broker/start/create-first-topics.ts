@@ -1,6 +1,7 @@
 /**
- * Creates the topics of `create.topics` that are missing. The first attempt ends before any client is served, so that no client creates
- * them automatically with other values. A topic that exists is never changed. One that a client deletes stays away until the next start.
+ * Creates the topics that the setting `create.topics` lists, if they are missing. The first attempt ends before any client is served, so
+ * that no client auto-creates them with other values. An existing topic is never changed. A topic that a client deletes is not created
+ * again until the next start.
  */
 import { outcomeError, planTopic } from "../../api/topics/topic-creation.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";

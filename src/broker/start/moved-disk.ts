@@ -1,7 +1,7 @@
 /**
- * Checks a WAL disk whose last broker did not stop cleanly, and ran on another machine or before a reboot. Holding the disk's lock then
- * does not prove that this broker is gone, and it may be alive although its address does not answer. The check only reads, and comes before
- * the registration. So a refused start fences nobody, and the next start is refused again.
+ * Checks a WAL disk whose last broker did not stop cleanly, and ran on another machine or before a reboot. In that case, holding the disk's
+ * lock does not prove that the former broker is gone. It may be alive even if its address does not answer. The check only reads, and runs
+ * before this broker registers. So a refused start fences nobody, and the next start is refused again.
  *
  * The check cannot detect a shared disk whose other broker writes nothing during the check, or a copy of the disk that was made after the
  * last upload.
@@ -37,7 +37,10 @@ export async function checkMovedDisk({ config, world, cluster, header }: MoveSte
   await checkDisk({ crc32c: world.crc32c, clock: world.clock, logger: world.logger, device, header }, known);
 }
 
-/** `known` is the WAL's state in the metadata log. Rejects with Trouble "wal-shared" or "wal-behind", or with the device's error. */
+/**
+ * Scans the WAL twice, `WATCH_MS` apart, and compares it with its state in the metadata log (`known`). Rejects with Trouble "wal-shared" if
+ * another machine has written to it meanwhile, with "wal-behind" if it is an old copy, or with the device's error.
+ */
 async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
   const { device, header, clock, crc32c } = options;
   const committed = { ...known.committed, lsn: known.committed.lsn as Lsn };
@@ -63,7 +66,10 @@ async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
   }
 }
 
-/** Each scan uses a new scanner, because a scanner caches what it has read. */
+/**
+ * Scans the WAL on the disk from `from` to its end. Each call uses a new scanner, because a scanner caches what it has read and would miss
+ * new writes.
+ */
 async function scanFrom(options: ScanOptions, from: WalPosition): Promise<{ readonly end: WalPosition; readonly continues: boolean }> {
   const scanner = new WalScanner(options);
   try {

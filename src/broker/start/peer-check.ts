@@ -49,7 +49,10 @@ export interface Asker {
   readonly clock: Clock;
 }
 
-/** How long a start waits for a response. A live broker responds far sooner, and a dead machine must not delay the start. */
+/**
+ * How long a starting broker waits for a response from the previous process with its node id. A live broker responds far sooner, and a dead
+ * machine must not delay the start.
+ */
 const START_WAITS_MS = 1500;
 const API_VERSIONS_VERSION = 5;
 const CORRELATION_ID = 1;
@@ -58,9 +61,11 @@ const MAX_ANSWER_BYTES = 64 * 1024;
 const TLS_ALERT = /alert/i;
 
 /**
- * Rejects with Trouble "broker-alive" if the previous process with this node id still responds. If it does not, the start may replace it,
- * which leaves its WAL untouched. `holdsWal` is true if this process has locked that process's WAL. A TLS server that rejects the check is
- * then assumed to be another program.
+ * Rejects with Trouble "broker-alive" if the previous process with this node id still responds at its registered address. Otherwise the
+ * starting broker may replace it, which leaves that process's WAL untouched.
+ *
+ * A TLS server that rejects the check for lack of a client certificate counts as that process, unless `holdsWal` is true. `holdsWal` means
+ * that this process has locked the previous process's WAL, so the server is assumed to be another program.
  */
 export async function refuseLivingPeer(peer: PeerIdentity, asker: Asker, holdsWal: boolean): Promise<void> {
   for (const { host, port, state } of await askListeners(peer, asker, START_WAITS_MS)) {
@@ -83,7 +88,8 @@ export async function refuseLivingPeer(peer: PeerIdentity, asker: Asker, holdsWa
 export function askListeners(peer: PeerIdentity, asker: Asker, withinMs: number): Promise<readonly AddressFinding[]> {
   const askOne = async (listener: Listener): Promise<AddressFinding> => {
     const { host, port, tls } = toPlace(listener);
-    // A stopped process does not complete a TLS handshake, but its kernel accepts the connection.
+    // For a TLS listener, also try a plain TCP connection. A suspended process does not complete a TLS handshake, but its kernel still
+    // accepts connections, so it must not count as unreachable.
     const isAccepting = tls === undefined ? undefined : acceptsConnections({ host, port }, asker, withinMs);
     const state = await ask(peer, { host, port, tls }, asker, withinMs);
     return { host, port, state: state === "unreachable" && (await isAccepting) === true ? "unidentified" : state };
@@ -91,7 +97,7 @@ export function askListeners(peer: PeerIdentity, asker: Asker, withinMs: number)
   return Promise.all(peer.listeners.map(askOne));
 }
 
-/** Whether that broker responds at the addresses that the names of its listeners have at this moment. */
+/** Returns whether the broker `peer` responds at all of its listeners. Their host names are resolved again for each call. */
 export async function respondsAt(
   peer: PeerIdentity,
   asker: Asker & { readonly routes: Pick<Routes, "resolve"> },
@@ -119,7 +125,10 @@ interface AskedPlace extends PeerAddress {
   readonly tls: ClientTls | undefined;
 }
 
-/** The certificate is not verified, because only the same node accepts the request. */
+/**
+ * Returns the connection options for checking a listener. A TLS certificate is not verified, because the request itself identifies the
+ * broker: only the node with the given cluster id and node id accepts it.
+ */
 function toPlace({ host, port, securityProtocol }: Listener): AskedPlace {
   return { host, port, tls: securityProtocol.endsWith("SSL") ? { verify: "nothing" } : undefined };
 }

@@ -1,4 +1,7 @@
-/** Proves at start that the buckets of `wal=s3://` and `express:` have conditional writes. Without them a fence object would not stop a fenced broker. */
+/**
+ * Checks at startup that the WAL's buckets support conditional writes, with `wal=s3://` and `express:`. A failover fences the old broker by
+ * creating its next WAL object. Without conditional writes, that broker could overwrite the object and continue.
+ */
 
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
@@ -31,7 +34,10 @@ export async function probeSideStore(config: Config, world: World, clusterId: st
   if (failure !== undefined) throw failure.reason;
 }
 
-/** Renames the setting in an error, because the errors of every store name `object.store`. */
+/**
+ * Returns a copy of an object store error that names the setting `wal` or `zone.buckets`. The errors of every store name `object.store`,
+ * which is the wrong setting for a WAL's bucket.
+ */
 export function blameWalSetting(trouble: Trouble, config: Pick<Config, "walRemote" | "zoneBuckets">): Trouble {
   const { code, retryable, exitCode } = trouble;
   const rename = (text: string): string => text.replaceAll("object.store", usesZoneBuckets(config) ? "zone.buckets" : "wal");

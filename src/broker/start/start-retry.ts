@@ -14,7 +14,10 @@ import { EndlessRetry, type RetryEvents } from "../../objectstore/endless-retry.
 import type { StoreTroubleCode } from "../../objectstore/troubles.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 
-/** How long a store that has never answered may be unreachable before its endpoint is taken for a mistake. */
+/**
+ * If the WAL is new and the object store has never answered, a starting broker waits this long for it. After that it assumes that the
+ * configured endpoint is wrong, and fails.
+ */
 const MAX_UNREACHABLE_MS = 5_000;
 const LOG_EVERY_MS = 300_000;
 const START_EVENTS: RetryEvents = { failing: "start.waiting", working: "start.resumed", effect: "the broker has not started yet" };
@@ -49,7 +52,7 @@ export interface StartRetryOptions {
   readonly logger: Logger;
   /** True if the WAL already belongs to a cluster, which shows that the configuration has worked before. */
   readonly isWalClaimed: boolean;
-  /** The log events. The default is those of a start. */
+  /** The names and text of the log events about waiting and resuming. The default is `START_EVENTS`. */
   readonly events?: RetryEvents;
 }
 

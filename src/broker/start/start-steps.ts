@@ -1,4 +1,7 @@
-/** The details of steps 1 to 5 of `wire-up.ts`: what a start checks in the WAL and the bucket, and why it refuses. */
+/**
+ * The checks of the WAL and the bucket that a broker makes in steps 1 to 5 of its start (`wire-up.ts`), and the errors with which it
+ * refuses to start.
+ */
 
 import { keepTrouble, mayBeLate, mistake } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
@@ -25,7 +28,7 @@ import { refuseLivingPeer } from "./peer-check.ts";
 import { probeSideStore } from "./probe-side-store.ts";
 import type { StartRetry } from "./start-retry.ts";
 
-/** Returns undefined if there is no device yet, or if it is blank. */
+/** Reads the WAL's header from the device. Returns undefined if there is no device yet, or if it is blank. */
 export async function tryReadHeader(device: WalDevice | undefined, { crc32c }: World): Promise<WalHeader | undefined> {
   const read = device && (await readHeader(device, crc32c));
   return read?.kind === "valid" ? read.header : undefined;
@@ -38,7 +41,8 @@ export async function probeStore(config: Config, world: World, store: ObjectStor
   const { unfitForCluster, keptIn } = config.objectStore;
   if (!found.exists && unfitForCluster !== undefined) throw unfitForCluster;
   const folder = new ScopedStore(store, found.clusterId);
-  // A directory needs no race probe, because link(2) is atomic.
+  // A store in a directory or in memory skips the test with simultaneous conditional writes. A directory creates objects with link(2),
+  // which is atomic.
   const probe = keptIn === "memory" || keptIn === "directory" ? probeConditionalWrites : probeAndRace;
   await retry.run("probing conditional writes", () => probe(folder, random));
   await probeSideStore(config, world, found.clusterId, retry);
@@ -73,7 +77,8 @@ export async function openCluster({ config, world, store, header, found }: Clust
   const isInMemory = isMemoryMode(config);
   const options: OpenClusterOptions = {
     ...(isInMemory && { garbageGraceMs: MEMORY_GARBAGE_GRACE_MS }),
-    // `world` is spread in because the simulator's may also set options of the metadata log, such as `snapshotEverySlots`.
+    // `world` has the broker's outside dependencies. All of it is passed on, because in the simulator it may also set options of the
+    // metadata log, such as `snapshotEverySlots`.
     ...world,
     store,
     found,
@@ -104,8 +109,8 @@ export async function openCluster({ config, world, store, header, found }: Clust
 }
 
 /**
- * Logs the earlier WALs of this node that its partitions depended on before this registration. `after` lists those that they still depend
- * on, which are missing. Returns the ids of those.
+ * Logs what has become of this node's earlier WALs. `before` lists those that partitions depended on before this broker registered. `after`
+ * lists those that partitions still depend on, which are therefore missing. Returns the ids of the missing WALs.
  */
 export function reportOtherWals(
   before: readonly WalState[],

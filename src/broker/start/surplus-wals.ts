@@ -32,12 +32,15 @@ interface SurplusWal {
   readonly nodeId: number;
 }
 
-/** An evacuator that writes no entry of the metadata log for this long is stopped, so that it cannot keep this broker from starting. */
+/**
+ * The timeout for the child process that uploads a leftover WAL (the evacuator). If it writes no entry to the metadata log for this long,
+ * it is stopped, so that it cannot keep this broker from starting.
+ */
 const STALL_MS = 60_000;
 
 /**
- * Returns the node ids of the brokers whose WALs were found and uploaded. It does not reject with a Trouble, because this broker's own
- * partitions must not wait for a WAL that cannot be uploaded.
+ * Uploads the WALs on this machine for which no broker is started any more, and returns their brokers' node ids. It logs a Trouble instead
+ * of rejecting, because this broker's own partitions must not wait for a WAL that cannot be uploaded.
  */
 export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, retry: StartRetry): Promise<readonly number[]> {
   const found = await findSurplus(step, wals);
@@ -61,7 +64,8 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
   const neighbours = listFormerNeighbours(step);
   const headers = await readUnusedHeaders(step, wals, neighbours);
   if (headers.size === 0) return [];
-  // One device can have several names, so the headers of the used ones are compared too.
+  // Also read the headers of the WALs that are in use, and skip their node ids below. One device can have several names, so a path that
+  // looks unused may lead to a WAL that is in use.
   const usedHeaders = await Promise.all(wals.used.map((place) => peekHeader(world, place)));
   const seenIds = new Set([
     cluster.nodeId,
@@ -89,8 +93,8 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
 }
 
 /**
- * Lists the other brokers of this machine. They last ran in the current boot, or in the same boot as the previous process on this broker's
- * WAL.
+ * Lists the registered brokers that last ran on this machine. A machine is identified by its boot id. So these are the brokers that ran in
+ * the current boot, or in the same boot as the previous process on this broker's WAL.
  */
 function listFormerNeighbours({ config, world, cluster: { image, previous }, header }: RenewalStep): readonly BrokerState[] {
   const getBootId = (nodeId: number): string => image.getMember(nodeId)?.machineId ?? "";

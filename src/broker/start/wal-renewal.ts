@@ -96,8 +96,8 @@ export async function saveFoundReplicas({ world, cluster, header }: RenewalStep,
 }
 
 /**
- * Has the previous WAL evacuated, if that is needed. The device is locked before and afterwards. Returns the cluster and the header as they
- * are then.
+ * Has this node's previous WAL recovered and uploaded, if it still has records that are needed. The device's lock is released during the
+ * recovery, and is held again when this resolves. Returns `first` with the cluster metadata and the WAL header as they are afterwards.
  */
 export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock: DeviceLock): Promise<RenewalStep> {
   let step = first;
@@ -106,8 +106,8 @@ export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock
     await lock.release();
     const evacuated = await evacuateFormerWal(step, retry);
     const header = await readOrFormatHeader(step.config, step.world, await lock.take());
-    // The metadata log is read again, because another process may have begun a WAL while the device was unlocked. In older metadata,
-    // that WAL would look like a removed one.
+    // Read the metadata log again, because another process may have begun a new WAL on the device while it was unlocked. The older metadata
+    // would not list that WAL, so it would look like one that was already uploaded and removed.
     const cluster = await retry.run("reading the metadata log", () => evacuated.reopenAs(evacuated.nodeId));
     step = { ...step, cluster, header };
     mustEvacuate = cluster.previous?.walId === header.walId && mustEvacuateFirst(step);
@@ -115,7 +115,7 @@ export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock
   return step;
 }
 
-/** Whether the WAL of this node's last registration must be evacuated before this process registers. */
+/** Returns whether the WAL of this node's last registration must be recovered and uploaded (evacuated) before this process registers. */
 function mustEvacuateFirst({ config, world, cluster, header }: RenewalStep): boolean {
   const { image, previous } = cluster;
   if (previous === undefined || !holdsRecords(image, previous.walId)) return false;
@@ -158,14 +158,17 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
   return cluster;
 }
 
-/** Returns the header with which this process registers. The existing header is kept only for a device-only WAL that stays device-only. */
+/**
+ * Formats a new WAL on the device, and returns its header. If neither the existing WAL nor the configured one has a remote replica, the
+ * existing WAL is kept, and its header is returned.
+ */
 export async function renewWal(step: RenewalStep, device: WalDevice, retry: StartRetry): Promise<WalHeader> {
   const { config, world, cluster, header } = step;
   const { image } = cluster;
   if (config.walRemote === undefined && !hasRemoteSide(header)) return header;
   if (isUnknownWal(image, header) || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
-  // The new header keeps the old owner. A blank device gets its node id only after the registration, because another broker may take the
-  // chosen id first.
+  // The new WAL header keeps the cluster id and node id (`claimedBy`) of the old one. A blank device gets its node id only after the
+  // registration, because another broker may take the chosen id first.
   const { claimedBy } = header;
   const regionBlocks = (await keepsRegions(step, device)) ? header.regionBlocks : chooseRegionBlocks(config, device);
   const tools = { ...world, store: cluster.clusterStore };
@@ -205,7 +208,10 @@ function findLargestBatch(config: Config, regionBytes: number): number {
   return deriveSizeLimits({ ringCapacityBytes: config.ringCapacityBytes, walCapacityBytes, maxFrameBytes }).largestBatchBytes;
 }
 
-/** The highest `max.message.bytes` of any topic, or its default. `config` does not follow the dynamic settings yet. */
+/**
+ * Returns the highest `max.message.bytes` of any topic, or the broker's default if that is higher. This early in the start, `config` lacks
+ * the dynamic settings, so they are read from the metadata here.
+ */
 function findLargestAllowedBatch(config: Config, { image, nodeId }: OpenedCluster): number {
   const live = new LiveConfig(config);
   live.follow(image.getConfigs(ConfigResourceType.BROKER, ""), image.getConfigs(ConfigResourceType.BROKER, String(nodeId)));
@@ -257,7 +263,10 @@ function chooseRegionBlocks(config: Config, device: WalDevice): number | undefin
   return Math.floor(sizeRegions(config, device) / WAL_BLOCK_BYTES);
 }
 
-/** The bytes of each region of a device with `auto:` or `peer:`. Throws Trouble "wal-device-too-small". */
+/**
+ * Returns the size in bytes of each region. With `auto:` or `peer:`, the device is divided into equal regions, one for this broker's WAL
+ * and the others for replicas of other brokers' WALs. Throws Trouble "wal-device-too-small".
+ */
 export function sizeRegions(config: Config, device: Pick<WalDevice, "capacityBytes" | "description">): number {
   const mostBytes = device.capacityBytes / REGION_COUNT;
   if (!config.isSet("wal.region.bytes")) return Math.min(mostBytes, DEFAULT_REGION_BYTES);

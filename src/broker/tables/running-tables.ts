@@ -17,7 +17,7 @@ import { type ServingParts, toCommonOptions } from "../parts.ts";
 import type { Service } from "../services.ts";
 import { type Catalogs, wireCatalog } from "./wire-catalog.ts";
 
-/** The CPU time limit for one record or schema. */
+/** The CPU time limit for processing one record or schema in the worker processes that write Iceberg tables. */
 const RECORD_MS = 5_000;
 
 export class RunningTables {
@@ -61,7 +61,10 @@ export class RunningTables {
     for (const service of [this.committers, this.jobs, this.catalogs]) service.beginDrain?.();
   }
 
-  /** This must be called before the storage closes, because jobs read from it. */
+  /**
+   * Stops the jobs that convert records for Iceberg tables, and the commits to those tables. It must be called before the broker's storage
+   * closes, because the jobs read from it.
+   */
   stopWork(): void {
     this.committers.close();
     this.jobs.close();
@@ -72,7 +75,10 @@ export class RunningTables {
     this.catalogs.close();
   }
 
-  /** Permissions are asked only for the topics that have a table. */
+  /**
+   * Describes the Iceberg tables of those `topics` that the user may see. The permission check `isVisible` is called only for topics that
+   * have a table.
+   */
   list(topics: readonly TopicView[], isVisible: (topic: string) => boolean, hasDetail: boolean): Promise<readonly TableFields[]> {
     const { image } = this.#metadata;
     const hasTable = ({ topicId, configs }: TopicView) => readTableMode(configs) !== undefined || isBound(image, topicId);
@@ -93,7 +99,8 @@ export class RunningTables {
     const isOutside = binding !== undefined && binding.catalog !== builtIn.identity;
     const isOwn = (name: string): boolean => {
       const pointer = TABLE_POINTERS.get(image, name);
-      // If a table's catalog entry (pointer) cannot be read, the table counts as this topic's if the topic's binding has its name.
+      // If the table's entry in the built-in catalog (its pointer) cannot be read, the table counts as this topic's if the topic's metadata
+      // (its binding) has the table's name.
       return pointer === undefined ? name === binding?.name : pointer.topicId === topicId;
     };
     const names = isOutside ? [] : TABLE_POINTERS.resources(image).filter(isOwn).toArray();

@@ -1,6 +1,6 @@
 /**
- * The small part of the Iceberg table feature that every broker loads. The rest (`running-tables.ts`) is loaded when the cluster has its
- * first table, or when another broker or a reader asks about one. Until then this draws no random number and sets no timer.
+ * The small part of the Iceberg table feature that every broker loads. The rest (`running-tables.ts`) is loaded when the cluster gets its
+ * first table, or when another broker or a reader asks about one. Until then, the feature sets no timer and uses no random number.
  */
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { readConsoleAccess } from "../../config/security/console-access.ts";
@@ -30,7 +30,7 @@ export interface TablePorts {
   readonly hold: RecordHold;
   /** Returns the built-in Iceberg catalog, and loads the code for tables if necessary. Rejects with a Trouble. */
   loadCatalog(): Promise<BuiltInCatalog>;
-  /** Loads a topic's table for a resync, or returns undefined if it has none. Rejects with a Trouble. */
+  /** Loads a topic's Iceberg table for the resync of a cluster link, or returns undefined if it has none. Rejects with a Trouble. */
   loadOwn(topic: TopicView): Promise<ResyncedTable | undefined>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Checks that a WAL disk which can be moved between machines still belongs to this broker, by reading its header. After a forced attach to
- * another machine, reads fail here. Even an idle broker must exit then, because its successor refuses to start while it responds.
+ * Checks that a WAL disk which can be moved between machines still belongs to this broker, by reading its header. If the disk was forcibly
+ * attached to another machine, reads fail here. Even an idle broker must exit then, because the broker on the other machine refuses to
+ * start while this one responds.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -9,7 +10,7 @@ import { confirmHeader, DEVICE_TAKEN } from "../../storage/wal/header-store.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 
-/** How long the header may stay unreadable before the WAL counts as failed. Writes may fail for the same time. */
+/** How long the WAL's header may stay unreadable before the WAL counts as failed. Failing writes are tolerated for the same time. */
 export const UNREADABLE_LIMIT_MS = 30_000;
 
 export interface DiskCheckOptions {
@@ -28,7 +29,8 @@ export interface DiskCheckOptions {
 export function makeDiskCheck({ device, wal, crc32c, clock, onLost }: DiskCheckOptions): () => Promise<void> {
   let failing: { readonly sinceMs: number; readonly submittedLsn: number } | undefined;
   const noteUnreadable = (error: unknown): void => {
-    // While the WAL is being written, its writer decides whether the disk has failed.
+    // Restart the timeout whenever the WAL has submitted new writes. While it is being written, the WAL's writer decides whether the disk
+    // has failed.
     if (failing?.submittedLsn !== wal.submittedLsn) failing = { sinceMs: clock.monotonicMs(), submittedLsn: wal.submittedLsn };
     const failingMs = Math.round(clock.monotonicMs() - failing.sinceMs);
     if (failingMs < UNREADABLE_LIMIT_MS) return;

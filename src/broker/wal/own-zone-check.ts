@@ -18,7 +18,10 @@ type ZoneWorld = Pick<World, "findCloud" | "logger" | "clock" | "onBug">;
 export interface OwnZoneCheck {
   /** Returns why the bucket must not be used, or undefined if it may be used. */
   findObstacle(store: string): Promise<string | undefined>;
-  /** Returns whether the results of `findObstacle` rest on a guess. Calling `findObstacle` again retries the read of the zone id. */
+  /**
+   * Returns true while the machine's zone id cannot be read, so that `findObstacle` guesses it from `broker.rack`. Calling `findObstacle`
+   * again retries the read.
+   */
   isProvisional(): boolean;
 }
 
@@ -26,7 +29,10 @@ const ATTEMPTS = 3;
 const RETRY: Backoff = { firstPauseMs: 5_000, maxPauseMs: 300_000 };
 const REMEDY = "`aws ec2 describe-availability-zones` lists the zone ids of this account";
 
-/** The cloud is asked only if a bucket's name has a zone id. */
+/**
+ * Creates the check that a zone bucket is not in this machine's own zone. It asks the cloud's metadata service for the machine's zone id,
+ * but only if a bucket's name contains a zone id.
+ */
 export function makeOwnZoneCheck(config: ZoneConfig, world: ZoneWorld): OwnZoneCheck {
   const getZoneId = (store: string): string | undefined => findSideStore(store, config.objectStore).zoneId;
   const reported = new Set<string>();

@@ -11,8 +11,8 @@ import type { SideTiming } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 
 /**
- * The minimum write interval when the cluster's bucket stands in for a zone bucket. It is the default of `wal.s3.interval.ms`. At a zone
- * bucket's write rate, the cluster's bucket would cost ten times as much.
+ * The minimum interval between WAL writes while the cluster's bucket replaces an unavailable zone bucket. It is the default of
+ * `wal.s3.interval.ms`. At a zone bucket's write rate, the requests to the cluster's bucket would cost ten times as much.
  */
 const STAND_IN_INTERVAL_MS = 50;
 
@@ -33,16 +33,16 @@ export function listOtherBuckets(config: BucketsConfig): readonly string[] {
 }
 
 /**
- * Lists the buckets in which a WAL replica may have been created. The broker that sweeps them may have another kind of WAL than the one
- * that created the replica.
+ * Lists the buckets, other than the cluster's, that are cleaned of the WAL replicas of departed brokers. It includes all of `zone.buckets`
+ * even if this broker's WAL does not use them, because another broker's WAL may have.
  */
 export function listSweptBuckets(config: BucketsConfig): readonly string[] {
   return [...new Set([...config.zoneBuckets.map(({ store }) => store), ...listOtherBuckets(config)])];
 }
 
 /**
- * Returns the configured URL of a bucket that the metadata log names with other options, such as a former endpoint. Returns undefined if
- * the settings have no such URL.
+ * `logged` is a bucket's URL from the metadata log. Returns the URL with which the same bucket is configured now, if its options have
+ * changed, for example its endpoint. Returns undefined if the URL is unchanged, or the bucket is not configured.
  */
 export function tryFindNewAddress(config: BucketsConfig, logged: string): string | undefined {
   const stores = listSweptBuckets(config);
@@ -51,7 +51,10 @@ export function tryFindNewAddress(config: BucketsConfig, logged: string): string
   return stores.find((store) => getName(store) === getName(logged));
 }
 
-/** Returns undefined if the cluster's format allows the metadata log to name every bucket of these settings. */
+/**
+ * Returns an error if a bucket URL in `wal` or `zone.buckets` has a scheme or option that the cluster's metadata format is too old to
+ * store. Otherwise it returns undefined.
+ */
 export function findBucketFormatTrouble(config: BucketsConfig, image: FormatSource): Trouble | undefined {
   const store = listSweptBuckets(config).find((each) => !allowsBucket(image, each));
   if (store === undefined) return undefined;

@@ -23,7 +23,10 @@ import { makeDiskCheck } from "./disk-check.ts";
 
 const ASK_LOG_AFTER_MS = 300;
 
-/** Returns undefined if the WAL has no remote replica. */
+/**
+ * Creates the broker's lease, which limits how long it serves clients without proof that it was not failed over. Returns undefined if the
+ * WAL has no remote replica.
+ */
 export function wireLease({ config, world, metadata }: RegisteredParts, peerSides: StreamSides): Lease | undefined {
   if (config.walRemote === undefined) return undefined;
   const lease = new Lease({ ...world, getHolderConfirmedMs: () => peerSides.confirmedAtMs });
@@ -36,7 +39,10 @@ export interface BrokerFencing extends Fencing {
   readonly whenDeviceTaken: Promise<Trouble>;
 }
 
-/** Returns undefined if nobody can take over the WAL while this process holds its lock. */
+/**
+ * Constructs the checks that this broker was not failed over. Returns undefined if none is needed, because the WAL has no remote replica
+ * and its volume cannot move to another machine. The lock on the WAL then prevents any failover.
+ */
 export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wal: Wal, device: WalDevice): BrokerFencing | undefined {
   const { config, world, metadata, peers, server } = parts;
   const { sides } = wal;
@@ -56,9 +62,9 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
   const listOthers = () => metadata.image.brokers().filter((broker) => broker.nodeId !== config.nodeId && isRunning(broker));
   const reachesPeer = (): boolean => listOthers().some(({ nodeId }) => isAnswering(peers.getState(nodeId)));
   lease?.onLost(() => {
-    // A broker that has lost its lease and reaches no peer closes its client connections, because their requests would wait until they
-    // time out. If only the bucket is down they stay open: the requests may still succeed, and a producer without idempotence would write
-    // them twice.
+    // A broker that has lost its lease and reaches no other broker closes its client connections, because their requests would wait until
+    // they time out. If other brokers are reachable, only the bucket is down, and the connections stay open. Their requests may still
+    // succeed, and a producer without idempotence would write duplicates if it had to retry them.
     if (listOthers().length > 0 && !reachesPeer()) server.closeConnections("cut-off");
   });
   return {

@@ -41,7 +41,10 @@ export interface Mirror extends Service {
   explain(): Pick<SideManager, "reason" | "obstacle">;
 }
 
-/** Returns undefined if the WAL never changes its replica. Close the result after the WAL, whose last commits may need another replica. */
+/**
+ * Constructs the service that replaces the WAL's remote replica when it fails. Returns undefined if this kind of WAL never changes its
+ * replica. Close the result after the WAL, whose last writes may still need a new replica.
+ */
 export function wireMirror(inputs: MirrorInputs): Mirror | undefined {
   const { config, world, metadata, buckets, peerSides, hangs, wal } = inputs;
   const { sides, walId } = wal;

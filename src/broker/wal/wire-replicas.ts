@@ -14,10 +14,15 @@ import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { RegisteredParts } from "../parts.ts";
 
 export interface Replicas {
-  /** Stores the WAL replicas of other brokers. It rejects every replica if the device has no regions. */
+  /**
+   * Stores the WAL replicas of other brokers on this broker's device. It rejects every replica if the device has no space (regions)
+   * reserved for them.
+   */
   readonly holder: RegionHolder;
   readonly peerSides: StreamSides;
-  /** The device for this broker's own WAL. Closing it first ends the writes of other brokers' replicas on it. */
+  /**
+   * The device, wrapped for use by this broker's own WAL. Its `close` first stops the writes to other brokers' replicas on the same device.
+   */
   readonly device: WalDevice;
   /**
    * Makes the writes of other brokers' replicas count against the I/O limits of the volume, which they share with this broker's own WAL.
@@ -25,12 +30,15 @@ export interface Replicas {
   shareVolumeWith(wal: Pick<Wal, "countReplicaWrite">): void;
   /** Uploads the replicas when the broker stops. It resolves when the bucket has all replicas that the metadata log still lists. */
   uploadAll(): Promise<void>;
-  /** The WALs that may have records on this device alone. */
+  /** Lists the ids of other brokers' WALs whose replicas on this device may have records that exist nowhere else. */
   listDependentWals(): readonly string[];
   close(): Promise<void>;
 }
 
-/** `header` is that of the device's own WAL. Rejects with a Trouble of the device. */
+/**
+ * Sets up WAL replication between brokers, and finds the replicas that are already on the device. `header` is the header of this broker's
+ * own WAL. Rejects with a Trouble if the device fails.
+ */
 export async function wireReplicas(parts: RegisteredParts, device: WalDevice, header: WalHeader): Promise<Replicas> {
   const { config, world, metadata, peers, clusterStore } = parts;
   const { clock, random, crc32c, logger, metrics, onBug } = world;

@@ -16,8 +16,8 @@ import type { RegisteredParts } from "../parts.ts";
 import { chooseTiming, listWantedBuckets } from "./wanted-buckets.ts";
 
 /**
- * How long the metadata log may go unread before this broker suspects its own takeover. In a cluster of several brokers, the log is read
- * four times a second. A takeover begins about 2.5 s after a broker has fallen silent.
+ * If the metadata log has not been read for this long, this broker considers that it may have been failed over. In a cluster of several
+ * brokers, the log is normally read four times a second. A failover begins about 2.5 s after a broker has fallen silent.
  */
 const DOUBT_AFTER_MS = 2_000;
 
@@ -38,8 +38,8 @@ export interface Sides {
 }
 
 /**
- * Chooses the replica that the registration lists. A WAL that can change its replica begins in the cluster's bucket, because no peer holds
- * a replica yet, and another bucket may be down.
+ * Chooses the WAL's first remote replica, which the broker's registration records. A WAL that can change its replica always begins in the
+ * cluster's bucket. No other broker stores a replica yet, and any other bucket may be down.
  */
 export function chooseFirstSide(config: Config): SideListing | undefined {
   const { walRemote } = config;
@@ -63,8 +63,8 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
     metadata.image
       .brokers()
       .some((other) => other.nodeId !== config.nodeId && isRunning(other) && !isAnswering(peers.getState(other.nodeId)));
-  // A failover is suspected only if a peer is silent too. An overdue read of the metadata log alone means a slow bucket, and brokers
-  // that still hear from this one wait longer than its lease lasts before they fail it over.
+  // This broker assumes that it may have been failed over only if the metadata log is overdue and another broker is silent too. An overdue
+  // log alone means a slow bucket. Brokers that still get this one's pings would not fail it over before its lease has expired.
   const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && missesPeer();
   const makeSide = (listing: SideListing): WalSide => {
     assert(listing.place.kind === "bucket", "a peer side is made by its own factory");

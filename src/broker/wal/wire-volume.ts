@@ -8,7 +8,10 @@ import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering } from "../../peer/peer-network.ts";
 import type { ServingParts } from "../parts.ts";
 
-/** Returns undefined if the WAL has no device. */
+/**
+ * Constructs the check that compares the write latency of the WAL's volume with other brokers' volumes. Returns undefined if the WAL has no
+ * device.
+ */
 export function wireVolume({ config, world, metadata, peers, hangs, owned: { wal } }: ServingParts): VolumeWatch | undefined {
   if (getWalKind(config.wal).path === undefined) return undefined;
   const watch = new VolumeWatch({
