@@ -1,10 +1,13 @@
 /**
- * Back-pressure for producers. It admits only the records that the WAL can make durable soon, and that uploads keep up with. Beyond that,
- * producers wait in a queue, in order of arrival. A *small sender*, which uses far less than its share, bypasses the queue. Internal
- * appends, such as those of coordinators, never wait here.
+ * Back-pressure for producers. It admits only as many records as the WAL can make durable soon, and as uploads can keep up with. Beyond
+ * that, producers wait in a queue, in order of arrival. A *small sender*, a producer that uses far less than its share, bypasses the queue.
+ * Internal appends, such as those of coordinators, never wait here.
  *
- * Nothing here is needed for safety. Neighbours: `network/bandwidth.ts` has the windows, `bottleneck.ts` finds what is full,
- * `catch-up-share.ts` leaves room for consumers that are behind, and `storage/wal/reservations.ts` has the room itself.
+ * Nothing here is needed for safety. Related files:
+ * - `network/bandwidth.ts` limits the bytes in flight.
+ * - `bottleneck.ts` finds out whether the network or the volume is full.
+ * - `catch-up-share.ts` leaves bandwidth for lagging consumers.
+ * - `storage/wal/reservations.ts` reserves the space in the WAL.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { abortableWait } from "../base/waits/abortable-wait.ts";
@@ -26,19 +29,24 @@ interface Usage {
   atMs: number;
 }
 
-/** The period over which senders are counted, and the time constant with which their recent bytes decay. */
+/**
+ * The period over which active producers are counted. It is also the time constant with which the count of each producer's recent bytes
+ * decays.
+ */
 const RECENT_MS = 1_000;
 /**
- * Defines a small sender, which may bypass the queue of producers. Its recent bytes are at most `share` of an even split of the WAL's rate
- * among all senders, of which at least `leastSenders` are assumed. For example, at 120 MB/s and 4 senders, that is 10 MB/s. A sender with
- * at most `leastBytes` is small too, unless an even split of `allBytes` is less than that.
+ * Defines which producers send so little that they may bypass the queue. A producer may if its recent rate is at most `share` of an even
+ * split of the WAL's rate among all producers. At least `leastSenders` producers are assumed. For example, at 120 MB/s and 4 producers, the
+ * limit is 10 MB/s. A producer may also bypass it with up to `leastBytes` of recent bytes, or with an even split of `allBytes` if that is
+ * less.
  */
 const SMALL = { share: 1 / 3, leastSenders: 4, leastBytes: 48 * 1024, allBytes: 1024 * 1024 };
 /** Even producers that send little must wait when the WAL's unacknowledged bytes reach `windows` times their usual limit, plus `bytes`. */
 const SMALL_LIMIT = { windows: 4, bytes: 4 * 1024 * 1024 };
 /**
- * A producer's throttle time is `times` the part of its wait beyond `fromMs`, and at most `maxMs`. For example, a wait of 700 ms gives 800
- * ms. That moves a long queue into the clients, where it costs no bandwidth (decision 0043).
+ * Defines the throttle time in a Produce response. It is `times` the part of the request's wait that exceeds `fromMs`, and at most `maxMs`.
+ * For example, a wait of 700 ms gives 800 ms. Throttled clients hold their records back, so a long queue costs no bandwidth (decision 0043
+ * in docs/decisions).
  */
 const THROTTLE = { fromMs: 500, times: 4, maxMs: 5_000 };
 
@@ -136,8 +144,8 @@ export class Admission {
   }
 
   /**
-   * The time since the queue last advanced, for `CallTimeout`. A request does not time out while the queue advances, because its client
-   * would only send the same bytes again.
+   * The time since a producer was last admitted from the queue, or Infinity if the queue is empty. `CallTimeout` uses it, so that a waiting
+   * request does not time out while the queue advances. Its client would only send the same bytes again.
    */
   get silentMs(): number {
     return this.#queue.size > 0 ? this.#options.clock.monotonicMs() - this.#movedMs : Number.POSITIVE_INFINITY;
@@ -151,8 +159,9 @@ export class Admission {
   }
 
   /**
-   * Returns whether an append fits into the limit on the WAL's unacknowledged bytes (the window), and nothing else holds producers back. A
-   * request counts as at most half a window. Otherwise a large one would need an empty window, which small senders can prevent.
+   * Returns whether an append fits within the limit on the WAL's unacknowledged bytes (the window), and nothing else holds producers back.
+   * A request counts as at most half a window. Otherwise a large request would need an empty window, which may never happen while small
+   * producers bypass the queue.
    */
   #hasRoom(bytes: number): boolean {
     const { wal, bandwidth } = this.#options;

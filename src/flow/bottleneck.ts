@@ -1,19 +1,19 @@
 /**
- * Finds the resource that producers wait for: the network, the volume of the WAL, or neither. A late delivery does not prove that either is
- * full. A request whose bytes have all been acknowledged waits for a slow server, and more brokers or fewer consumers would not speed it
+ * Finds the resource that producers wait for: the network, the volume of the WAL, or neither. A slow write alone does not prove that either
+ * is full. If TCP has acknowledged all its bytes, the write waits for a slow server, and more brokers or fewer consumers would not speed it
  * up.
  *
- * The network is full in three cases:
+ * The network counts as full in three cases:
  *
- * 1. A write to the WAL's side is still sending after 0.2 s, at two consecutive polls. The kernel then has a queue, which does not wait for
- *    the receiving process.
- * 2. Producers wait, and for 3 s the WAL's window keeps deliveries at its target time. This finds a queue behind a proxy, or in an HTTP
- *    client whose sockets cannot be seen.
- * 3. Uploads are behind, and one of them has been sending for a second.
+ * 1. A write to the WAL's remote replica is still being sent after 0.2 s, at two consecutive polls. The kernel then has a send queue, which
+ * does not depend on the receiving process.
+ * 2. Producers wait, and for 3 s the limit on the WAL's bytes in flight keeps its writes at their target time. This finds a queue behind a
+ * proxy, or in an HTTP client whose sockets cannot be observed.
+ * 3. Uploads have a backlog, and one of them has been sending for a second.
  *
- * A delivery is blamed on neither resource if this process was late itself for half of that time, as when it is short of CPU.
+ * A slow write is blamed on neither resource if this process was itself delayed for half of that time, as when it is short of CPU.
  *
- * Neighbours: `admission.ts` acts on the result, and `network/bandwidth.ts` passes it on to the other users of the network.
+ * `admission.ts` acts on the result, and `network/bandwidth.ts` passes it on to the other users of the network.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Progress } from "../base/waits/progress.ts";
@@ -32,23 +32,27 @@ export interface BottleneckOptions extends StoragePort {
   readonly metrics: Metrics;
 }
 
-/** The interval between two polls of what the kernel has yet to send. */
+/** The interval between two polls of the sockets' send queues in the kernel, which show whether the network is full. */
 export const CHECK_INTERVAL_MS = 50;
-/** A write to the remote side that is still being sent after this time is a sign of a full network. */
+/** If a write to the WAL's remote replica is still being sent after this time, that is a sign of a full network. */
 const SIDE_SENDING_MS = 200;
 /**
- * One sign of a full network: for `forMs`, WAL writes take about the time that their limit on bytes in flight aims at, with at most
- * `pauseMs` between two that have queued. The writes to a slow server also pass through that target time, but they do not stay there.
+ * Detects a full network when the sockets show no queue. The WAL limits its bytes in flight so that writes take a target time. If they stay
+ * at about that time for `forMs`, with at most `pauseMs` between two queued writes, a queue in the network is the cause. Writes to a slow
+ * server may reach that time too, but do not stay there.
  */
 const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
-/** The WAL counts as nearly full from this share on. The rest is reserved for producers that send little. */
+/** The WAL counts as nearly full when this share of its space is used. The rest is reserved for producers that send little. */
 const NEARLY_FULL = 7 / 8;
 /**
  * An upload counts as still sending its bytes, which is a sign of a full network, if it is older than `afterMs` and has made progress
  * within `pauseMs`. If its socket cannot be observed, it counts only up to the age of `unwatchedMs`.
  */
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
-/** While uploads are behind, producers may append this share of what uploads deliver. The rest shortens the backlog. */
+/**
+ * While the network cannot keep up with the upload backlog, producers may append at this share of the upload rate. The remainder reduces
+ * the backlog.
+ */
 const PRODUCERS_SHARE = 3 / 4;
 /**
  * A late WAL write is not blamed on the network or the volume if this process itself was delayed for at least this share of the write's
@@ -59,21 +63,21 @@ const OWN_DELAY_SHARE = 1 / 2;
 export class Bottleneck {
   /** The total time that producers have waited because the network or the volume was full. Outages do not count. */
   readonly waitedMs: Record<Resource, number> = { network: 0, volume: 0 };
-  /** The delays of the timer that calls `check`. */
+  /** Measures how late the timer that calls `check` fires, which shows when this process itself was delayed. */
   readonly ownDelay = new OwnDelay();
   readonly #options: BottleneckOptions;
   readonly #waitedSeconds: Readonly<Record<Resource, Counter>>;
   /**
-   * In which resource, and when, a queue was last observed. `Bandwidth` has a similar time, which cannot be used here. It is extended while
-   * producers are throttled or give way to consumers, and it ignores the volume.
+   * The resource (network or volume) in which bytes were last seen to queue, and when. `Bandwidth.isFull` cannot be used instead. It
+   * ignores the volume, and stays true while producers are only throttled or give way to consumers.
    */
   #queued: { readonly resource: Resource; readonly atMs: number } = { resource: "network", atMs: Number.NEGATIVE_INFINITY };
   #wasSideSending = false;
-  /** When the kernel last showed a send queue for the WAL's remote side. */
+  /** The last time at which the kernel had a send queue for a write to the WAL's remote replica. */
   #seenMs = Number.NEGATIVE_INFINITY;
   /**
-   * `sinceMs` is since when WAL writes have steadily taken about their target time, which is a sign of a full network. `atMs` is when the
-   * last of them had queued.
+   * Tracks a sign of a full network (see `CONTROL`). `sinceMs` is the time since which WAL writes have steadily taken about their target
+   * time. `atMs` is the last time at which one of them was delayed by a queue.
    */
   readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
@@ -105,14 +109,15 @@ export class Bottleneck {
   }
 
   /**
-   * True if the network cannot carry the upload backlog. A slow or unavailable bucket does not count, so the WAL then goes on filling. A
-   * WAL without a remote side also goes on until it is nearly full, because its writes take no bandwidth.
+   * True if the network cannot keep up with the backlog of uploads. A slow or unavailable bucket does not count, so producers then keep
+   * filling the WAL. For a WAL without a remote replica it is true only when the WAL is nearly full, because writes to that WAL take no
+   * bandwidth from the uploads.
    */
   get areUploadsBehind(): boolean {
     const { wal, bandwidth, getSide, getBacklogBytes, isUploadAwaited } = this.#options;
     if (bandwidth.uploads.openBytes === 0) return false;
-    // While a hand-over waits for uploads on a full network, any active upload counts as behind, which holds producers back. The hand-over
-    // then has few new records left to upload while appends are blocked.
+    // While a partition move or a shutdown waits for uploads on a full network, any active upload counts as a backlog, which holds
+    // producers back. That leaves few new records to upload in the phase in which the partitions are paused.
     if (isUploadAwaited() && bandwidth.isFull) return [...bandwidth.uploads.open].some(({ progress }) => isBelievedToSend(progress));
     const isLong = getSide() !== undefined && getBacklogBytes() >= bandwidth.uploads.window.bytes;
     return (isLong || wal.usedShare >= NEARLY_FULL) && this.#isUploadSending(UPLOAD_SENDING.afterMs);
@@ -120,7 +125,7 @@ export class Bottleneck {
 
   /**
    * Returns whether producers must wait for uploads to catch up. They do not wait for the whole backlog. For example, a burst has left 800
-   * MB, and uploads deliver 40 MB/s. Producers do not wait 20 s for all of it. They may append 30 MB/s meanwhile.
+   * MB, and uploads deliver 40 MB/s. Producers are then not blocked for 20 s, but may append 30 MB/s meanwhile.
    */
   mustAwaitUploads(): boolean {
     const { wal, getBacklogBytes, isUploadAwaited } = this.#options;
@@ -155,7 +160,10 @@ export class Bottleneck {
     else if (isSideLast && window.isSlow(bytes, tookMs) && this.#isUploadSending(SIDE_SENDING_MS)) this.#countWait("network", tookMs);
   }
 
-  /** Polls for a full network. Call it every CHECK_INTERVAL_MS while commits are in flight, producers wait, or `isOverloaded` is true. */
+  /**
+   * Polls for a full network. Call it every CHECK_INTERVAL_MS while WAL writes are in flight, producers wait, or `isOverloaded` is true.
+   * `hasQueue` means that producers are waiting.
+   */
   check(hasQueue: boolean): void {
     const { getSide, clock } = this.#options;
     this.ownDelay.noteRun(clock.monotonicMs());
@@ -170,7 +178,10 @@ export class Bottleneck {
     this.#logEnd();
   }
 
-  /** Records that producers wait because they give way to consumers. That does not count as a newly observed queue. */
+  /**
+   * Records that producers are waiting because bandwidth is left to lagging consumers. The network stays marked as full, but the time of
+   * the last observed queue is not updated.
+   */
   noteGivingWay(): void {
     this.#countWait("network", CHECK_INTERVAL_MS);
     this.#options.bandwidth.noteFull();

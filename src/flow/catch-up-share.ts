@@ -1,12 +1,13 @@
 /**
- * Divides a full network between producers and the consumers that are behind, so that those consumers catch up. TCP would
- * divide it by connections, and a WAL's side has 16 of them where a consumer has one.
+ * Divides a full network between producers and lagging consumers, so that those consumers catch up. Otherwise TCP would divide it by
+ * connections, and the WAL's remote replica uses 16 connections where a consumer uses one.
  *
- * Each produced byte leaves twice, to the side and in an upload. So a network of 100 MB/s carries 50 MB/s of producers. Beside one group
- * that is behind, producers get 29 MB/s and the group 42. If its consumers read more slowly, producers still get 25 MB/s.
+ * Each produced byte is sent twice, to the WAL's replica and in an upload. So a network of 100 MB/s carries 50 MB/s from producers. With
+ * one lagging consumer group, producers get 29 MB/s and the group gets 42 MB/s. If the group reads more slowly, producers still get 25
+ * MB/s.
  *
- * Nobody is limited unless both hold: the network was lately full, and the responses to those consumers queue in it. So a slow bucket
- * never slows a consumer, and a consumer that does not read its socket never slows a producer.
+ * The limits apply only if the network was recently full, and the responses to the lagging consumers queue in it. So a slow bucket never
+ * slows a consumer, and a consumer that does not read its socket never slows a producer.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Movement } from "../base/waits/progress.ts";
@@ -16,7 +17,10 @@ import { OptionalRateLimiter } from "./network/optional-rate-limiter.ts";
 /** The connection of a consumer. */
 export interface Reader {
   readonly closed: AbortSignal;
-  /** Reports how the socket's bytes move. It is missing if the consumer is connected to a relay. */
+  /**
+   * Returns the state of the consumer's socket: its byte counter, and whether it is still sending. It is missing if the consumer is
+   * connected through a relay in another zone.
+   */
   readMovement?(): Movement | undefined;
 }
 
@@ -30,7 +34,10 @@ interface Behind {
 
 /** The rate limits on a full network, and the measurements that they come from. Rates are in bytes a millisecond. */
 interface Limits {
-  /** The estimated capacity of the network. It comes from twice the rate of producers, plus the rate of the consumers that are behind. */
+  /**
+   * The estimated capacity of the network. It is the rate of the lagging consumers plus twice the rate of producers, because each produced
+   * byte is sent to the WAL's replica and in an upload.
+   */
   readonly capacity: number;
   readonly read: number;
   readonly produced: number;
@@ -40,7 +47,7 @@ interface Limits {
   readonly readerCount: number;
 }
 
-/** The length of one measurement of the rates of producers and consumers. */
+/** The length of the period over which the rates of producers and lagging consumers are measured. */
 const PERIOD_MS = 1_000;
 /** The rates are moving averages over about this number of periods. */
 const AVERAGED_PERIODS = 3;
@@ -60,7 +67,7 @@ const LOG_END_AFTER_MS = 4_000;
 const SENDING_SHARE = { toBegin: 1 / 2, toGoOn: 1 / 4 };
 /** A socket whose bytes have not moved for this long is waiting for its consumer, and not for the network. */
 const SENDING_PAUSE_MS = 300;
-/** The target ratio between the read rate of a group that is behind and the write rate of producers. */
+/** On a full network, a lagging consumer group should read this many times as fast as producers write, so that it catches up. */
 const GAIN = 1.45;
 /**
  * Lagging consumers may use this fraction of the network capacity that is not reserved for producers. The rest is a margin, because the
@@ -196,8 +203,8 @@ export class CatchUpShare {
   }
 
   /**
-   * The consumers of one group read different partitions. So the highest number of consumers on one partition estimates the number of
-   * groups.
+   * Counts the lagging consumers that have read since the last call, and estimates how many groups they form. The consumers of one group
+   * read different partitions. So the estimate is the highest number of consumers on one partition.
    */
   #takeCounts(): { readonly groupCount: number; readonly readerCount: number } {
     const byPartition = new Map<object, number>();

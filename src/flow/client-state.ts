@@ -1,8 +1,10 @@
 /**
- * Everything that clients can make one broker keep in memory: how much there is of each kind, its limit, and which application has most.
+ * Tracks all state that clients can make a broker keep in memory, such as producer ids, groups and connections. It knows how much there is
+ * of each kind, its limit, and which application has the most.
  *
- * A kind has a budget of bytes or of items here (`state/state-budget.ts`), or has a limit of its own and only reports. The module that keeps the
- * state asks `identify` for the owner, asks the budget before it grows, and tells the budget each change. Decision 0071 has the reasons.
+ * A kind either has a budget of bytes or items here (`state/state-budget.ts`), or is limited elsewhere and only reported here. The module
+ * that keeps the state calls `identify` to find the application, asks the budget before the state grows, and tells the budget of each
+ * change. Decision 0071 in docs/decisions has the reasons.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -11,7 +13,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { StateBudget } from "./state/state-budget.ts";
 import { joinNames, MAX_OWNERS, type OwnerName, type StateClient, type StateOwner, StateOwners, toFamily } from "./state/state-owners.ts";
 
-/** The kinds with a budget, each with what an application should do about a rejection. */
+/** The kinds of client state that have a memory budget. Each maps to the advice that an application gets when it is rejected. */
 const BUDGETED_KINDS = {
   producers: "Reuse one producer instead of creating one for each request",
   transactional_ids: "Reuse transactional ids instead of creating one for each transaction",
@@ -21,7 +23,10 @@ const BUDGETED_KINDS = {
   share_state: "Reuse share groups, and delete those that are no longer used",
 } as const;
 
-/** The kinds whose budget counts items. They end with their clients, so no takeover adds them, and they are not part of the sum. */
+/**
+ * The kinds of client state that are limited by their number, each with the advice for a rejected application. Such state ends with its
+ * client's connection or session, so a failover adds none. It does not count towards the total memory limit.
+ */
 const COUNTED_KINDS = {
   connections: "Reuse clients, and close those that are no longer used",
   share_sessions: "Close the consumers that are no longer used",
@@ -38,8 +43,8 @@ export type ClientStateLimits = Readonly<Record<BudgetedKind | "total", number>>
 const REJECTED_MS = 300_000;
 const LOG_INTERVAL_MS = 60_000;
 /**
- * A report names an application that was not rejected only if it has this share of a kind of state. State that was loaded from a log has no
- * known owner, so a smaller share proves little.
+ * A report names the application that has the most of a kind of client state only if it has at least this share, or was rejected. State
+ * that was loaded from a log has no known application, so a smaller share proves little.
  */
 const NAMED_SHARE = 1 / 4;
 /** While a kind of state uses less than this share of its limit, and nothing was rejected, reports name no application for it. */
@@ -123,8 +128,9 @@ export class ClientState {
   }
 
   /**
-   * Opens the budget of a kind that is limited by its number. Each item counts as one byte there. If an operator has set a limit,
-   * `tryGetSetLimit` returns it for the report, and the caller enforces it.
+   * Creates the budget for a kind of client state that is limited by its number, such as connections. `StateBudget` counts bytes, so each
+   * item counts as one byte. If an operator has set an explicit limit, `tryGetSetLimit` returns it for the report, and the caller enforces
+   * it.
    */
   count(kind: CountedKind, limitItems: number, tryGetSetLimit?: () => number | undefined): StateBudget {
     const budget = new StateBudget(limitItems, {
@@ -153,8 +159,8 @@ export class ClientState {
   }
 
   /**
-   * Returns whether the application was rejected recently. It then keeps its owner number, so that no other application inherits its
-   * rejection.
+   * Returns whether the application was rejected within `REJECTED_MS`. Its number (`StateOwner`) must then not be reused, or reports would
+   * attribute the rejection to another application.
    */
   #wasRejected(owner: StateOwner): boolean {
     const sinceMs = this.#options.clock.monotonicMs() - REJECTED_MS;

@@ -1,13 +1,13 @@
 /**
- * Spaces the responses to consumers that are up to date, while the event loop is busy. A response costs about the same with one batch as
- * with ten, so fewer and larger responses leave more of the loop for records.
+ * Enforces a minimum interval between fetch responses to consumers that are up to date, while the event loop is busy. A response costs
+ * about the same with one batch as with ten, so fewer and larger responses leave more of the loop for records.
  *
  * The interval rises by 5 ms after each sample in which the loop was 90 % busy, up to 20 ms. It falls by 5 ms for each sample below 85 %.
- * It counts from a consumer's last response with records. So a consumer that is behind, that takes longer than the interval to ask again,
- * or that has waited for a rare record, is never delayed.
+ * It counts from a consumer's last response with records. So a consumer is never delayed if it lags, takes longer than the interval to
+ * fetch again, or has waited for a rare record.
  *
- * Samples are taken when responses are made, so an idle broker has no timer. `saturation.ts` needs 20 s for its verdict, which is too slow
- * here, but it has the same measure.
+ * Samples are taken when responses are made, so an idle broker has no timer. `saturation.ts` measures the same busy share, but takes 20 s
+ * to react, which is too slow here.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";

@@ -43,7 +43,7 @@ export class IdleCores {
     return `${idle}, so set brokers=auto and broker.cores=${CORES_PER_BROKER} to run more brokers on this machine (${needs})`;
   }
 
-  /** Measures how many cores are idle. The kernel is asked only while the event loop is busy. */
+  /** Measures how many CPU cores of the machine are idle. It reads the kernel's counters only while the event loop is busy. */
   sample(isLoopBusy: boolean): void {
     const { processor, clock, brokerCount } = this.#options;
     const last = this.#last;

@@ -1,6 +1,6 @@
 /**
- * Warns that the event loop of a broker without a balancer is saturated. Nobody uses such a broker's capacity, so `saturation.ts` does not
- * run there. A full network, volume or WAL has a warning of its own.
+ * Warns that the event loop is saturated, on a broker with `cluster.brokers=one`. Other brokers get this warning from `saturation.ts`,
+ * which also lowers their capacity for the balancer. A full network, volume or WAL has a warning of its own.
  */
 import type { Clock } from "../base/clock.ts";
 import { HoldDown } from "../base/hold-down.ts";
@@ -40,7 +40,7 @@ export class LoopSaturation {
     return this.#beganMs === undefined || advice === undefined ? undefined : `this broker has been saturated (${CAUSES[CAUSE]}); ${advice}`;
   }
 
-  /** Call it every 2 s. */
+  /** Samples whether the event loop is busy, and begins or ends the warning. Call it every 2 s. */
   sample(): void {
     const now = this.#readTime();
     const isBusy = wasLoopBusy(this.#last, now);

@@ -1,4 +1,4 @@
-/** What flow control needs to know of storage. `storage/local-storage.ts` supplies it. */
+/** The interfaces through which flow control observes the WAL and the uploads. `storage/local-storage.ts` implements them. */
 
 /**
  * What flow control reads from the WAL: its bytes that cannot be acknowledged yet, how full it is, whether its volume limits it, and the
@@ -11,7 +11,7 @@ export interface MeteredWal {
   onDelivered(listener: (bytes: number, tookMs: number, isSideLast: boolean) => void): void;
 }
 
-/** The remote side of the WAL. `storage/wal/sides/wal-side.ts` describes these members. */
+/** What flow control reads from the WAL's remote replica. `storage/wal/sides/wal-side.ts` describes these members. */
 export interface MeteredSide {
   readonly intervalMs?: number;
   isSendingSince?(ageMs: number): boolean;

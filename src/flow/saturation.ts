@@ -53,7 +53,7 @@ export interface SaturationOptions {
 
 interface Limit {
   readonly cause: Cause;
-  /** The broker's average work while it was overloaded. */
+  /** The broker's average load in bytes a second while it was overloaded. */
   readonly work: number;
   readonly capacity: number;
   /** True if the limit was measured from waits for the network or the volume. */
@@ -66,7 +66,7 @@ interface Sample {
   readonly work: number;
 }
 
-/** `busyMs` is the result of `readBusyMs` at `atMs`. */
+/** A reading of the event loop's total busy time (`busyMs`), taken at the time `atMs`. */
 export interface LoopTime {
   readonly atMs: number;
   readonly busyMs: number;
@@ -86,8 +86,8 @@ export const SAMPLES = { window: 15, overloaded: 10 };
  */
 const LOWEST_SHARE = 0.25;
 /**
- * A lowered capacity is lifted early if the broker, after `calmMs` without overload, carries `workShare` of the load that had overloaded
- * it. If it is saturated again within `relapseMs` after that, the next lowering lasts longer.
+ * An overloaded broker reports a lower capacity. That ends early if, after `calmMs` without overload, it carries `workShare` of the load
+ * that had overloaded it. If it is overloaded again within `relapseMs` after that, the next reduction lasts longer.
  */
 export const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
 /** How long a broker must be without overload before its lowered capacity is lifted, unless it was saturated shortly before. */
@@ -131,8 +131,8 @@ export class Saturation {
   }
 
   /**
-   * The time since the last saturation ended, if that one was brief, or if the broker then carried the same load without overload.
-   * Otherwise it is Infinity.
+   * The time since the broker's capacity was last restored, if that overload turned out to be harmless. That means that it was brief, or
+   * that the broker later carried the same load without overload. Otherwise it is Infinity.
    */
   get sinceHiccupMs(): number {
     return this.#ended.wasHiccup ? this.#options.clock.monotonicMs() - this.#ended.atMs : Number.POSITIVE_INFINITY;
@@ -185,7 +185,8 @@ export class Saturation {
     const { statedCapacity, leastCapacity } = this.#options;
     const cause = overloaded.at(-1)!.cause!;
     const isMeasured = cause === "network" || cause === "volume";
-    // Only the newest samples count for the network and the volume, because the average work lags behind a limit that has just dropped.
+    // If the network or the volume is the limit, use only the last two samples. `work` is a moving average, so older samples are too high
+    // if that limit has just dropped.
     const counted = isMeasured ? overloaded.slice(-2) : overloaded;
     const work = counted.reduce((sum, sample) => sum + sample.work, 0) / counted.length;
     const lowest = isMeasured ? leastCapacity : Math.min(statedCapacity * LOWEST_SHARE, this.#limit?.capacity ?? statedCapacity);
@@ -219,8 +220,8 @@ export class Saturation {
     if (limit === undefined) return;
     const calmMs = nowMs - this.#overloadedMs;
     const { holdMs, isRelapse } = this.#holdDown;
-    // If an early lifting of the capacity limit was followed by a new saturation, only time ends the limit now. A load that hovers at a
-    // real limit would lift it again and again.
+    // The lowered capacity normally ends early when the broker carries the same load again. If that has happened once and the overload
+    // returned, it may now end only after the hold time. Otherwise a load that hovers at a real limit would end it again and again.
     const wasWronglyDisproved = isRelapse && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {

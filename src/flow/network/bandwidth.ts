@@ -45,7 +45,10 @@ export class Bandwidth {
   readonly uploads: TransferQueue;
   readonly reads: TransferQueue;
   readonly background: TransferQueue;
-  /** The rate limiter of background work. It is also for bytes that reach this machine on another path than `background`. */
+  /**
+   * The rate limiter for background work while the network is full. Background traffic that does not go through the queue `background` uses
+   * it too.
+   */
   readonly backgroundLimiter: OptionalRateLimiter;
   readonly #clock: Clock;
   /** When the network was last full. The time can be in the future, because throttled producers send nothing that could queue. */
@@ -61,12 +64,13 @@ export class Bandwidth {
     const makeQueue = (shape: WindowShape, rules?: Partial<TransferQueueOptions>): TransferQueue =>
       new TransferQueue({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
     this.parcels = makeQueue({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
-    // Uploads are limited only while the WAL's side has a queue. If producers wait only for uploads, fewer parallel uploads would make that
-    // worse.
+    // Uploads get an extra limit on their bytes in flight only while writes to the WAL's remote replica queue in the network. If producers
+    // wait only for uploads, fewer parallel uploads would make that worse.
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
     this.uploads = makeQueue({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
     this.reads = makeQueue({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
-    // The rate of uploads caps the share too, because a WAL without a remote replica can be written faster than the network carries.
+    // On a full network, background work gets a share of the WAL's rate or of the upload rate, whichever is lower. A WAL without a remote
+    // replica can be written faster than the network could carry.
     const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
     this.backgroundLimiter = new OptionalRateLimiter(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
     const yielding = { limiter: this.backgroundLimiter, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
@@ -96,7 +100,7 @@ export class Bandwidth {
     this.#fullMs = Math.max(this.#fullMs, this.#clock.monotonicMs() + forMs);
   }
 
-  /** Records that the WAL's writes to its remote side are queued behind other bytes. */
+  /** Records that writes to the WAL's remote replica are queued in the network behind other bytes. */
   noteSideQueued(): void {
     this.#sideQueuedMs = this.#clock.monotonicMs();
     this.noteFull();

@@ -1,9 +1,11 @@
 /**
- * Limits the bytes in flight to as many as were recently delivered within a target time. While deliveries take less than that, the
- * window grows. So it limits a sender only where a queue has formed, and it needs no setting for the speed of a network or a volume.
+ * Computes a limit on a sender's bytes in flight (the window), much like TCP's congestion window. The limit is as many bytes as were
+ * recently delivered within a target time. While transfers take less than that time, the window grows. So it limits a sender only where a
+ * queue has formed, and it needs no setting for the speed of a network or a volume.
  *
- * A smaller window shortens a queue, but it does not speed up a slow server. For example, 600 kB take 800 ms, so the window shrinks. If
- * 200 kB then take 800 ms too, they have met no queue. The window returns to 600 kB, and the target time allows for the slow server.
+ * A smaller window shortens a queue, but it does not speed up a slow server. For example, 600 kB take 800 ms, so the window shrinks. If 200
+ * kB then take 800 ms too, the cause is the server and not a queue. The window returns to 600 kB, and the target time is raised to allow
+ * for the slow server.
  */
 
 export interface WindowShape {
@@ -22,16 +24,22 @@ export type Delivery = "quick" | "late" | "queued";
 export const LEAST_WINDOW_BYTES = 128 * 1024;
 /** Up to this size, the duration of a request is its latency alone. The transfer time of its bytes is negligible. */
 export const SMALL_BYTES = 64 * 1024;
-/** One delivery can raise the window to at most this multiple of its bytes, because a quick delivery may have used a burst allowance. */
+/**
+ * One completed transfer can raise the limit on bytes in flight to at most this multiple of its size. A quick transfer may only have used a
+ * burst allowance of the network or the volume.
+ */
 const MAX_GROWTH = 8;
 /**
  * For this long after a queue was detected, quick transfers raise the limit on bytes in flight only slowly. They may have had the network
  * to themselves.
  */
 const SETTLING_MS = 4_000;
-/** The target time includes this multiple of the server's usual latency. So the window can still grow if every request is slow. */
+/**
+ * The target time for a transfer includes this multiple of the server's usual latency. So the limit on bytes in flight can still grow if
+ * the server is slow for every request.
+ */
 const USUAL_TIMES = 1.5;
-/** A delivery is far too late if it takes more than this multiple of the target time. */
+/** A transfer that takes more than this multiple of its target time is far too late. That may indicate a slow server instead of a queue. */
 const FAR_TOO_LATE = 1.25;
 /**
  * The thresholds that tell a slow server from a full network. On a full network, fewer bytes would arrive sooner. So if one transfer is far
@@ -39,7 +47,7 @@ const FAR_TOO_LATE = 1.25;
  * `longestMs`, is then remembered for `forMs`.
  */
 const SLOW_SERVER = { bytesShare: 1 / 3, timeShare: 0.8, forMs: 15_000, longestMs: 4_000 };
-/** A delivery is slow if it takes `ms` longer than `times` the latency of a small request. */
+/** A transfer counts as slow if it takes longer than `times` the latency of a small request, plus `ms`. */
 const SLOW = { ms: 40, times: 2 };
 
 export class DeliveryWindow {
@@ -50,7 +58,10 @@ export class DeliveryWindow {
   #usualMs: number | undefined;
   /** The first of the consecutive deliveries that were far too late. */
   #farLate: { readonly bytes: number; readonly tookMs: number; readonly atMs: number } | undefined;
-  /** Set from the detection of a slow server until a delivery is quick. Before `untilMs`, a late delivery does not count as queued. */
+  /**
+   * The latency of a server that was found to be slow. It is set until a transfer is quick again. Before `untilMs`, a late transfer is not
+   * taken as a sign of a queue.
+   */
   #slowServer: { readonly tookMs: number; readonly untilMs: number } | undefined;
   /** When the first and the last of the consecutive late deliveries ended. */
   #late = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };

@@ -11,7 +11,7 @@ export class OptionalRateLimiter {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #getBytesPerMs: () => number;
   readonly #longestPauseMs: number;
-  /** The time at which all bytes spent until now are within the rate. */
+  /** The time until which the bytes sent so far use up the allowed rate. The caller must pause until then. */
   #paidMs = Number.NEGATIVE_INFINITY;
 
   /**

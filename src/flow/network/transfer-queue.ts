@@ -26,7 +26,10 @@ interface Waiter {
   readonly begin: () => void;
 }
 
-/** The interval at which waiting transfers are checked again. A rate limiter's pause can end while no transfer does. */
+/**
+ * The interval at which waiting transfers are checked again. A timer is needed, because the rate limiter's pause can end without any
+ * transfer finishing.
+ */
 const CHECK_INTERVAL_MS = 100;
 
 export class TransferQueue {

@@ -1,11 +1,12 @@
 /**
- * The memory of one kind of client state: how much each application has, and who may add more.
+ * The memory budget for one kind of client state, such as producer ids. It tracks how much each application has, and decides who may add
+ * more.
  *
- * Below the limit everybody may. From the limit on, growth comes from a reserve of a quarter of the limit. An application may grow by a
- * quarter of what is left of the reserve. With a limit of 100 MB, one that keeps growing is stopped after 5 MB, and the next has 4 MB. So
- * the reserve never runs out, and an application that only replaces its state is never rejected.
+ * Below the limit, every application may. Above it, growth comes from a reserve of a quarter of the limit. An application may grow by a
+ * quarter of what is left of that reserve. For example, with a limit of 100 MB, an application that keeps growing is stopped after 5 MB,
+ * and the next one after 4 MB. So the reserve never runs out, and an application that only replaces its state is never rejected.
  *
- * The rule does not ask who has filled the broker. So it also works after a restart or a takeover, when nobody knows that.
+ * The rule does not depend on who has filled the broker. So it also works after a restart or a failover, when that is unknown.
  */
 
 import { MAX_OWNERS, type StateOwner, UNKNOWN_OWNER } from "./state-owners.ts";
@@ -53,15 +54,15 @@ export class StateBudget {
     this.#reserveBytes -= Math.max(0, before + bytes) - Math.max(0, before);
   }
 
-  /** Returns whether `owner` may add `bytes`. It counts nothing. */
+  /** Returns whether the application `owner` may add `bytes` of state. Unlike `admit`, it does not record a rejection. */
   hasRoom(owner: StateOwner, bytes: number): boolean {
     if (!this.isFull) {
       this.#reserveBytes = undefined;
       return true;
     }
     if (this.#reserveBytes === undefined) {
-      // Each restart of the broker opens a new reserve. The further the state is above its limit, the smaller that reserve is, so that
-      // restarts cannot fill the memory step by step.
+      // Above the memory limit, state may still grow into a reserve, which starts afresh after each restart of the broker. The further the
+      // state is above its limit, the smaller that reserve is, so that restarts cannot fill the memory step by step.
       this.#reserveBytes = this.limitBytes * RESERVE_SHARE * Math.min(1, this.limitBytes / this.bytes) ** 2;
       this.#grownBytes.fill(0);
     }

@@ -58,12 +58,15 @@ function toPattern(clientId: string): string {
 
 const toKey = (...parts: string[]): string => JSON.stringify(parts);
 
-/** Returns a key that is the same for one application on all its hosts, and with all its numbered client ids. */
+/** Returns a key that identifies an application regardless of its host, and of the counters and random parts in its client id. */
 export function toFamily({ principal, clientId }: OwnerName): string {
   return toKey(principal, toPattern(clientId));
 }
 
-/** Returns the name of a client directly, for kinds of state that are too small to need an owner number. */
+/**
+ * Returns the application name of a client without entering it in the table of numbered applications. It is for small kinds of client
+ * state, which store the name itself.
+ */
 export function toOwnerName({ principal, host }: StateClient, clientId: string | null): OwnerName {
   return { principal, host, clientId: cutText(clientId ?? "", MAX_NAME_CHARS) };
 }

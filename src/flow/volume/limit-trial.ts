@@ -42,8 +42,8 @@ export class LimitTrial {
   #isLimiting = true;
   #limitedUntilMs: number;
   /**
-   * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. If writes still stall for at least this fraction
-   * of the time during the slowdown, the limit is not confirmed.
+   * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. The limit is not confirmed if writes are still
+   * stalled for at least this fraction of that slowdown.
    */
   readonly #uselessShare: number;
   #stalledMs = 0;

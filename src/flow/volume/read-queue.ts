@@ -1,7 +1,7 @@
 /**
- * Delays reads of the WAL device to stay within the volume's IOPS and throughput. Reads get the capacity that writes leave unused. Uploads
- * and catch-up reads each also have a small reserved rate that writes cannot take, so no read waits for ever. Uploads go first, because a
- * full WAL stops producers.
+ * Delays reads of the WAL device to stay within the volume's IOPS and throughput. Reads get the capacity that writes leave unused. Reads
+ * for uploads and reads for lagging consumers each also have a small reserved rate that writes cannot take, so no read waits for ever.
+ * Uploads go first, because a full WAL stops producers.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { Allowance, type Rates } from "./allowance.ts";

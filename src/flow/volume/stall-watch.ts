@@ -1,8 +1,10 @@
 /**
- * Detects that the WAL's cloud volume throttles writes. A stall is a write that takes much longer than usual on this volume.
+ * Detects stalled writes to the WAL's volume, which may show that the cloud throttles it. A stall is a write that takes much longer than
+ * usual on this volume.
  *
- * A pause of the event loop also makes a write look slow. So a write counts only if a timer finds it overdue twice, because the event loop
- * takes completions between two timers. The timer runs only for some seconds after a slow write, so a healthy volume costs nothing.
+ * A pause of the event loop also makes a write look slow. So a write counts only if two timers in a row find it overdue. Between two timers
+ * the event loop handles I/O completions, so the write was really unfinished at the first. The timer runs only for a few seconds after a
+ * slow write, so a healthy volume costs nothing.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { OPERATION_BYTES } from "./allowance.ts";
@@ -12,7 +14,10 @@ const OVERDUE_MS = 4;
 const OVERDUE_FACTOR = 3;
 /** The shortest interval between two polls for overdue writes. */
 const CHECK_INTERVAL_MS = 1;
-/** The time for which polling goes on after an overdue write. A write that is overdue for longer counts as hanging. */
+/**
+ * Polling for stalled writes continues for this long after a write was overdue. A write that is overdue for longer than this counts as
+ * hanging, and is no longer polled.
+ */
 const WATCH_MS = 3_000;
 /**
  * The volume's usual write time is measured in periods of this length. It is the duration of the fastest write in the current and the

@@ -15,7 +15,10 @@ const KEPT_MS = 3_500;
 const PERIODIC_SPAN_MS = 150;
 /** Write stalls count as periodic throttling only if writes were stalled for at least this share of the measured time. */
 const PERIODIC_STALLED_SHARE = 0.05;
-/** The width of the interval around its expected time in which a periodic stall must end, as a share of the period. */
+/**
+ * For write stalls to count as periodic, each must end within a time window around its expected time. This is the width of that window, as
+ * a share of the period.
+ */
 const PERIOD_TOLERANCE = 0.1;
 /**
  * A write stall counts as long from this duration on. Three long stalls at regular intervals show that the volume throttles. Shorter stalls

@@ -27,9 +27,12 @@ import { WriteRate } from "./write-rate.ts";
 const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
 /** Throttling below both of these rates is not reported. The smallest cloud volumes allow 100 IOPS. */
 const LEAST_REPORTED: Rates = { operations: 80, bytes: 5_000_000 };
-/** The default rate of small writes. It stays below a volume of 1,000 IOPS, and delays a commit by 0.6 ms on average (decision 0016). */
+/**
+ * The default limit on the WAL's small writes a second. It fits a volume of 1,000 IOPS, and delays a write by 0.6 ms on average (decision
+ * 0016 in docs/decisions).
+ */
 export const USUAL_WRITES_PER_SECOND = 800;
-/** The lowest rate of small writes, however few IOPS the volume has. */
+/** The WAL may always make at least this many small writes a second, however few IOPS the volume has. */
 const FEWEST_WRITES_PER_SECOND = 150;
 /**
  * The share of the volume's IOPS that writes may use while there are reads too. Writes can be merged to need fewer operations, and reads
@@ -60,7 +63,10 @@ const UPLOAD_READ_BYTES = 16 * 1024;
  */
 const SMALL_OPERATION_BYTES = 32 * 1024;
 const LARGE_OPERATION_BYTES = 192 * 1024;
-/** A volume that throttles by queueing is limited only if reads have at least this share of its operations. */
+/**
+ * If a volume throttles by queueing requests, the broker slows itself down only if at least this share of the volume's operations are
+ * reads. Queued writes already merge into fewer, larger ones.
+ */
 const LEAST_READ_SHARE = 0.1;
 /** The length of one measurement of the volume's load. */
 const REVIEW_MS = 250;
@@ -80,7 +86,10 @@ const READ_MS = 2;
 export interface StatedVolumeLimits {
   readonly iops?: number | undefined;
   readonly bytesPerSecond?: number | undefined;
-  /** The number of brokers whose WAL files are on the volume. They divide the limits that are assumed. The default is 1. */
+  /**
+   * The number of brokers whose WAL files are on the volume. While the volume's limits are neither configured nor measured, each assumes an
+   * equal share of a gp3 volume's. The default is 1.
+   */
   readonly walCount?: number | undefined;
 }
 
@@ -105,7 +114,10 @@ export class VolumeBudget {
    * Large writes count against the limit too but never wait for it. They can delay a small write by at most about 7 ms.
    */
   readonly #smallWrites = new Allowance(1000 / FEWEST_WRITES_PER_SECOND);
-  /** The rate limiter that enforces the IOPS and throughput that the operator configured for the volume. Every commit waits for it. */
+  /**
+   * The rate limiter that enforces the IOPS and throughput that the operator configured for the volume. Every WAL write (commit) waits for
+   * it.
+   */
   readonly #statedWrites = new Allowance(Number.POSITIVE_INFINITY);
   /**
    * Two rate limiters that keep disk reads within the volume's IOPS and throughput. Reads and writes both count against them, but only
@@ -168,7 +180,10 @@ export class VolumeBudget {
     return waitMs;
   }
 
-  /** Counts a commit whose write begins now. `usedBytes` is its size without padding, and `writtenBytes` its size with padding. */
+  /**
+   * Counts a WAL write (a commit) that begins now against the volume's limits. `usedBytes` is its size without padding, and `writtenBytes`
+   * its size with padding.
+   */
   beginWrite(nowMs: number, usedBytes: number, writtenBytes: number): WatchedWrite {
     const held = this.#held;
     this.#held = undefined;

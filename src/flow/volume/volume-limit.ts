@@ -20,9 +20,9 @@ const MEASURED_SHARE = 0.85;
  * The broker caps its own IOPS and throughput on the WAL's disk. A load that reaches this share of a cap counts as needing a higher cap.
  */
 const EXHAUSTED_SHARE = 0.9;
-/** A rate is near the allowed rate if the two differ by at most this share. */
+/** A measured IOPS or throughput counts as near the broker's own cap on the volume if the two differ by at most this share of the cap. */
 const NEAR_SHARE = 0.3;
-/** The factor by which the allowed rate rises in one step, while the load needs more. */
+/** The factor by which the broker raises its own cap on the volume's IOPS or throughput in one step, while the load needs more. */
 const RISE = 1.05;
 /** A measured limit is forgotten when the volume has sustained more than this multiple of it. */
 const FORGOTTEN_ABOVE = 1.15;
@@ -31,7 +31,10 @@ const FORGOTTEN_ABOVE = 1.15;
  * includes the 4 s test in which the broker stays below the limit to confirm it.
  */
 const FIRST_PAUSE_MS = 8_000;
-/** The longest wait before the broker tries to exceed a limit. The wait quadruples each time that the same limit is met again. */
+/**
+ * The longest wait before the broker tries to exceed the volume's measured IOPS or throughput limit. The wait quadruples each time that the
+ * volume throttles at the same limit again.
+ */
 const LAST_PAUSE_MS = 600_000;
 /**
  * While the disk's real IOPS or throughput limit is unknown, the broker keeps below that of an AWS gp3 volume. It allows itself more only

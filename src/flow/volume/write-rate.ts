@@ -13,14 +13,14 @@
  */
 import { GP3_BASELINE } from "./allowance.ts";
 
-/** The length of one measurement of the throughput. */
+/** The length of the window over which the WAL's write throughput is measured. */
 const WINDOW_MS = 40;
 /**
  * After this long without writes, the allowed number of writes a second returns to its default. The rate was adapted to the previous
  * clients, and the next load may come from others.
  */
 const PAUSE_MS = 250;
-/** The number of recent measurements that are kept for comparison. */
+/** The number of recent measurements of the WAL's throughput that the latest one is compared with. */
 const COMPARED_WINDOWS = 3;
 /**
  * Writes are rate-limited to protect volumes with few IOPS. A volume that delivers more than this throughput, the baseline of gp3, is taken
@@ -40,7 +40,8 @@ const SIGNIFICANT = 1.15;
  */
 const IDLE_SHARE = 0.2;
 /**
- * The shortest wait that a timer achieves in practice. A commit that is delayed by a timer may wait this long even if less was requested.
+ * The shortest wait that a timer achieves in practice. A WAL write that is delayed by a timer may wait this long even if less was
+ * requested.
  */
 const TIMER_MS = 1.25;
 /**
@@ -94,8 +95,8 @@ export class WriteRate {
   }
 
   /**
-   * Records the write of a commit, to adapt the number of writes a second. `bytes` is the commit's size without padding, and `idleMs` how
-   * long it was delayed after its last append. Returns whether the allowed write rate has changed.
+   * Records a WAL write, to adapt the allowed number of writes a second. `bytes` is its size without padding, and `idleMs` is how long it
+   * was delayed after its last append. Returns whether the allowed write rate has changed.
    */
   noteWrite(nowMs: number, bytes: number, idleMs: number): boolean {
     this.#writes += 1;
