@@ -23,7 +23,7 @@ export function startBrokerProcess(
   clock: Clock,
   writeError: (line: string) => void,
 ): BrokerProcess {
-  // With this argument, `ps` shows which broker a process is.
+  // The node id is passed as an argument only so that `ps` shows which broker the process is.
   const name = nodeId === undefined ? [] : ["--override", `node.id=${nodeId}`];
   const child = spawnOwnProgram(["start", "--child-of", String(process.pid), ...name], { inheritance, memoryBytes, stderr: "pipe" });
   const lastWords: string[] = [];

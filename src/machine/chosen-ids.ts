@@ -1,6 +1,6 @@
 /**
- * Lets the supervisor of `brokers=N` name brokers that choose their node ids. Each reports its id with a line on stderr. Until then it is
- * named by its position, such as "#2".
+ * Lets the supervisor of `brokers=N` use the real node ids in its log, if the brokers choose their ids at startup. Each broker reports its
+ * id with a line on stderr. Until then it is named by its position, such as "#2".
  */
 const ID_LINE = /^weir-node-id (\d+)$/;
 

@@ -1,8 +1,8 @@
-/** How soon the runtime compiles JavaScript to machine code (docs/decisions/0021-the-start-loads-and-compiles-little.md). */
+/** Controls how soon the JIT compiles JavaScript to machine code (docs/decisions/0021-the-start-loads-and-compiles-little.md). */
 
 /**
- * During the broker's start, a function must run this many times more often than usual before it is compiled. The loops of a long recovery
- * still reach that number at once.
+ * During the broker's start, the JIT compiles a function only after this many times the usual number of executions. The loops of a long WAL
+ * recovery still reach that threshold quickly.
  */
 const START_SCALE = 8;
 

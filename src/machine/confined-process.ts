@@ -14,7 +14,9 @@ export interface ConfinedProcess {
   kill(): void;
 }
 
-/** A child process that receives more bytes than the parent should copy at once. */
+/**
+ * A sandboxed child process whose input is too large to copy in one piece. The parent sends it in parts, and waits for the pipe after each.
+ */
 export interface StreamingProcess extends Omit<ConfinedProcess, "write"> {
   /** Resolves when the pipe has taken the bytes, or is closed. Never rejects. */
   send(bytes: Uint8Array): Promise<void>;
@@ -43,7 +45,7 @@ const MAX_REUSED_BYTES = 2 * 1024 ** 2;
 /** Throws if the process cannot be started. */
 export function startConfinedProcess(command: readonly string[], listener: ProcessListener): ConfinedProcess & StreamingProcess {
   // The child gets no stderr, with which it could forge log lines, and the runtime closes all other descriptors. The child stays in this
-  // process's session, because a kernel with autogroups compares nice values only within one.
+  // process's session. With Linux autogroups, its higher nice value lowers its priority only against processes of the same session.
   const child = Bun.spawn([...command], { argv0: "weir", cwd: "/", env: ENVIRONMENT, stdio: ["pipe", "pipe", "ignore"] });
   const kill = (): void => child.kill("SIGKILL");
   const follow = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** The sandbox of a child process that handles untrusted input: here it gives up its privileges. It cannot get them back. */
+/** The sandbox of a child process that handles untrusted input. The child calls these functions to give up its privileges for good. */
 import { dlopen, FFIType, ptr, read } from "bun:ffi";
 import { readdirSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
@@ -8,8 +8,8 @@ import { getStatusBytes } from "./confined-process.ts";
 import { buildSystemCallFilter, getCallNumber, INSTRUCTION_BYTES, OTHER_CALLS } from "./system-call-filter.ts";
 
 /**
- * The nice value of a child, which gives it a tenth of a contested core. With 19 it would be a seventieth, and a start would take many
- * seconds.
+ * The nice value of a sandboxed child process, which gives it about a tenth of a core that another process wants too. With 19 it would get
+ * a seventieth, and would take many seconds to start.
  */
 const LOW_NICE = 10;
 const [PR_SET_PDEATHSIG, PR_SET_NAME, PR_SET_NO_NEW_PRIVS] = [1, 15, 38];
@@ -65,8 +65,8 @@ export function endAfterProcessorTime(ms: number): void {
 
 function tryLimitMemory(memoryBytes: number): string | undefined {
   const status = tryReadFile("/proc/self/status") ?? "";
-  // Add the memory that is reserved but not resident to the limit. It is mostly for compiled code and the JavaScript engine's own
-  // structures. Only the parent sees how much of it is used.
+  // RLIMIT_DATA also counts memory that is reserved but not resident, so add that amount to the limit. It is mostly for compiled code and
+  // the JavaScript engine's own structures. The parent enforces the limit on the memory that is really used.
   const reservedBytes = getStatusBytes(status, "VmData") - getStatusBytes(status, "RssAnon");
   if (reservedBytes <= 0) return "The kernel does not limit its memory, because /proc does not show it.";
   return setLimit(RLIMIT_DATA, reservedBytes + memoryBytes) ? undefined : `The kernel does not limit its memory (${readErrorName()}).`;
@@ -78,7 +78,8 @@ function tryFilterSystemCalls(): string | undefined {
   if (arch !== "x64" && arch !== "arm64") return refused(arch);
   if (libc.prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) !== 0) return refused(readErrorName());
   const filter = buildSystemCallFilter(arch, process.pid);
-  // struct sock_fprog and its instructions are one buffer, which the call keeps alive.
+  // struct sock_fprog (the first 16 bytes) and the instructions that it points to share one buffer. Passing that buffer to the system call
+  // keeps both from being garbage-collected.
   const program = new BigUint64Array(new ArrayBuffer(16 + filter.length));
   new Uint8Array(program.buffer).set(filter, 16);
   program.set([BigInt(filter.length / INSTRUCTION_BYTES), BigInt(ptr(program) + 16)]);
@@ -95,6 +96,6 @@ function tryTo(act: () => void): void {
   try {
     act();
   } catch {
-    // Not allowed here, or the thread has ended. The limits do not depend on it.
+    // The change is not permitted here, or the thread has ended. That is harmless, because the sandbox's limits do not depend on it.
   }
 }

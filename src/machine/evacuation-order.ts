@@ -15,7 +15,10 @@ export interface EvacuationOrder {
   readonly devicePlace?: string;
   /** True if the device at `devicePlace` may be a snapshot of a volume that is still in use, so that its free lock proves nothing. */
   readonly doubtsDevice?: boolean;
-  /** Whether the partitions may stay without a leader if no broker serves. That always holds for a WAL with a remote replica. */
+  /**
+   * Whether the failed broker's partitions may be left without a leader if no other broker is serving. For a WAL with a remote replica they
+   * always may.
+   */
   readonly mayLeaveUnassigned?: boolean;
   /**
    * Details for the cluster's event history. They name the broker that orders the failover, and when it last heard from the failed one.
@@ -27,14 +30,20 @@ export interface EvacuationOrder {
 /** A running broker's decision to take over a WAL with a remote replica. */
 export interface RecoveringBrokerVerdict {
   readonly recoveringBroker: RecoveringBroker;
-  /** The broker epoch in which the broker was found to have failed. Nothing happens if it has registered again by then. */
+  /**
+   * The broker epoch that the failed broker had when it was found to have failed. The failover is cancelled if it has registered again
+   * since.
+   */
   readonly brokerEpoch: number;
   /**
    * The number of the metadata log entry that asked the broker for a sign of life. Nothing happens if the broker has responded since. The
    * field is absent if the broker is known to have ended.
    */
   readonly suspicionSlot?: number;
-  /** The recovering broker only guesses that the broker has ended. Nothing happens unless the lock of its device is free. */
+  /**
+   * True if the broker that orders the failover only guesses that the other broker's process has ended. The failover then goes ahead only
+   * if the lock on that broker's WAL device is free.
+   */
   readonly needsFreeLock?: boolean;
   /** The location of the failed broker's WAL replica, if the recovering broker stores it and has closed it to writes. */
   readonly copy?: SealedReplica;
@@ -51,8 +60,8 @@ export interface SealedReplica {
   readonly devicePlace: string;
   readonly offsetBytes: number;
   /**
-   * The number of the replica that was sealed. The region may since have been given to a later replica of the same WAL, which is still
-   * being written.
+   * The sequence number of the replica that was closed to writes. It identifies the replica, because its region of the device may since
+   * have been given to a later replica of the same WAL, which is still being written.
    */
   readonly sideNumber: number;
 }

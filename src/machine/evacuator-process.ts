@@ -15,8 +15,8 @@ import { spawnOwnProgram } from "./own-program.ts";
 import { readProcess, tryRaisePriority } from "./process-place.ts";
 
 /**
- * The memory that the child's garbage collector plans with. It is no limit. The child shares the memory of a running broker. If it planned
- * with all of that memory, its garbage could get it killed in every attempt.
+ * The memory size that the recovery process's garbage collector is told to assume. It is a hint, and not a limit. The process shares the
+ * machine's memory with a running broker. If it assumed all of that memory, its uncollected garbage could get it killed in every attempt.
  */
 const HEAP_HINT_BYTES = 256 * 1024 * 1024;
 
@@ -58,7 +58,7 @@ export type ChildMessage =
 /** A recovery has one replica of a mirrored WAL, and waits for the other. */
 export interface SideWait {
   readonly missing: "device" | "replica";
-  /** Whether the available replica ends with a torn or damaged commit. */
+  /** Whether the available copy of the WAL ends with a partly written or damaged write (commit). */
   readonly isTorn: boolean;
   readonly leftMs: number;
 }
@@ -74,7 +74,7 @@ export interface EvacuationNews {
   readonly slot: number;
   /** The slot's bytes as they are stored in the metadata log. If they are absent, the slot must be read from the log. */
   readonly bytes?: Uint8Array;
-  /** The broker epoch under which the evacuator has registered. */
+  /** The broker epoch under which the recovery process has registered in the failed broker's name. */
   readonly attemptEpoch?: number | undefined;
 }
 
@@ -94,7 +94,10 @@ const FOLLOW_EVERY_MS = 1_000;
 const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
 /** The count of the standby process's failures begins again if the previous failure is at least this old. */
 const STEADY_MS = 300_000;
-/** A standby counts as failing after this number of `failures`, until one has run for `untilRunMs`. */
+/**
+ * The idle recovery process (the standby) counts as failing after it has failed `failures` times. That ends once it has run for
+ * `untilRunMs`.
+ */
 const FAILING = { failures: 3, untilRunMs: 10_000 };
 
 export class EvacuatorProcesses implements Evacuators {
@@ -155,7 +158,8 @@ export class EvacuatorProcesses implements Evacuators {
     const message: StandbyOrder = { kind: "evacuate", order, logLevel: this.#logger.level };
     const isTold = this.#tell(message);
     const child = this.#standby ?? this.#start();
-    // A child that has not received its order would wait for ever.
+    // If no standby process has received the order, send it to the newly started child. Kill that child if this fails too, because it would
+    // wait for an order for ever.
     if (!isTold && !trySend(child.process, message)) child.process.kill("SIGKILL");
     this.#standby = undefined;
     child.parent = parent;

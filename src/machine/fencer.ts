@@ -1,6 +1,7 @@
 /**
- * The interface by which a failover keeps a suspected broker from writing to its WAL again. `process-fencer.ts` implements it for brokers
- * of one machine. A fencer need not be sure: the recovery proves the fence before it changes anything, by taking the WAL's lock.
+ * The interface by which a failover keeps a suspected broker from writing to its WAL again (fences it). `process-fencer.ts` implements it
+ * for brokers on the same machine. A fencer may be wrong without harm, because the recovery takes the WAL's lock before it changes
+ * anything.
  */
 import type { Trouble } from "../base/trouble.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
@@ -14,9 +15,12 @@ export type FenceVerdict =
   | "fenceable";
 
 export interface Fencer {
-  /** Whether this broker could fence the member and read its WAL. */
+  /** Returns whether this broker could fence the broker that `member` describes, and read that broker's WAL. */
   canReach(member: MemberInfo): boolean;
-  /** Returns where the member's WAL was found after a reboot of this machine, or undefined if its registration says where it is. */
+  /**
+   * Returns the location at which another broker's WAL was found after a reboot of this machine. Returns undefined if no search has found
+   * it, so that the location in its registration applies.
+   */
   getFoundPlace(member: MemberInfo): string | undefined;
   /** Whether the member's process has certainly ended. */
   isGone(member: MemberInfo): boolean;

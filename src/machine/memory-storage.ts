@@ -41,7 +41,10 @@ interface Mount {
 }
 
 const MEMORY_FILE_SYSTEMS = ["tmpfs", "ramfs", "devtmpfs", "hugetlbfs", "rootfs"];
-/** The maximum number of layers that are followed. In a container, a path of the host can lead back to the layer that names it. */
+/**
+ * The maximum number of stacked storage layers, such as overlays and loop devices, that are followed. The limit prevents an endless loop.
+ * In a container, a path of the host can lead back to the layer that names it.
+ */
 const MOST_LAYERS = 8;
 
 const SYSTEM: StorageFiles = {
@@ -92,7 +95,7 @@ function searchPath(path: string, files: StorageFiles, layersLeft: number): stri
     const upper = findUpperFolder(mount, files);
     return stack("an overlay", upper && searchPath(upper, files, layersLeft - 1));
   }
-  // Btrfs has a device number of its own, and only its source names the disk.
+  // Btrfs reports an anonymous device number (major 0) for its mounts. The real disk is then found from the mount's source.
   const isAnonymous = mount.device.startsWith("0:") && mount.source.startsWith("/dev/") && files.tryResolve(mount.source) !== undefined;
   return searchDevice(`/sys/dev/block/${isAnonymous ? files.findDevice(mount.source) : mount.device}`, files, layersLeft - 1);
 }
@@ -148,6 +151,6 @@ function readMounts(files: StorageFiles): readonly Mount[] {
   });
 }
 
-/** Words the risk of storage in memory. `memory` is a result of `findMemoryAt`. */
+/** Returns the warning that `subject` is stored in memory. `memory` is the kind of memory, as `findMemoryAt` returns it. */
 export const describeMemoryRisk = (subject: string, memory: string): string =>
   `${subject} is in memory (${memory}), so a reboot or a power cut empties it`;

@@ -4,8 +4,8 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 import { PROCESS_SPACE, readMachineId, readProcess, readSwitchCount } from "./process-place.ts";
 
 /**
- * "unknown" means that the process is on another machine or in another container, or that the system does not report it. Only the lock of
- * its WAL shows its state then.
+ * The state of another broker's process. "stopped" means suspended, as by SIGSTOP. "unknown" means that the process is on another machine
+ * or in another container, or that the system does not report it. Then only the lock on its WAL shows whether it is alive.
  */
 export type ProcessCondition = "running" | "stopped" | "gone" | "unknown";
 
@@ -44,7 +44,8 @@ export class SystemNeighbours implements Neighbours {
     try {
       process.kill(member.processId, "SIGKILL");
     } catch {
-      // It has ended meanwhile, or belongs to another user. The lock of its WAL decides what happens next.
+      // The process has ended meanwhile, or belongs to another user. The error is ignored, because a failover needs the lock on that
+      // broker's WAL anyway.
     }
   }
 }

@@ -40,14 +40,14 @@ const NETWORK_FILE_SYSTEMS: ReadonlyMap<number, string> = new Map([
  */
 export async function findNetworkFileSystem(path: string): Promise<string | undefined> {
   try {
-    // Some runtimes and architectures report the number with a sign.
+    // `>>> 0` makes the file system's type unsigned, because some runtimes and architectures report it as a signed number.
     return NETWORK_FILE_SYSTEMS.get((await statfs(path)).type >>> 0);
   } catch {
     return dirname(path) === path ? undefined : findNetworkFileSystem(dirname(path));
   }
 }
 
-/** Why the WAL of the broker must not be taken over; undefined when it may. */
+/** Returns an error if the broker's WAL is a file on a network file system, where a failover is unsafe. Otherwise it returns undefined. */
 export async function findRemoteWalTrouble(
   nodeId: number,
   { walPlace }: Pick<MemberInfo, "walPlace">,

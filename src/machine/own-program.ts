@@ -1,8 +1,9 @@
 /**
- * Starts this program again. The new process gets the program that runs now and the settings in force, never their paths. An upgrade
- * replaces the executable, and operators edit the properties file long before they restart a broker.
+ * Starts this program again as a child process. The child runs the executable that is running now, with the settings that are in force. It
+ * reads neither from their paths, because an upgrade may have replaced the executable, and operators edit the properties file long before
+ * they restart a broker.
  *
- * The settings arrive on stdin, because every user of a machine can read the arguments of a process.
+ * The settings are passed on stdin, because every user of a machine can read the arguments of a process.
  */
 
 import { readFileSync, statSync, writeFileSync } from "node:fs";
@@ -16,10 +17,13 @@ import { messageOf, Trouble, usage } from "../base/trouble.ts";
 export const INHERIT_FLAG = "--inherit";
 
 const NAME_PATH = "/proc/self/comm";
-/** The replacement for a deleted working directory. Relative paths must still lead nowhere, and nothing can be created here. */
+/**
+ * The working directory for a child process if this process's own was deleted. /proc is chosen because relative paths must still fail, and
+ * nothing can be created there.
+ */
 const NOWHERE = "/proc";
 
-/** The codec is loaded lazily, because a single broker never needs it. */
+/** Loads the serializer for the settings that a child process inherits. It is loaded lazily, because a single broker never needs it. */
 const loadCodec = (): typeof import("bun:jsc") => require("bun:jsc");
 
 interface Envelope {
@@ -59,7 +63,7 @@ export function readInheritance(): unknown {
     envelope = loadCodec().deserialize(readFileSync(0));
     if (envelope?.processName !== undefined) writeFileSync(NAME_PATH, envelope.processName);
   } catch {
-    // The name is only a convenience, and missing settings are reported below.
+    // Errors are ignored. The process name is only a convenience, and missing settings are reported below.
   }
   if (envelope?.content !== undefined) return envelope.content;
   throw usage(`${INHERIT_FLAG} is only for processes that Weir starts`, "use --config");
@@ -73,13 +77,18 @@ export interface ChildOptions<Stderr> {
   readonly ipc?: (message: never) => void;
 }
 
-/** Adds the child's share of the memory to its environment. If this process was given less, the child gets that value. */
+/**
+ * Returns the environment for a child process, with the memory size that its garbage collector should assume. If this process was itself
+ * given a lower value, the child gets that one.
+ */
 export function describeHeap(memoryBytes: number, environment: Readonly<Record<string, string | undefined>>) {
   const ownBytes = Number(environment.BUN_JSC_forceRAMSize) || Number.POSITIVE_INFINITY;
   return { ...environment, BUN_JSC_forceRAMSize: `${Math.floor(Math.min(memoryBytes, ownBytes))}` };
 }
 
-/** The child writes to the stdout of this process. Throws Trouble "process-not-started". */
+/**
+ * Starts this program as a child process with `args`. The child writes to the stdout of this process. Throws Trouble "process-not-started".
+ */
 export function spawnOwnProgram<Stderr extends "pipe" | "inherit">(
   args: readonly string[],
   { inheritance, stderr, ipc, memoryBytes }: ChildOptions<Stderr>,

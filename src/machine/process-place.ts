@@ -11,7 +11,10 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 /** The part of a broker's registration that identifies its machine, its WAL's location and its process. */
 export type ProcessPlace = Pick<MemberInfo, "machineId" | "walPlace" | "processId" | "processStart">;
 
-/** The boot id changes with each boot. The containers of one machine share it. */
+/**
+ * The file with the kernel's boot id, which Weir uses to identify a machine. It changes with each boot, and all containers of a machine
+ * share it.
+ */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 
 const URGENT_NICE = -10;
@@ -44,7 +47,7 @@ export interface ProcessState {
 export function readProcess(processId: number): ProcessState | undefined {
   const text = tryReadFile(`/proc/${processId}/stat`);
   if (text === undefined) return undefined;
-  // The second field is the program's name, which may hold blanks and brackets.
+  // Split the fields after the last ")", because the second field is the program's name, which may contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const [state, startTime] = [fields[0], fields[19]];
   return state === undefined || startTime === undefined ? undefined : { state, start: `${startTime} ${PROCESS_SPACE}` };
@@ -55,13 +58,13 @@ export function readSwitchCount(processId: number): number {
   return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(tryReadFile(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
 }
 
-/** Lets all threads of a process go first on a busy machine, where the system allows that (root, or `LimitNICE` of systemd). */
+/** Raises the CPU priority of all threads of a process, if the system allows that (as root, or with `LimitNICE` of systemd). */
 export function tryRaisePriority(processId: number): void {
   try {
     if (getPriority(processId) <= URGENT_NICE) return;
     for (const thread of readdirSync(`/proc/${processId}/task`)) setPriority(Number(thread), URGENT_NICE);
   } catch {
-    // The priority may not be raised, or the process has ended. Its work then only takes longer.
+    // Raising the priority is not permitted, or the process has ended. That is harmless, because its work only takes longer.
   }
 }
 

@@ -35,7 +35,7 @@ export class SystemProcessor implements Processor {
    */
   readBusyMs(): number {
     const [runningNs = Number.NaN, waitingNs = Number.NaN] = tryReadFile("/proc/thread-self/schedstat")?.split(" ").map(Number) ?? [];
-    // A kernel that keeps no such statistics shows zeros.
+    // A kernel that keeps no scheduler statistics shows zeros, so 0 means unknown.
     return runningNs === 0 ? Number.NaN : (runningNs + waitingNs) / 1e6;
   }
 
@@ -63,6 +63,6 @@ export function sumIdleMs(stat: string, status: string): number {
   for (const [, core, idle, waiting] of stat.matchAll(/^cpu(\d+) \d+ \d+ \d+ (\d+) (\d+)/gm)) {
     if (allowed.some((range) => Number(core) >= range[0]! && Number(core) <= range.at(-1)!)) ticks += Number(idle) + Number(waiting);
   }
-  // Some sandboxes show only zeros.
+  // Some sandboxes show only zeros in /proc/stat, so 0 means unknown.
   return ticks === 0 ? Number.NaN : ticks * TICK_MS;
 }

@@ -1,4 +1,4 @@
-/** Looks up the network route from this machine to another in the kernel and the resolver. Nothing is sent to that other machine. */
+/** Asks the kernel and the DNS resolver how this machine would reach another one. Nothing is sent to that other machine. */
 import { networkInterfaces } from "node:os";
 import type { Environment } from "../base/system/process-environment.ts";
 import { tryFindProxy } from "../base/system/proxy.ts";
@@ -7,7 +7,10 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 export interface Routes {
   /** The host of the proxy that requests to `url` go through. */
   tryFindProxy(url: URL): string | undefined;
-  /** Returns the resolver's current addresses for a name. A connection to the name may use those of 30 s ago, which the runtime caches. */
+  /**
+   * Returns the addresses that the system's resolver has for `host` now. Connecting by name could use addresses up to 30 s old, because the
+   * runtime caches them.
+   */
   resolve(host: string): Promise<readonly string[]>;
   /**
    * Returns the local address of the route to a name or an address. Returns undefined if the name does not resolve, or if there is no

@@ -1,8 +1,8 @@
 /**
- * Replaces the program of this process with a new start of itself. The process id stays, so a supervisor notices nothing.
+ * Restarts this program within the same process, by `execv`. The process id stays the same, so a supervisor notices nothing.
  *
- * Signals wait until the new program has its handlers. Otherwise SIGTERM would kill it, or be lost if it is process 1 of a container. The
- * runtime's own `execve` unblocks them.
+ * SIGTERM and SIGINT stay blocked until the new program has installed its handlers. Otherwise SIGTERM would kill it, or be lost if it is
+ * process 1 of a container. That is why the C library is used: the runtime's own `execve` unblocks signals.
  */
 import { dlopen, FFIType, ptr } from "bun:ffi";
 import { writeSync } from "node:fs";
@@ -12,7 +12,7 @@ import { findSpareDirectory, INHERIT_FLAG, listRunningProgram, packInheritance }
 const STOP_SIGNALS = [constants.signals.SIGTERM, constants.signals.SIGINT];
 const SIG_DFL = 0;
 const STDIN = 0;
-/** Kernels with vm.memfd_noexec=2 require this flag, and older ones do not know it. */
+/** A flag of memfd_create(2). Kernels with vm.memfd_noexec=2 require it, and older kernels reject it. */
 const MFD_NOEXEC_SEAL = 8;
 /** The number of the system call close_range, which is the same on x64 and arm64. Older C libraries have no function for it. */
 const SYS_CLOSE_RANGE = 436;
@@ -33,8 +33,9 @@ function openLibc() {
 }
 
 /**
- * The returned function runs the program, and returns only if that fails. A signal that the runtime has caught but not yet dispatched is
- * lost then. So call it at the start of an event-loop iteration.
+ * Prepares to replace this process's program with a new start of itself, and returns the function that does so. That function returns only
+ * if it fails. Call it at the start of an event-loop iteration, because a signal that the runtime has caught but not yet dispatched is
+ * lost.
  */
 export function prepareToRunAgain(args: readonly string[], inheritance: unknown): () => void {
   const libc = openLibc();
@@ -65,7 +66,7 @@ function trySetStdin(libc: ReturnType<typeof openLibc>, bytes: Uint8Array): bool
   const plain = libc.memfd_create(name, 0);
   const descriptor = plain >= 0 ? plain : libc.memfd_create(name, MFD_NOEXEC_SEAL);
   try {
-    // With a position, the write leaves the file's offset at 0.
+    // Write at an explicit position, which leaves the file's offset at 0. The new program then reads the settings from the beginning.
     return writeSync(descriptor, bytes, 0, bytes.length, 0) === bytes.length && libc.dup2(descriptor, STDIN) === STDIN;
   } catch {
     return false;

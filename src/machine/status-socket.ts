@@ -28,7 +28,7 @@ export interface LocalStatus {
   readonly listeners?: readonly LocalListener[];
   /** True if the broker's cluster may have brokers in other containers. */
   readonly isShared?: boolean;
-  /** The brokers of a supervisor. Each has a socket of its own. */
+  /** If the socket belongs to the supervisor of several brokers, this lists them. Each broker has a status socket of its own. */
   readonly brokers?: readonly { readonly nodeId: number; readonly processId: number }[];
 }
 
@@ -45,7 +45,10 @@ export function findStatusPath({ WEIR_STATUS_DIRECTORY: directory }: Environment
 /** Returns the path of the status socket for one of a supervisor's brokers. */
 export const toBrokerPath = (path: string, processId: number): string => `${path}-${processId}`;
 
-/** Rejects if the socket cannot be opened, or if another process answers there. */
+/**
+ * Opens the status socket at `path`, and answers each connection with the result of `getStatus`. Rejects if the socket cannot be opened, or
+ * if another process already listens there.
+ */
 export async function serveStatus(path: string, getStatus: () => LocalStatus): Promise<void> {
   const other = await Bun.connect({ unix: path, socket: { data() {}, error() {} } }).catch(() => undefined);
   other?.terminate();

@@ -75,8 +75,8 @@ export class Supervisor {
   }
 
   /**
-   * Drains all brokers at once. A draining broker receives no partitions or WAL replicas, so each of them moves only once, to another
-   * machine.
+   * Shuts down all brokers gracefully at the same time. A stopping broker receives no partitions or WAL replicas. So each partition and
+   * replica moves only once, directly to another machine.
    */
   async stop(): Promise<void> {
     if (this.stopping.signal.aborted) return;
@@ -131,8 +131,8 @@ export class Supervisor {
   }
 
   /**
-   * Stops all brokers after a configuration error that no restart fixes, or if every broker fails to start. A single broker's start would
-   * end in the same way.
+   * Checks how a broker's first start has ended. It stops all brokers after a configuration error, which no restart fixes, or if every
+   * broker has failed to start. `weir start` with a single broker would exit in these cases too.
    */
   private judgeFirstStart({ exitCode = 0, lastWords }: BrokerEnd): void {
     if (exitCode !== 0) this.failedStarts++;
@@ -146,7 +146,8 @@ export class Supervisor {
     // The error that stops the supervisor was already printed, so the messages of other brokers with the same error are dropped.
     if (this.exitCode !== 0) return;
     if (lastWords !== "") this.parts.writeError(lastWords);
-    // An exit by SIGTERM is no failure, because a process that has only just started has no handler for it yet.
+    // During a shutdown, a broker's unclean exit makes the supervisor exit with 1. Being killed by SIGTERM does not count, because a
+    // process that has only just started has no handler for it yet.
     if (this.stopping.signal.aborted && exitCode !== 0 && signal !== "SIGTERM") this.exitCode = 1;
   }
 }

@@ -58,13 +58,16 @@ export const getCallNumber = ([x64, arm64]: CallNumbers, architecture: Architect
 const AUDIT_ARCHITECTURES = { x64: 0xc000_003e, arm64: 0xc000_00b7 } as const;
 const CLONE_THREAD = 0x1_0000;
 
-/** Offsets in struct seccomp_data. The last one is the lower half of the first argument. */
+/**
+ * The byte offsets of three fields in struct seccomp_data: the system call's number, the architecture, and the lower 32 bits of the first
+ * argument.
+ */
 const [AT_NUMBER, AT_ARCHITECTURE, AT_FIRST_ARGUMENT] = [0, 4, 16];
 const [LOAD, JUMP_IF_EQUAL, JUMP_IF_SET, RETURN] = [0x20, 0x15, 0x45, 0x06];
 const [ALLOW, FAIL_EPERM, FAIL_ENOSYS] = [0x7fff_0000, 0x5_0001, 0x5_0026];
 
 export const INSTRUCTION_BYTES = 8;
-/** struct sock_filter. A jump counts the instructions that it skips. */
+/** One BPF instruction (struct sock_filter). `ifTrue` and `ifFalse` are the numbers of instructions that a jump skips. */
 type Instruction = readonly [code: number, ifTrue: number, ifFalse: number, operand: number];
 
 const load = (offset: number): Instruction => [LOAD, 0, 0, offset];
@@ -89,9 +92,9 @@ export function buildSystemCallFilter(architecture: Architecture, processId: num
     load(AT_NUMBER),
     ...Object.values(HARMLESS_CALLS).flatMap((call) => onCall(call, answer(ALLOW))),
     ...onCall(OTHER_CALLS.clone, ...allowIfArgument(JUMP_IF_SET, CLONE_THREAD)),
-    // A filter cannot read the flags of clone3. After ENOSYS the C library uses clone.
+    // `clone3` fails with ENOSYS, because a filter cannot read its flags. The C library then falls back to `clone`, which is checked above.
     ...onCall(OTHER_CALLS.clone3, answer(FAIL_ENOSYS)),
-    // The garbage collector stops threads with signals.
+    // Allow signals to this process's own threads, because the garbage collector uses them to stop threads.
     ...onCall(OTHER_CALLS.tgkill, ...allowIfArgument(JUMP_IF_EQUAL, processId)),
     answer(FAIL_EPERM),
   ];

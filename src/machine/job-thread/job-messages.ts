@@ -23,7 +23,10 @@ export interface StepOrder {
   readonly step: number;
   readonly name: string;
   readonly input: unknown;
-  /** The memory address and the length of each byte array in the step's input. The job thread uses those arrays in place. */
+  /**
+   * The memory address and the length of each byte array in the step's input, as one flat list. The job thread uses those arrays in place,
+   * without a copy.
+   */
   readonly lent: readonly number[];
   readonly canAbort: boolean;
 }
@@ -72,7 +75,7 @@ export function listAddresses(arrays: readonly Uint8Array[]): number[] {
   return arrays.flatMap((bytes) => (bytes.length > 0 && bytes.buffer.byteLength > 0 ? [ptr(bytes), bytes.length] : [0, 0]));
 }
 
-/** At the job thread: views of the lent arrays. */
+/** Creates views of the event loop's arrays from their addresses and lengths. It runs on the job thread. */
 export function borrowArrays(lent: readonly number[]): Uint8Array[] {
   return Array.from({ length: lent.length / 2 }, (_, at) => {
     const length = lent[2 * at + 1]!;
@@ -88,7 +91,7 @@ export function returnArrays(borrowed: readonly Uint8Array[]): void {
   for (const { buffer } of borrowed) (buffer as ArrayBuffer).transfer(0);
 }
 
-/** Puts the arrays back into an input or a result. */
+/** Returns a step's input or result with each placeholder replaced by the byte array, or the part of one, that it stands for. */
 export function resolveArrays(sent: unknown, arrays: readonly Uint8Array[]): unknown {
   return mapArrays(sent, (part) => {
     if (part instanceof Uint8Array) return part;
@@ -98,8 +101,8 @@ export function resolveArrays(sent: unknown, arrays: readonly Uint8Array[]): unk
 }
 
 /**
- * Prepares a step's result for sending to the event loop. Borrowed arrays become placeholders, and the memory of the job's own arrays is
- * added to `transfers`.
+ * Prepares a step's result for sending from the job thread to the event loop. Arrays that belong to the event loop (`borrowed`) become
+ * placeholders. The buffers of the job's own arrays are added to `transfers`, so that `postMessage` moves them without a copy.
  */
 export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], transfers: ArrayBuffer[]): unknown {
   return mapArrays(result, (found) => {

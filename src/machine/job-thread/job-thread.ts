@@ -42,7 +42,7 @@ export class JobThread implements Pick<Jobs, "start"> {
     this.#options = options;
   }
 
-  /** Steps that wait for the thread or run there. */
+  /** The number of steps of background jobs that wait for the job thread or are running there. */
   get openSteps(): number {
     return this.#steps.size;
   }

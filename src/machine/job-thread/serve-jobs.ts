@@ -15,7 +15,10 @@ import {
 
 export type BeginJob = (kind: string, input: unknown) => JobSteps;
 
-/** `prepare` receives the settings of `JobThreadOptions`, before the first job. */
+/**
+ * Runs the job thread's message loop. `prepare` is called once, before the first job, with the result of `JobThreadOptions.getSettings`. It
+ * returns the function that creates jobs.
+ */
 export function serveJobs(prepare: (settings: unknown) => BeginJob): void {
   assert(!Bun.isMainThread, "jobs are served by a thread of their own");
   const port = globalThis as unknown as Worker;

@@ -60,7 +60,8 @@ export class BrokerStates {
       throw error;
     }
     this.#brokers.set(nodeId, watched);
-    // Checks are counted instead of time, so a pause of the whole machine counts as one of them.
+    // The watchdog counts its checks without a report from the broker, instead of measuring time. So a pause of the whole machine counts as
+    // only one check, and does not get the broker killed.
     const check = (): void => {
       if (watched.state === undefined) return;
       if (++watched.silentChecks * CHECK_EVERY_MS <= watchdogMs) {

@@ -20,8 +20,8 @@ export function openNotifySocket(name: string): (message: string) => boolean {
   });
   const address = Buffer.concat([Buffer.alloc(FAMILY_BYTES), Buffer.from(name.replace(/^@/, "\0"))]);
   address.writeUInt16LE(AF_UNIX);
-  // The socket is opened once, so a broker that has run out of descriptors still answers the watchdog. It is not connected, because
-  // systemd may bind its end again.
+  // The socket is opened once and kept, so a broker that has run out of file descriptors still reports to systemd's watchdog. It is not
+  // connected, and each message names the address, because systemd may recreate its socket.
   const descriptor = libc.socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   return (message) => {
     const bytes = Buffer.from(message);

@@ -1,7 +1,7 @@
 /**
- * Reports the state of `weir start` to whoever supervises it (decision 0058). A timer of the event loop sends the reports, so they also
- * prove that the event loop is running. They depend on nothing else, such as the bucket or the device, because a restart does not help
- * against those.
+ * Reports the state of `weir start` to systemd or to Weir's own supervisor (decision 0058 in docs/decisions). A timer of the event loop
+ * sends the reports, so they also prove to a watchdog that the loop is running. The reports do not depend on the bucket or the WAL device,
+ * because restarting the broker would not fix those.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
@@ -34,7 +34,8 @@ const EXIT_MS = 15_000;
 
 /** Returns the unit's `WatchdogSec=` in milliseconds, or undefined if it has no watchdog. */
 export function readWatchdogMs(environment: Environment): number | undefined {
-  // WATCHDOG_PID is not compared, because it names the wrapper if `ExecStart=` has one. systemd still expects the reports then.
+  // WATCHDOG_PID is not compared with this process's id. If `ExecStart=` runs a wrapper script, the variable has the wrapper's id, but
+  // systemd still expects the reports.
   const watchdogMs = Number(environment.WATCHDOG_USEC) / 1_000;
   return watchdogMs > 0 ? watchdogMs : undefined;
 }
@@ -84,7 +85,7 @@ export function toSystemd(send: (message: string) => boolean, getDrainMs: () => 
     const lines = [`STATUS=${escapeControls(status.slice(0, STATUS_CHARACTERS))}`, "WATCHDOG=1"];
     if (phase === "starting") lines.push(extend(START_EXTENSION_MS));
     else if (phase === "serving" && toldPhase !== phase) lines.push("READY=1");
-    // A stop is extended only once, so systemd still ends a drain that misses its own deadline.
+    // systemd's stop timeout is extended only once, when the shutdown begins. So systemd still kills a broker that misses its own deadline.
     else if (phase === "stopping" && toldPhase !== phase) lines.push("STOPPING=1", extend(getDrainMs() + EXIT_MS));
     if (!send(lines.join("\n"))) return false;
     toldPhase = phase;
