@@ -6,7 +6,10 @@ export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
 }
 
-/** A template in `message` is built at every call. On the data path, pass the values that explain a failure as `first` and `second`. */
+/**
+ * Throws an AssertionFailure if the condition is false. A template string in `message` is built at every call, even when the assertion
+ * holds. So on the data path, pass the values that explain a failure as `first` and `second` instead.
+ */
 export function assert(condition: boolean, message: string, first?: number | string, second?: number): asserts condition {
   if (condition) return;
   throw new AssertionFailure(first === undefined ? message : `${message}: ${first}${second === undefined ? "" : `, ${second}`}`);

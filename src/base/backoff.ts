@@ -5,15 +5,18 @@
 import type { Random } from "./random.ts";
 
 export interface Backoff {
-  /** Longest pause after the first failure. */
+  /** The upper limit of the randomized pause after the first failure. It doubles with each further failure, up to `maxPauseMs`. */
   readonly firstPauseMs: number;
   readonly maxPauseMs: number;
-  /** The range of the random factor that the longest pause is multiplied by. The default is 0 to 1. */
+  /** The jitter: each pause is its upper limit multiplied by a random factor from this range. The default is 0 to 1. */
   readonly shares?: readonly [least: number, most: number];
 }
 
 const ANY_SHARE = [0, 1] as const;
-/** The cap on the exponent. It exceeds what any limit needs, and keeps a first pause of 0 from becoming 0 * Infinity. */
+/**
+ * The maximum number of times that a pause is doubled. Any real pause reaches `maxPauseMs` long before. Without this cap the factor would
+ * overflow to Infinity, and a first pause of 0 would give NaN.
+ */
 const MAX_DOUBLINGS = 32;
 
 /** The longest pause after `failures` (1 or more) in a row. */

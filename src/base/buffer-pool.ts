@@ -56,7 +56,7 @@ export class BufferPool {
     return allocateUnfilled(wanted);
   }
 
-  /** `buffer` came from `take`; neither it nor a view of it is read or written by the caller after this. */
+  /** Returns a buffer that came from `take` to the pool. Afterwards the caller must not read or write it, or any view of it. */
   give(buffer: Uint8Array): void {
     this.#uses += 1;
     if (this.#options.poisonReleased === true) buffer.fill(POISON_BYTE);
@@ -99,7 +99,10 @@ export function allocateUnfilled(lengthBytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(lengthBytes).buffer);
 }
 
-/** Frees the memory before garbage collection, so all views of it become empty. An array over a part of a buffer is left alone. */
+/**
+ * Frees an array's memory at once, without waiting for garbage collection. All views of that memory become empty. It does nothing if the
+ * array covers only a part of its ArrayBuffer.
+ */
 export function freeNow(bytes: Uint8Array): void {
   const { buffer } = bytes;
   if (buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength) buffer.transfer(0);

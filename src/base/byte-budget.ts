@@ -68,7 +68,10 @@ export class ByteBudget {
     };
   }
 
-  /** Releases a claim, or a part of one. A large claim is released whole. */
+  /**
+   * Gives claimed bytes back to the budget. A small claim may be released in parts. A claim that counts as large (`LargeClaims`) must be
+   * released all at once.
+   */
   release(bytes: number): void {
     const counted = this.countedOf(bytes);
     assert(counted <= this.claimedBytes, "more bytes are released than claimed", bytes, this.claimedBytes);

@@ -5,10 +5,10 @@
  * "kerberos-failed", whose message is the library's own text. That text may quote a client's token.
  */
 
-/** The server's key. */
+/** Where a Kerberos server finds its key: its service principal, and the keytab that has that principal's key. */
 export interface ServiceKey {
   readonly principal: string;
-  /** A path. Undefined: the system's default keytab. */
+  /** The path of the keytab file. If it is undefined, the system's default keytab is used. */
   readonly keytab: string | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface GssStep {
   /** The token to send to the other side. It may be empty. */
   readonly token: Uint8Array;
   readonly isComplete: boolean;
-  /** On the server's side, when complete: the bytes of the client's principal. */
+  /** The name of the authenticated client principal, as bytes. It is set only on the server's side, once `isComplete` is true. */
   readonly peer: Uint8Array;
 }
 
@@ -50,6 +50,9 @@ export interface Gssapi {
   nameService(service: string, host: string): Promise<string>;
   /** Creates the client's context for one authentication. Pass an empty token to its first `step`. */
   initiate(source: TicketSource, servicePrincipal: string): Promise<GssContext>;
-  /** The next login from this keytab gets new tickets. A cache of `kinit` is left alone. */
+  /**
+   * Discards the Kerberos tickets that were obtained with this keytab, so that the next login requests new ones. A ticket cache that
+   * `kinit` has written is not changed.
+   */
   forgetTickets(source: TicketSource): Promise<void>;
 }

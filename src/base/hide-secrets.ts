@@ -1,4 +1,7 @@
-/** Makes text from users fit for a message. A wrong value is worth showing, but it can hold a secret that was put in the wrong place. */
+/**
+ * Removes secrets from user input before it is quoted in an error message. Showing a wrong value helps, but it can contain a password that
+ * was put into the wrong setting.
+ */
 
 const HIDDEN = "[hidden]";
 /** Matches the user and password of a URL. It extends to the last "@" before the next URL, because a password can contain "/" and "@". */

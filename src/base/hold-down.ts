@@ -1,14 +1,17 @@
 /**
- * A hold-down timer, as routers have for a flapping link. It says how long a penalty must last, such as a cordon. A penalty that begins
- * soon after the last one has ended is a relapse. Each relapse lengthens the hold, so that a fault which only shows under load does not get
- * its load back every minute. For example, four penalties in a row may be held for 5, 60, 120 and 240 s.
+ * A hold-down timer, as routers have for a flapping link. It computes how long a penalty must last, such as the cordon of a broker. A
+ * penalty that begins soon after the last one has ended is a relapse, and each relapse lasts longer. So a broker whose fault shows only
+ * under load does not get its load back every minute. For example, four penalties in a row may last 5, 60, 120 and 240 s.
  */
 import { type Backoff, longestPauseMs } from "./backoff.ts";
 
 export interface HoldDownRule {
-  /** The hold of a penalty that is no relapse. */
+  /** How long a penalty, such as a cordon, lasts if it does not follow soon after another one. */
   readonly firstHoldMs: number;
-  /** The holds of relapses. A relapse is a penalty that begins less than `withinMs` after the end of the last one. */
+  /**
+   * How long a repeated penalty lasts, as an exponential backoff. A penalty counts as repeated if it begins less than `withinMs` after the
+   * end of the last one.
+   */
   readonly relapse: Backoff & { readonly withinMs: number };
 }
 
@@ -17,7 +20,7 @@ export class HoldDown {
   #count: number;
   #endedMs: number;
 
-  /** A process can continue the count of an earlier one, whose last penalty has ended at `endedMs`. */
+  /** `count` and `endedMs` restore the state after a restart: the number of consecutive penalties so far, and when the last one ended. */
   constructor(rule: HoldDownRule, count = 0, endedMs = Number.NEGATIVE_INFINITY) {
     this.#rule = rule;
     this.#count = count;

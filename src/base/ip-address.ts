@@ -72,13 +72,16 @@ export function formatHostAndPort(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** The canonical address of `ADDRESS:PORT`. */
+/** Returns the IP address from a text of the form `ADDRESS:PORT`, in its canonical spelling. */
 export function hostOf(remote: string): string {
   const host = remote.slice(0, remote.lastIndexOf(":"));
   return canonicalAddress(host) ?? host;
 }
 
-/** CIDR notation, such as `10.0.0.0/8` or `2001:db8::/32`. What is accepted and the words of an error are those of Kafka 4.4 (KIP-1276). */
+/**
+ * Parses a network in CIDR notation, such as `10.0.0.0/8` or `2001:db8::/32`. It accepts the same texts, and gives the same error messages,
+ * as Kafka 4.4 (KIP-1276).
+ */
 export function parseNetwork(text: string): IpNetwork | { readonly error: string } {
   const [, address = "", prefix = ""] = /^([^/]*)\/(.*)$/s.exec(text) ?? [];
   const unreadable = `Could not parse [${text}]`;

@@ -12,7 +12,10 @@
  */
 import type { RE2JS } from "re2js";
 
-/** The limit for a pattern's length times its repetitions. A pattern within it compiles in some tens of milliseconds at most. */
+/**
+ * The limit for the estimated size of a compiled regular expression: its length times the sum of its `{n,m}` repetition counts. A pattern
+ * within this limit compiles in some tens of milliseconds at most.
+ */
 const MAX_PROGRAM_ESTIMATE = 100_000;
 const MAX_PATTERN_CHARACTERS = 32_767;
 const REPETITION = /\{(\d+)(?:,(\d*))?\}/g;

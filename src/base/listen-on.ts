@@ -1,7 +1,10 @@
-/** Opens a listening socket of the runtime, and says in an operator's words why it cannot be opened. */
+/** Opens a listening socket. If that fails, the error says why in an operator's terms, such as a port that is in use. */
 import { codeOf, Trouble } from "./trouble.ts";
 
-/** An empty host means all interfaces, or only IPv4 if the machine has no IPv6. Throws a Trouble "listen-..." that names the setting. */
+/**
+ * Calls `bind` to listen on the host and port. An empty host means all interfaces, with IPv6 if the machine has it. On failure it throws a
+ * Trouble whose code begins with "listen-", and whose message names `setting`.
+ */
 export function listenOn<Listener>(
   setting: string,
   { host, port }: { readonly host: string; readonly port: number },

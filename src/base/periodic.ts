@@ -1,8 +1,9 @@
 /**
- * The one way to run and stop background work that repeats. Deadlines and the timers of the write path use the clock directly.
+ * Runs and stops background tasks that repeat. All periodic work uses this file. Only deadlines and the timers of the write path use the
+ * clock directly.
  *
- * A task never overlaps with itself: its next pause begins when its run has ended. A run handles the troubles that it expects.
- * Any other error is a bug, which goes to `onBug` and ends the task.
+ * A task never overlaps with itself, because its next pause begins only when its run has ended. A run must handle the failures that it
+ * expects. Any error that it throws counts as a bug, which goes to `onBug` and ends the task.
  */
 
 import type { Clock, TimerHandle } from "./clock.ts";
@@ -20,9 +21,12 @@ export type PauseMs = number | (() => number | undefined);
 export type PeriodicRun = (signal: AbortSignal) => void | Promise<void>;
 
 export interface PeriodicTask {
-  /** Makes an idle task compute its pause again. A task that is pausing or running is not affected. */
+  /**
+   * Restarts a task that is idle because its pause function returned undefined. That function is called again. A task that is pausing or
+   * running is not affected.
+   */
   wake(): void;
-  /** Like `wake`, but also replaces a pause that has begun. */
+  /** Computes the task's pause again, and starts it from now. Unlike `wake`, this also cancels a pause that is in progress. */
   reschedule(): void;
 }
 
@@ -64,7 +68,10 @@ export class PeriodicTasks {
     return task;
   }
 
-  /** No run begins after this, even of a task that is added later. It does not wait for runs that have begun. Idempotent. */
+  /**
+   * Stops all tasks of this group, including any that are added later. Runs in progress get an aborted signal, but are not awaited. It may
+   * be called repeatedly.
+   */
   close(reason?: Error): void {
     this.#closing.abort(reason);
   }

@@ -7,7 +7,10 @@ import { readTcpCounts, readTcpMovement } from "./system/tcp-counts.ts";
 import { resetWhenDelivered } from "./system/tcp-reset.ts";
 import type { TcpCounts, TcpMovement, TransportConnection } from "./transport.ts";
 
-/** The chunk size from which memory is freed at once. Smaller chunks are left to the garbage collector, which frees many together. */
+/**
+ * The minimum size of a received chunk whose memory `recycle` frees at once. Smaller chunks are left to the garbage collector, which frees
+ * many together.
+ */
 const RECYCLED_FROM_BYTES = 16 * 1024;
 
 /** The socket methods that inbound and outbound connections have in common. */
@@ -41,7 +44,8 @@ export class SocketConnection implements TransportConnection {
   }
 
   /**
-   * Calls `shutdown` first. After `end` alone, a TLS socket would stay open until the peer closes it too, whatever is called afterwards.
+   * Closes the connection after the accepted bytes are sent. `shutdown` must come before `end`. After `end` alone, a TLS socket would stay
+   * open until the peer closes it too, whatever is called afterwards.
    */
   close(): void {
     this.socket.shutdown();

@@ -53,7 +53,10 @@ export class TimeSlices {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
-  /** Concurrent callers of one task share the pause and the next time slice. Otherwise eight callers would take eight slices in a row. */
+  /**
+   * Yields to the event loop, and resolves when this task gets its next time slice. Concurrent callers on the same object share one pause
+   * and one slice. Otherwise eight callers would take eight slices in a row.
+   */
   next(): Promise<void> {
     if (this.#pause !== undefined) return this.#pause;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -98,7 +101,8 @@ class Rotation {
 
   async #giveSlices(othersMs: number): Promise<void> {
     const clock = this.#clock;
-    // A task that pauses again during this call waits for the next call.
+    // The waiting tasks are counted now, so each gets at most one time slice in this event-loop iteration. A task that yields again waits
+    // for the next iteration.
     const due = Array.from(this.#waiting, ([work, queue]) => ({ work, queue, count: queue.length }));
     const sliceMs = Math.max(Math.min(SHARE * othersMs, MAX_ALL_SLICES_MS) / due.length, MIN_SLICE_MS);
     for (const { work, queue, count } of due) {

@@ -7,10 +7,13 @@ import type { TLSOptions } from "bun";
 import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
 import { messageOf } from "./trouble.ts";
 
-/** The runtime takes the protocol's own numbers and rejects names. */
+/**
+ * The wire numbers of the TLS versions. The runtime's `minVersion` and `maxVersion` options take these numbers, and reject names such as
+ * "TLSv1.2".
+ */
 const VERSION_NUMBERS: Readonly<Record<TlsVersion, number>> = { "TLSv1.2": 0x0303, "TLSv1.3": 0x0304 };
 
-/** Options that the runtime obeys and its declarations lack. */
+/** Adds the TLS options that the runtime supports, but that are missing from its TypeScript declarations. */
 type RuntimeTls = TLSOptions & { readonly minVersion?: number; readonly maxVersion?: number; readonly allowPartialTrustChain?: boolean };
 
 /**

@@ -8,8 +8,8 @@ export interface TransportConnection {
   /** "127.0.0.1:51234", "[::1]:51234". */
   readonly remoteAddress: string;
   /**
-   * The subject of the client's certificate as Java writes it (RFC 2253), known from `secured` on. It is undefined without a client
-   * certificate.
+   * The subject of the client's TLS certificate, in the form that Java prints (RFC 2253). It is available once the `secured` event has
+   * reported the end of the handshake. It is undefined without a client certificate.
    */
   readonly peerSubject?: string | undefined;
   /** Returns how many bytes were taken: 0 if the socket is full or gone. The caller sends the rest after `drained`. */
@@ -30,7 +30,10 @@ export interface TransportConnection {
   terminate(): void;
   /** Returns undefined if the socket is closed, or if no counters are available. */
   readTcpCounts?(): TcpCounts | undefined;
-  /** Returns undefined in the same cases as `readTcpCounts`. */
+  /**
+   * Returns how many bytes the connection has transferred, and when it last did. Returns undefined if the socket is closed, or if no
+   * counters are available.
+   */
   readMovement?(): TcpMovement | undefined;
 }
 
@@ -56,11 +59,17 @@ export interface ConnectionMeter {
   ended(): void;
 }
 
-/** The events that the owner of a connection receives. None of it is called from inside `accept`, `write` or `close`. */
+/**
+ * The callbacks through which a connection reports its events. None of them is called synchronously from within `accept`, `write` or
+ * `close`.
+ */
 export interface ConnectionEvents {
   /** The TLS handshake of an accepted connection is complete. Comes before the first `data`, and not at all without TLS. */
   secured?(): void;
-  /** The chunk belongs to the receiver, who may hand it back early (`recycle`). */
+  /**
+   * Delivers received bytes. The callee owns the chunk, and may keep it. Once it no longer needs the chunk, it may free it early with
+   * `TransportConnection.recycle`.
+   */
   data(chunk: Uint8Array): void;
   drained(): void;
   /** Called once, whichever side closed the connection. No event follows it. */
@@ -91,7 +100,7 @@ export interface TlsSettings {
 export interface ClientTls {
   /** The certificate authorities that may sign the server's certificate. If this is undefined, the runtime's default ones apply. */
   readonly ca?: string | undefined;
-  /** For servers that ask for a certificate. */
+  /** The client's certificate and private key, for servers that require mutual TLS. */
   readonly identity?: { readonly cert: string; readonly key: string } | undefined;
   /** `host`: the certificate must be trusted and name the host. `chain`: it must be trusted. `nothing`: any certificate will do. */
   readonly verify: "host" | "chain" | "nothing";
@@ -135,7 +144,10 @@ export interface AcceptEvents {
   /** Called when new connections must wait in the backlog, because the process is short of the resource that `reason` names. */
   paused(reason: string): void;
   resumed(): void;
-  /** The TLS handshake of an accepted connection has failed. Its `ended` follows. `isOwnFault`: the broker was too busy for it. */
+  /**
+   * Called when the TLS handshake of an accepted connection has failed. The connection's `ended` event follows. `isOwnFault` is true if the
+   * handshake failed because the broker was too busy.
+   */
   refused?(remoteAddress: string, failure: HandshakeFailure, isOwnFault?: boolean): void;
 }
 
@@ -152,17 +164,26 @@ export interface TransportListener {
    * this system cannot ignore any.
    */
   ignore?(hosts: readonly string[]): number | undefined;
-  /** New connections see the new certificate, and open ones continue. Throws for invalid settings, and the old ones then stay. */
+  /**
+   * Replaces the listener's TLS certificate and settings. New connections use them, and open connections are not affected. It throws if the
+   * settings are invalid, and the old ones then stay in use.
+   */
   renewTls?(tls: TlsSettings): void;
   /** Stops accepting connections. Open connections are not affected. */
   close(): void;
 }
 
 export interface Transport {
-  /** The file descriptors that may be in use before listeners pause. Undefined if there is no such limit. */
+  /**
+   * The number of file descriptors that may be in use before the listeners stop accepting connections. It is undefined if there is no such
+   * limit.
+   */
   readonly descriptorCount?: number;
   /** Throws Trouble "listen-port-in-use", "listen-bad-address" or "listen-failed". */
   listen(options: ListenOptions, events: AcceptEvents): TransportListener;
-  /** Resolves when connected, with `tls` after the handshake; rejects otherwise. Its events are those of an accepted connection. */
+  /**
+   * Opens an outgoing connection. It resolves once the connection is established, including the TLS handshake if `tls` is given, and
+   * rejects if that fails. `events` is called in the same way as for an accepted connection.
+   */
   connect(host: string, port: number, events: ConnectionEvents, tls?: ClientTls): Promise<TransportConnection>;
 }

@@ -4,7 +4,7 @@ import { hideSecrets } from "./hide-secrets.ts";
 export interface TroubleOptions {
   /** A stable error code in kebab-case, such as "store-unavailable" or "wal-device-foreign". Docs and tests search for it. */
   readonly code: string;
-  /** One line that names the thing, its value, and what would be right. */
+  /** The error message, in one line. It names the setting or resource at fault, its current value, and what would be correct. */
   readonly message: string;
   /** The same call may succeed later without anybody acting. */
   readonly retryable: boolean;
@@ -79,7 +79,7 @@ export function usage(message: string, remedy: string): Trouble {
   return mistake("usage", message, remedy);
 }
 
-/** `option`: an option or an argument, as the user sees it. */
+/** Creates the error for an invalid value on the command line. `option` is the name of the option or argument, as the user sees it. */
 export function invalidValue(option: string, value: string, remedy: string): Trouble {
   return usage(`invalid value for ${option}: "${hideSecrets(value)}"`, remedy);
 }
@@ -90,7 +90,10 @@ export function codeOf(error: unknown): string | undefined {
   return typeof code === "string" ? code : undefined;
 }
 
-/** The runtime ends the errors of `fetch` with advice for programmers, which an operator cannot follow. */
+/**
+ * Removes the advice to pass `verbose: true` that the runtime appends to the errors of `fetch`. It is meant for programmers, and an
+ * operator cannot follow it.
+ */
 function withoutAdvice(text: string): string {
   return text.replace(/\.? For more information, pass `verbose: true` in the second argument to fetch\(\)/g, "");
 }

@@ -1,6 +1,7 @@
 /**
- * Durations and sizes as people write them: "3 days", "1h30m", "1.5 GB", "64MiB". The commands, the HTTP API and the console's pages
- * share this file, so it imports nothing. It is exact for every 64-bit number. A text with two meanings is rejected.
+ * Parses and prints durations and sizes as people write them: "3 days", "1h30m", "1.5 GB", "64MiB". The conversion is exact for every
+ * 64-bit number. Ambiguous input is rejected, such as "1M", which could mean MB or MiB. The CLI, the HTTP API and the web console share
+ * this file, so it imports nothing.
  */
 
 /** What a number without a unit counts. */

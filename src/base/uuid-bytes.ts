@@ -5,8 +5,8 @@ export const BASE64URL_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstu
 const DIGITS = Int8Array.from({ length: 128 }, (_, code) => BASE64URL_DIGITS.indexOf(String.fromCharCode(code)));
 
 /**
- * Writes the 16 bytes of `id` at `at`. Returns false if `id` is not a valid id. `Buffer.write` takes several times as long, and each batch
- * needs this.
+ * Decodes a UUID in Kafka's base64url form, and writes its 16 bytes into `target` at `at`. Returns false if `id` is not valid. This runs
+ * for each record batch, and `Buffer.write` would take several times as long.
  */
 export function writeUuidBytes(target: Uint8Array, at: number, id: string): boolean {
   if (id.length !== 22) return false;

@@ -36,7 +36,10 @@ export class WaiterQueue<Waiter extends Waiting> {
     return firstLarge === undefined || fitsShare(firstLarge) ? first : this.#waiters.find(({ isLarge }) => !isLarge);
   }
 
-  /** Returns whether a new request may be served at once, without overtaking a waiter that is due. */
+  /**
+   * Returns whether a new request may be served at once instead of being queued. That is so if the queue is empty. A small request may also
+   * pass if all waiters are large ones that wait for room in their share of the memory.
+   */
   letsPass(isLarge: boolean, fitsShare: (waiter: Waiter) => boolean): boolean {
     return this.#waiters.length === 0 || (!isLarge && this.next(fitsShare) === undefined);
   }

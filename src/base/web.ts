@@ -14,7 +14,10 @@ export interface WebRequest {
 /** Returns the body. Rejects with an Error when there is no response in time, or another status than 200. */
 export type AskWeb = (request: WebRequest) => Promise<string>;
 
-/** The timeout of a web request. Authentication waits for the response, and must end within 10 s. */
+/**
+ * The timeout of an HTTP request to another server, such as a token issuer. A client's authentication may wait for the response, and must
+ * finish within 10 s.
+ */
 export const WEB_TIMEOUT_MS = 5_000;
 
 export interface HttpRequest {
@@ -29,7 +32,7 @@ export interface HttpRequest {
   readonly maxAnswerBytes: number;
 }
 
-/** The message with which `SendHttp` rejects above `maxAnswerBytes`. */
+/** Returns the error message with which `SendHttp` rejects a response that is larger than `maxAnswerBytes`. */
 export const describeLongAnswer = (maxAnswerBytes: number): string => `the response has more than ${maxAnswerBytes} bytes`;
 
 /** Returns any status, and follows no redirect. Rejects with an Error when there is no whole response in time. */

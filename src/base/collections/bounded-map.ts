@@ -2,8 +2,9 @@
 export class BoundedMap<Key, Value> extends Map<Key, Value> {
   readonly #maxSize: number;
   /**
-   * Kept while each `set` evicts, because a new iterator would first step over all deleted entries. It is dropped otherwise, because a
-   * waiting iterator keeps the map's former tables in memory.
+   * An iterator over the keys, positioned at the oldest entry. It is reused while every `set` evicts an entry, because a new iterator would
+   * first have to step over all deleted entries. Otherwise it is dropped, because an unfinished iterator keeps the map's former hash tables
+   * in memory.
    */
   #oldest: Iterator<Key> | undefined;
 

@@ -19,7 +19,10 @@ export async function forEachInSlices<Item>(
   }
 }
 
-/** An item for which `convert` returns undefined is left out. */
+/**
+ * Maps the items to a list of results, and yields to the event loop between time slices. An item for which `convert` returns undefined is
+ * left out.
+ */
 export async function collectInSlices<Item, Result>(
   slices: TimeSlices,
   items: Iterable<Item>,

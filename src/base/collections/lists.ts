@@ -36,7 +36,10 @@ export function findFirstIndex(from: number, to: number, holds: (index: number) 
   return low;
 }
 
-/** Begins the items in order, and works on at most `atOnce` of them. Rejects with the first failure, while the others go on. */
+/**
+ * Calls `work` for each item in order, with at most `atOnce` calls in progress at a time. It rejects with the first failure, but the
+ * remaining items are still processed.
+ */
 export async function forEachAtOnce<Item>(items: Iterable<Item>, atOnce: number, work: (item: Item) => Promise<unknown>): Promise<void> {
   const waiting = items[Symbol.iterator]();
   const runLane = async (): Promise<void> => {

@@ -4,12 +4,16 @@
  * Brokers find the gaps with `partition/offset-gap.ts`, and clients request them with `client/admin/topics/read-gaps.ts`.
  */
 
-/** The length of a gap is a multiple of this, which is the number of offsets that one empty batch covers. */
+/**
+ * The number of offsets that one empty record batch can cover. A partition skips offsets by writing such batches, so the length of every
+ * offset gap is a multiple of this.
+ */
 export const GAP_STEP = 2 ** 31;
 
 /**
- * An offset range that contains a gap. Its length modulo `GAP_STEP` is the number of records in it. That number is not 0 if only the stored
- * range is known, and not the gap's position in it.
+ * An offset range [start, end) that contains a gap of skipped offsets. If the gap's exact position is unknown, the range is wider than the
+ * gap, and contains records too. Their number is the range's length modulo `GAP_STEP`. For example, a length of 2^31 + 5 means one gap and
+ * 5 records.
  */
 export type Gap = readonly [start: number, end: number];
 export type Gaps = readonly Gap[] | undefined;
@@ -23,7 +27,8 @@ export const dropWholeGaps = (offsets: number): number => offsets % GAP_STEP;
 function countInGap([start, end]: Gap, from: number, to: number): number {
   const offsets = Math.max(0, Math.min(end, to) - Math.max(start, from));
   const rest = dropWholeGaps(offsets);
-  // If the remainder exceeds the range's record count, `from` or `to` lies within the gap itself.
+  // `rest` normally counts the records in the overlap of [from, to) with this range. If it exceeds the number of records in the whole
+  // range, `from` or `to` lies among the skipped offsets. The whole overlap then counts as skipped.
   return rest <= dropWholeGaps(end - start) ? offsets - rest : offsets;
 }
 
@@ -51,7 +56,10 @@ export function subtractGaps(lag: number, offset: number, gaps: Gaps): number {
   }, lag);
 }
 
-/** An offset from which at least `records` records lie before `end`. It can be below the log start. */
+/**
+ * Returns an offset that lies at least `records` records before `end`. Skipped offsets (`gaps`) do not count as records. The result can be
+ * below the log start offset.
+ */
 export function stepBack(end: bigint, records: bigint, gaps: Gaps): bigint {
   return (gaps ?? []).reduceRight(
     (start, gap) => (gap[1] > start ? start - BigInt(countInGap(gap, gap[0], Number(end))) : start),

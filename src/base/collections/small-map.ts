@@ -61,7 +61,7 @@ export class SmallMap<Key extends string | number, Value> implements Map<Key, Va
   }
 
   clear(): void {
-    // Its iterators must end too.
+    // The inner Map is cleared before it is dropped, so that iterators which are still open over it end too.
     if (typeof this.keyOrMap === "object") this.keyOrMap.clear();
     this.keyOrMap = undefined;
     this.value = undefined;

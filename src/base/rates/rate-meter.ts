@@ -1,5 +1,6 @@
 /**
- * A leaky bucket: measures whether events exceed a rate, on average over a window. After a quiet time, a window's worth may come at once.
+ * A leaky bucket that measures whether events exceed a rate, averaged over a time window. After a period without events, a burst of the
+ * rate times the window is allowed. For example, 10 a second over 5 s allows 50 at once.
  */
 
 export class RateMeter {

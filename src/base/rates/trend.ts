@@ -1,27 +1,33 @@
 /**
- * The last hour of one number, in steps of 30 s. It has no timer, and takes 480 bytes from its first value that is not 0.
+ * Records the last hour of one metric, as 120 steps of 30 s each. It needs no timer. It takes 480 bytes once it has recorded something.
  *
- * A list of steps ends with the present step, and leaves out the zeros at its start. So the lists of several brokers add up from their
- * ends, and their clocks need not agree.
+ * The list of steps that it returns ends with the current step, and omits leading zeros. So the lists of several brokers can be aligned at
+ * their ends and added up, even if their clocks differ.
  */
 
 export const TREND_STEP_MS = 30_000;
 export const TREND_STEPS = 120;
 
-/** Times are by the monotonic clock, and must not go back. */
+/**
+ * The last hour of one metric, in steps of 30 s. The times that are passed to its methods are by the monotonic clock, and must not
+ * decrease.
+ */
 export class Trend {
-  /** The last value belongs to `#step`. */
+  /** The value of each 30 s step, oldest first. The last entry belongs to the step with the number `#step`. */
   #values: Float32Array | undefined;
   #step = 0;
-  /** The value with which a step begins. */
+  /** The initial value of each new 30 s step. It is the level that was last passed to `set`, or 0 for a counter. */
   #level = 0;
 
-  /** For a count, such as errors. */
+  /** Adds `amount` to the 30 s step that contains `atMs`. Use it for metrics that count events, such as errors. */
   add(atMs: number, amount: number): void {
     if (amount !== 0) this.#advance(atMs)[TREND_STEPS - 1]! += amount;
   }
 
-  /** For a level that stays until it is set again, such as open connections. A step keeps its highest level. */
+  /**
+   * Records the current value of a gauge, such as the number of open connections. The value persists until it is set again. Each 30 s step
+   * keeps the highest value that it has seen.
+   */
   set(atMs: number, level: number): void {
     const values = this.#advance(atMs);
     values[TREND_STEPS - 1] = Math.max(values[TREND_STEPS - 1]!, level);

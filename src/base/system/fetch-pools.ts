@@ -1,21 +1,24 @@
 /**
- * Keeps the idle connections of `fetch` apart for each server, and closes them together when that server falls silent.
+ * Keeps a separate pool of idle `fetch` connections for each server. When a server stops responding, all its idle connections are closed.
  *
- * A NAT gateway or a server that loses its state leaves all idle connections dead. Without this, each retry would take the next dead one.
- * A server that is only slow loses at most its idle connections, because requests in flight go on.
+ * If a NAT gateway or a server loses its connection state, all idle connections are dead. Without this, each retry would take the next dead
+ * one. If the server is only slow, little is lost, because requests in flight are not interrupted.
  */
 import type { Clock } from "../clock.ts";
 import { SystemClock } from "./system-clock.ts";
 
-/** The idle connections are suspect if requests have waited this long, and the server has responded to none meanwhile. */
+/** How long requests may wait without any response from a server before its idle connections are closed as possibly dead. */
 const SUSPECT_AFTER_MS = 500;
-/** Catalogs can name any number of buckets. Beyond this many servers, the pool that was created first is dropped. */
+/**
+ * The maximum number of servers that have a connection pool. Beyond it, the oldest pool is closed. The limit is needed because external
+ * Iceberg catalogs can name any number of buckets.
+ */
 const MAX_POOLS = 256;
 
 interface Pool {
   readonly session: Bun.FetchSession;
   waiting: number;
-  /** The start of the present silence. It has a meaning only while requests are waiting. */
+  /** Since when requests have been waiting without any response from this server. It is meaningful only while `waiting` is above 0. */
   silentSinceMs: number;
 }
 
@@ -27,7 +30,10 @@ export class FetchPools {
     this.#clock = clock;
   }
 
-  /** Calls `send` at once. It must pass the session to `fetch`. */
+  /**
+   * Makes an HTTP request with the connection pool of the URL's server. `send` is called at once, and must pass the given session to
+   * `fetch`.
+   */
   async use(url: string, send: (session: Bun.FetchSession) => Promise<Response>): Promise<Response> {
     const pool = this.#getPool(/^\w+:\/\/[^/?]*/.exec(url)?.[0] ?? "");
     if (pool.waiting++ === 0) pool.silentSinceMs = this.#clock.monotonicMs();

@@ -4,9 +4,9 @@ import { assert } from "../assert.ts";
 import type { Profiler } from "../work/profiler.ts";
 
 /**
- * The sampling interval between profiles. After a profile the sampler's thread takes no samples, but it still wakes at its last interval.
- * At 1 ms that costs about 4 % of a core until the process ends. So an empty profile is taken to set this interval. The first sample of the
- * next profile can be late by this interval.
+ * The sampling interval that is set while no profile is being taken. The sampler's thread then takes no samples, but keeps waking up at its
+ * last interval. At 1 ms that would cost about 4 % of a core until the process ends. So `stop` takes an empty profile, only to set this
+ * long interval. The first sample of the next profile can be late by that much.
  */
 const RESTING_INTERVAL_MICROS = 200_000;
 

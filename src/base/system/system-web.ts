@@ -41,7 +41,10 @@ export const sendHttp: SendHttp = async ({ url, method, headers, body, tls, time
   return { status: answer.status, body: Buffer.concat(chunks) };
 };
 
-/** Some errors of the runtime repeat the URL, with the secrets among its parameters. */
+/**
+ * Rethrows an error of `fetch` with the secrets in its message hidden. Some of those errors quote the whole URL, including credentials in
+ * its query string.
+ */
 function rethrowWithoutSecrets(error: unknown): never {
   if (error instanceof Error) Object.defineProperty(error, "message", { value: error.message.replace(/https?:\/\/[^\s"]+/g, hideSecrets) });
   throw error;

@@ -39,7 +39,10 @@ export function readTcpCounts(descriptor: number): TcpCounts | undefined {
   };
 }
 
-/** Returns undefined in the same cases as `readTcpCounts`. */
+/**
+ * Reads how many bytes a TCP socket has transferred, and when it last did. Returns undefined if the socket is closed, or if this kernel
+ * lacks the counters.
+ */
 export function readTcpMovement(descriptor: number): TcpMovement | undefined {
   if (!readInfo(descriptor)) return undefined;
   return {
@@ -66,7 +69,7 @@ function waitsForReceiver(): boolean {
  */
 export function readAbandonedMs(descriptor: number): number | undefined {
   if (!readInfo(descriptor) || info.getUint8(STATE_AT) === TCP_ESTABLISHED) return undefined;
-  // A FIN counts as one byte.
+  // The kernel counts the peer's FIN as one received byte. So the peer has sent data only if the count is above 1.
   return info.getBigUint64(BYTES_RECEIVED_AT, true) > 1n ? info.getUint32(LAST_DATA_AT, true) : undefined;
 }
 
@@ -75,6 +78,7 @@ function readInfo(descriptor: number): boolean {
   libc ??= openLibc();
   length[0] = info.byteLength;
   if (libc.symbols.getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, ptr(info), ptr(length)) !== 0) return false;
-  // A sandbox may answer with zeros. A connected socket has received at least its handshake.
+  // Some container sandboxes answer `TCP_INFO` with all zeros. That is detected by the count of received segments, which for a connected
+  // socket includes at least the handshake.
   return length[0] === info.byteLength && info.getUint32(SEGS_IN_AT, true) > 0;
 }

@@ -5,7 +5,10 @@
 import { readProcessEnvironment } from "./process-environment.ts";
 import { tryReadFile } from "./try-read-file.ts";
 
-/** The placeholder for a systemd unit that is not Weir's. A shell can be part of some unit too, and that unit's name would not help. */
+/**
+ * What messages show instead of the unit's name if the process runs in a systemd unit that is not Weir's. An interactive shell can belong
+ * to some unit too, and naming that unit would not help.
+ */
 const OTHER_UNIT = "UNIT";
 const HOMES = /^\/(?:home|root|run\/user)(?:\/|$)/;
 
@@ -20,7 +23,8 @@ function findUnit(): string | undefined {
  * error.
  */
 export function explainSandbox(errno: string | undefined, path: string, unit = findUnit()): string | undefined {
-  // Wrong permissions are the usual cause of EACCES, unless the unit is known to be ours.
+  // EACCES is usually caused by wrong file permissions. So the sandbox is blamed for it only if the process runs in one of Weir's own
+  // systemd units.
   if (unit === undefined || (errno === "EACCES" && unit === OTHER_UNIT)) return undefined;
   const edit = `with \`systemctl edit ${unit}\``;
   // The path is escaped for a unit file, where systemd splits lists at spaces and expands "%" specifiers.

@@ -13,7 +13,10 @@ const SIGN = new RegExp(`\\b(?:${SIGNS.map(({ source }) => source).join("|")})\\
 const SIGNS_MAX = 5;
 const SEARCHED_CHARACTERS = 2_000;
 
-/** "PUT failed: HTTP 403 AccessDenied for key AKIA1" gives "HTTP 403" and "AccessDenied". */
+/**
+ * Returns the well-known error codes that occur in an error message. For example, "PUT failed: HTTP 403 AccessDenied for key AKIA1" gives
+ * "HTTP 403" and "AccessDenied".
+ */
 export function findFailureSigns(text: string): string[] {
   return [...new Set(text.slice(0, SEARCHED_CHARACTERS).match(SIGN))].slice(0, SIGNS_MAX);
 }

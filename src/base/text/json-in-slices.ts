@@ -47,7 +47,7 @@ function* listParts(value: unknown): Generator<string> {
  * parsed last, with each array replaced by its index, as in `{"a":[0],"b":[1]}`.
  */
 export async function parseJsonInSlices(slices: TimeSlices, data: Uint8Array): Promise<unknown> {
-  // The memory of a response may be reused during a pause, so this is a copy.
+  // The input is copied, because the caller's buffer may be reused while this function yields to the event loop.
   const bytes = Buffer.from(data);
   const arrays: unknown[][] = [];
   let [outline, outlineStart] = ["", 0];
@@ -67,7 +67,10 @@ export async function parseJsonInSlices(slices: TimeSlices, data: Uint8Array): P
   return JSON.parse(outline + bytes.toString("utf8", outlineStart), (_, value) => (Array.isArray(value) ? arrays[value[0]] : value));
 }
 
-/** The index of the array's end, or of a comma between two of its elements. An element begins at `start`. */
+/**
+ * Finds where to end a piece of a long JSON array, whose first element begins at `start`. Returns the index of the first comma between
+ * elements after `PIECE_BYTES` bytes, or of the array's closing bracket if that comes first.
+ */
 function findPieceEnd(bytes: Buffer, start: number): number {
   const scanner = new NestingScanner();
   for (let at = start; ; at++) {

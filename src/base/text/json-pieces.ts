@@ -7,7 +7,9 @@ const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLO
  * `indexOf`, which is far faster for longer strings.
  */
 const NEAR_BYTES = 64;
-/** The most bytes that are searched in one step. That takes a few milliseconds at most. */
+/**
+ * The maximum number of bytes of JSON that `splitInSteps` scans before it lets the event loop run. That takes a few milliseconds at most.
+ */
 export const STEP_BYTES = 256 * 1024;
 
 const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
@@ -21,20 +23,23 @@ export function trimJson(bytes: Buffer): Buffer {
 
 export const looksLikeArray = (json: Buffer): boolean => json[0] === OPEN_ARRAY && json.at(-1) === CLOSE_ARRAY;
 
-/** Returns undefined if it is no array. The items are not checked. */
+/** Splits a JSON array into the bytes of its items, without validating them. Returns undefined if the JSON is not an array. */
 export function trySplitArray(json: Buffer): Iterable<Buffer> | undefined {
   return looksLikeArray(json) ? splitInside(json, false) : undefined;
 }
 
-/** `json` must be a valid object. As in JSON.parse, the last member of that name counts. */
+/**
+ * Returns the bytes of the value of the member `name` in a JSON object, or undefined if there is none. `json` must be a valid object. If
+ * the name occurs twice, the last one wins, as in JSON.parse.
+ */
 export function findMember(json: Buffer, name: string): Buffer | undefined {
   const parts = [...splitInside(json, true)];
   return parts.findLast((_, index) => index % 2 === 1 && JSON.parse(parts[index - 1]!.toString()) === name);
 }
 
 /**
- * Estimates the cost of parsing the JSON, in bytes. A string counts as its quotes, because its content is only copied. Counting stops above
- * `most`.
+ * Estimates the cost of parsing the JSON, as its size in bytes without the contents of strings. Those are cheap, because they are only
+ * copied. Counting stops once the result exceeds `most`.
  */
 export function measureStructure(json: Buffer, most = json.length): number {
   let bytes = 0;

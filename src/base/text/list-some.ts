@@ -3,7 +3,7 @@
 export interface ListStyle<Item> {
   /** It is called only for the items that are named. */
   readonly show?: (item: Item) => string;
-  /** The words before the count. */
+  /** The words between the last named item and the number of the others, as in "a, b and 3 more". */
   readonly and?: " and" | ", and";
 }
 

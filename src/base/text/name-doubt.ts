@@ -25,7 +25,7 @@ export function findNameDoubt(name: string): NameDoubt | undefined {
   return undefined;
 }
 
-/** In quotes, with every invisible character spelled out. */
+/** Returns the name in quotes for a message, with each invisible character written as an escape such as \u200b. */
 export function spellName(name: string): string {
   return JSON.stringify(name).replace(INVISIBLE, (character) => `\\u${toHex(character)}`);
 }

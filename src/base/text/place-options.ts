@@ -21,7 +21,7 @@ export function removeOption(text: string, name: string): string {
   return others.length === 0 ? path : `${path}?${others.join("&")}`;
 }
 
-/** `option` is NAME=VALUE. */
+/** Appends an option to a setting's value of the form `PATH` or `PATH?a=1`. `option` has the form `NAME=VALUE`. */
 export function addOption(text: string, option: string): string {
   return `${text}${text.includes("?") ? "&" : "?"}${option}`;
 }

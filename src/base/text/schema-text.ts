@@ -10,8 +10,8 @@ function findEncoding([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-
 }
 
 /**
- * Returns the text with line feeds and without a byte order mark, or undefined if the bytes are not text. `warning` completes a sentence
- * about the file.
+ * Decodes the bytes of a schema file. Returns the text with LF line endings and without a byte order mark, or undefined if the bytes are
+ * not text. If the encoding had to be guessed, `warning` says so, and is to be printed after the file's name.
  */
 export function tryDecodeSchema(bytes: Uint8Array): { readonly text: string; readonly warning: string | undefined } | undefined {
   const encoding = findEncoding(bytes);

@@ -10,8 +10,8 @@ export class CallTimeout {
   #expired = false;
 
   /**
-   * `makeReason` creates the abort reason, by default a "TimeoutError". With `progress`, the deadline counts from the last transferred
-   * bytes.
+   * `makeReason` creates the abort reason for an expired deadline, by default a "TimeoutError". If `progress` is given, the deadline counts
+   * from the last time that the request transferred any bytes, and not from its start.
    */
   constructor(
     clock: Clock,

@@ -1,6 +1,6 @@
 /**
- * The part of an AbortSignal that a wait needs, as an ordinary object. Each garbage collection visits every AbortSignal while the event loop
- * stands still, so thousands of connections must not have one each.
+ * A lightweight replacement for AbortSignal, with only `aborted` and its listeners. Each garbage collection pauses the event loop to visit
+ * every AbortSignal, so thousands of connections must not have one each.
  */
 
 /** The interface that both `PlainSignal` and AbortSignal satisfy. */

@@ -8,11 +8,11 @@
 import type { Clock } from "../clock.ts";
 
 export interface Movement {
-  /** What the other end has acknowledged or sent, since the attempt began. */
+  /** The number of bytes that the other end has acknowledged or sent since this attempt of the request began. */
   readonly bytes: number;
-  /** The time since the last of these bytes. */
+  /** The time since the other end last acknowledged or sent any bytes. */
   readonly agoMs: number;
-  /** Several segments wait to be sent or acknowledged. */
+  /** Whether the connection still has data to deliver: unsent bytes, or more than one unacknowledged TCP segment. */
   readonly isSending?: boolean;
   /** True if the unsent or unacknowledged TCP segments are held up by the receiving process, and not by the network. */
   readonly waitsForReceiver?: boolean;
@@ -101,13 +101,19 @@ export class Progress {
     this.#beganMs = beganMs;
   }
 
-  /** Returns the progress of one of several attempts. The bytes that it transfers also count for this object. */
+  /**
+   * Returns a new Progress that tracks one attempt of a request that may be retried. The bytes that the attempt transfers also count as
+   * progress of the whole request, which this object tracks.
+   */
   beginAttempt(): Progress {
     this.#attemptCount += 1;
     return new Progress(this.#clock, this.#grace, this);
   }
 
-  /** Registers a sender that can observe its connection. Returns the function that unregisters it. */
+  /**
+   * Registers a function that reads the transfer counters of the connection on which the request is sent. Returns the function that
+   * unregisters it.
+   */
   watch(read: ReadMovement): () => void {
     this.#sources = [...this.#sources, read];
     const endWhole = this.#whole?.watch(read);
@@ -118,7 +124,10 @@ export class Progress {
   }
 }
 
-/** Calls `onSilent` once, when `progress` has been silent for `limitMs`. Without `progress` that is after `limitMs`. */
+/**
+ * Calls `onSilent` once, when the request that `progress` tracks has transferred no bytes for `limitMs`. Without `progress` it is a plain
+ * timer of `limitMs`.
+ */
 export function whenSilent(
   clock: Pick<Clock, "schedule">,
   progress: Pick<Progress, "silentMs"> | undefined,

@@ -12,7 +12,7 @@ export class LocalJob {
   #runningSteps = 0;
   #isClosed = false;
 
-  /** `begin` is called for the first step. */
+  /** `begin` creates the object that implements the job. It is not called until the job's first step runs. */
   constructor(begin: () => JobSteps) {
     this.#begin = begin;
   }

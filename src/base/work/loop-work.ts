@@ -6,7 +6,10 @@
 
 let listener: ((work: string) => void) | undefined;
 
-/** `work` is a fixed text, such as the name of an API. It has nothing that a client has chosen. */
+/**
+ * Records which work the event loop runs from now on, so that the log can name it if it causes a long pause. `work` must be a fixed text,
+ * such as the name of an API, and contain nothing that a client has chosen.
+ */
 export function noteWork(work: string): void {
   listener?.(work);
 }

@@ -5,10 +5,16 @@
 import type { Clock } from "../clock.ts";
 import { TimeSlices } from "../time-slices.ts";
 
-/** A bare `yield` ends a step, after which others may run. The work waits for a promise that it yields, and fails if that rejects. */
+/**
+ * A generator that does long work in short steps, and is run by `runSteps`. A bare `yield` ends a step, and allows a pause in which the
+ * event loop runs other work. Yielding a promise makes the work wait for it, and fail if it rejects.
+ */
 export type Steps<Result> = Generator<Promise<unknown> | undefined, Result, undefined>;
 
-/** Yielding this lets the work's pending promises advance, so that their time counts for the current time slice. */
+/**
+ * An already resolved promise. A generator yields it to let its pending promise callbacks run without pausing for the event loop. Their
+ * time then counts towards the current time slice.
+ */
 export const MICROTASK: Promise<unknown> = Promise.resolve();
 
 /** The approximate number of list elements that one step processes. */
@@ -18,9 +24,12 @@ export const ELEMENTS_IN_STEP = 16;
 const UNSPLIT_STEPS = 8;
 
 export interface StepOptions {
-  /** Once it has aborted, the next pause rejects with its reason. */
+  /** Cancels the work. Once this signal has aborted, the work rejects with its reason at its next pause between time slices. */
   readonly signal?: Pick<AbortSignal, "throwIfAborted">;
-  /** Receives the time of each run of steps between two waits. */
+  /**
+   * Receives the duration of each stretch in which the work ran without pausing. The caller can add them up to get the work's time on the
+   * event loop.
+   */
   readonly onTime?: (usedMs: number) => void;
 }
 
