@@ -1,17 +1,22 @@
-/** The load of one run, and the dependencies that a run takes from the process. */
+/**
+ * The settings of the load that one run of `weir bench` generates, and the dependencies that the run needs, such as the client's options.
+ */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { KafkaClientOptions } from "../client/kafka-client.ts";
 import type { BlockCodecs, Codec } from "../protocol/compression.ts";
 
 export interface BenchLoad {
   readonly durationMs: number;
-  /** The records per second of all producers together. "max" means as many as the cluster acknowledges and the groups read. */
+  /**
+   * The records per second of all producers together. "max" means as fast as the cluster acknowledges them and the consumer groups can read
+   * them.
+   */
   readonly rate: number | "max";
   /** The size of a record's value. */
   readonly recordBytes: number;
   readonly values: "json" | "random";
   readonly partitions: number;
-  /** If undefined, it is three, or the number of brokers if there are fewer. */
+  /** The replication factor of the bench's topic. If it is undefined, it is 3, or the number of brokers if there are fewer. */
   readonly replicationFactor: number | undefined;
   readonly producers: number;
   readonly groups: number;
@@ -37,5 +42,5 @@ export interface BenchWorld {
   readBusyMs(): number;
 }
 
-/** The names of the topics, groups and transactional ids of all runs begin with it. */
+/** The prefix of the names of all topics, consumer groups and transactional ids that `weir bench` creates. */
 export const BENCH_PREFIX = "weir-bench-";

@@ -13,7 +13,10 @@ export interface Percentiles {
 }
 
 export type RecordViolationKind = "lost" | "duplicate" | "out-of-order" | "changed" | "aborted" | "truncated" | "deleted" | "moved";
-/** "data-loss" is an event that the cluster has reported. Its partition and offset are -1, and it has 0 records. */
+/**
+ * The kinds of correctness violation that the bench reports. "data-loss" is not found in the records, but is an event that the cluster
+ * itself has reported. Such a violation has the partition and offset -1, and 0 records.
+ */
 export type ViolationKind = RecordViolationKind | "data-loss";
 
 export interface Violation {
@@ -21,10 +24,10 @@ export interface Violation {
   /** The consumer group that found the violation, or "" if something else did, such as the reading after the load. */
   readonly group: string;
   readonly partition: number;
-  /** The offset of the first record. */
+  /** The offset of the first record that the violation affects. */
   readonly offset: number;
   readonly records: number;
-  /** A sentence with all these facts. */
+  /** A sentence for people that describes the violation, with its kind, partition, offset and number of records. */
   readonly message: string;
 }
 
@@ -35,11 +38,14 @@ export interface Violation {
 export interface Stall {
   readonly startMs: number;
   readonly lengthMs: number;
-  /** The longest waits. 0 if no wait of that kind reached `stallMs`. */
+  /**
+   * The longest time that a record waited during this stall for its acknowledgement, and for its delivery to a consumer. Each is 0 if no
+   * such wait reached `stallMs`.
+   */
   readonly acknowledgementMs: number;
   readonly deliveryMs: number;
   readonly partitions: number;
-  /** The leaders of those partitions at the stall's start. */
+  /** The node ids of the brokers that led the stalled partitions when the stall began. */
   readonly brokers: readonly number[];
   /** Whether the bench itself was paused for at least half of the stall. */
   readonly isOwnPause: boolean;
@@ -58,10 +64,13 @@ export interface BenchError {
 export interface TimelinePoint {
   readonly startMs: number;
   readonly lengthMs: number;
-  /** The record counts. A delivery counts once for each group. */
+  /**
+   * The number of records that were acknowledged, and that were delivered to consumers, in this interval. A record counts as delivered once
+   * for each consumer group.
+   */
   readonly acknowledged: number;
   readonly delivered: number;
-  /** Null if no record was measured. */
+  /** The latency percentiles of this interval, until the acknowledgement and until the delivery. Each is null if no record was measured. */
   readonly acknowledgementMs: Percentiles | null;
   readonly deliveryMs: Percentiles | null;
   /** The busy share of the bench's event loop, from 0 to 1. */
@@ -81,7 +90,7 @@ export interface RetentionSettings {
 /** The result of reading the whole topic once more after the load has ended. Its counts cover only acknowledged records. */
 export interface SecondReading {
   readonly read: number;
-  /** The number of those records that are known to be at their acknowledged offsets. */
+  /** The number of records that the final read of the topic has verified to be at the offsets at which they were acknowledged. */
   readonly atOffsets: number;
   /** The number of records that were below the log start offset. */
   readonly deleted: number;
@@ -93,10 +102,11 @@ export interface SecondReading {
 
 export interface BenchResult {
   /**
-   * - passed: every group has read every acknowledged record once, in order and unchanged, and so has the second reading. Records that
-   *   retention has deleted are excepted.
+   * The outcome of the bench's correctness check:
+   * - passed: every consumer group has read every acknowledged record once, in order and unchanged. So has the final read of the whole
+   *   topic after the load. Records that retention has deleted are excepted.
    * - violated: `violations` says what was wrong.
-   * - incomplete: the check did not end or could not decide, and `failure` says why.
+   * - incomplete: the check did not finish or could not decide, and `failure` says why.
    */
   readonly verdict: "passed" | "violated" | "incomplete";
   readonly failure: string | null;
@@ -126,7 +136,10 @@ export interface BenchResult {
    * could not be read.
    */
   readonly retention: { readonly settings: readonly RetentionSettings[]; readonly unknownReason: string | null };
-  /** `maxBytes` is measured before compression. `meanRecords` is the mean over the acknowledged batches. */
+  /**
+   * The producers' batching. `maxBytes` is the size limit of a batch before compression. `meanRecords` is the mean number of records in an
+   * acknowledged batch.
+   */
   readonly batches: { readonly maxBytes: number; readonly lingerMs: number; readonly meanRecords: number };
   /** Acknowledged records, and the bytes of their values before compression. */
   readonly rate: { readonly recordsPerSecond: number; readonly bytesPerSecond: number };
@@ -139,11 +152,14 @@ export interface BenchResult {
   /** The longest stalls, in chronological order. */
   readonly stalls: readonly Stall[];
   readonly stallCount: number;
-  /** The first violations. */
+  /** The first correctness violations that were found, such as lost or duplicate records. `violationCount` is the number of all of them. */
   readonly violations: readonly Violation[];
   readonly violationCount: number;
   readonly errors: readonly BenchError[];
-  /** `isLimit`: the bench's own event loop was nearly always busy for a good part of the run. */
+  /**
+   * How busy the bench's own event loop was. `isLimit` is true if it was saturated for much of the run, so that the bench itself may have
+   * limited the results.
+   */
   readonly cpu: { readonly busyShare: number; readonly isLimit: boolean };
   readonly timeline: readonly TimelinePoint[];
 }

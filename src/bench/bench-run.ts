@@ -53,7 +53,7 @@ export interface ReadingProgress {
   readonly passed: number;
   readonly total: number;
   readonly violationCount: number;
-  /** The last error since the last report. */
+  /** The message of the latest failed request since the previous progress report, if there was one. */
   readonly lastError: string | undefined;
 }
 

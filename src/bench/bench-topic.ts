@@ -1,4 +1,6 @@
-/** Creates the topic of a run, and removes it with its groups. A run touches no other names. */
+/**
+ * Creates the topic of a `weir bench` run, and afterwards deletes it and the run's consumer groups. A run touches no other topic or group.
+ */
 import { keepTrouble, nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
 import { deleteGroup } from "../client/admin/groups/group-listing.ts";
 import { deleteTopic, requestTopic } from "../client/admin/topic-changes.ts";
@@ -16,7 +18,7 @@ const SEGMENT_MS = 600_000;
 const REPLICAS = 3;
 const SIZE_LIMIT = "max.message.bytes";
 
-/** `run` makes the names unique to this run. */
+/** Returns the names of a bench run's topic, consumer groups and transactional ids. `run` is a random id that makes them unique. */
 export function nameRun(run: string, { groups, producers, transactions }: BenchLoad): BenchNames {
   const topic = `${BENCH_PREFIX}${run}`;
   const list = (count: number, noun: string): string[] => Array.from({ length: count }, (_, at) => `${topic}-${noun}-${at + 1}`);
@@ -39,9 +41,11 @@ export function completeLoad(load: BenchLoad, brokerCount: number): BenchLoad & 
 }
 
 /**
- * Creates the run's topic, or rejects with a Trouble. "Already exists" counts as success, because the name is random, so an earlier attempt
- * whose response was lost has created it. Resolves with the load, to which the cluster's `max.message.bytes` is added if that limits the
- * batches or rejects the records.
+ * Creates the run's topic, or rejects with a Trouble. "Already exists" counts as success. The name is random, so only an earlier attempt
+ * whose response was lost can have created it.
+ *
+ * Resolves with `load`. The topic's `max.message.bytes` is added to its topic settings if that limit is too small for the planned batches
+ * or records.
  */
 export async function createBenchTopic(client: KafkaClient, name: string, load: BenchLoad): Promise<BenchLoad> {
   const wanted = { name, partitions: load.partitions, replicationFactor: load.replicationFactor, settings: load.topicConfigs };
@@ -52,7 +56,10 @@ export async function createBenchTopic(client: KafkaClient, name: string, load: 
   return findMaxBatchBytes(limited) < findMaxBatchBytes(load) || !fitsRecord(limited) ? limited : load;
 }
 
-/** Throws a Trouble if the topic would reject every record. Compressed records may fit, so they are tried. */
+/**
+ * Throws a Trouble if a single record exceeds the topic's `max.message.bytes`. With compression it never throws, because the compressed
+ * record may fit.
+ */
 export function expectRecordsFit(load: BenchLoad): void {
   if (load.compression !== "none" || fitsRecord(load)) return;
   throw nonRetryable(

@@ -9,7 +9,10 @@ import { Leaders } from "./load/leaders.ts";
 import { PatientClient } from "./load/patient-client.ts";
 import { type BenchNames, checkPermissions } from "./permissions.ts";
 
-/** The timeout of the preparation. A new cluster creates its internal topics on first use. */
+/**
+ * The timeout for preparing a bench run, such as checking permissions and creating the topic. It is long because a new cluster creates its
+ * internal topics on first use.
+ */
 const PREPARATION_MS = 60_000;
 /**
  * How long the run tries to reach a broker after the bootstrap server has responded. A broker that is still unreachable then probably
@@ -21,7 +24,7 @@ const REMOVAL_MS = 60_000;
 export interface BenchListener extends RunListener {
   /** Everything is connected, and the load begins when this resolves. */
   onBegin(names: BenchNames, load: BenchLoad): Promise<void>;
-  /** The check has ended, and the topic still exists. It resolves with the final result. */
+  /** Called when the records have been verified, before the topic is deleted. It may amend the result, and resolves with the final one. */
   onEnd(result: BenchResult): Promise<BenchResult>;
   /** The topic or a group could not be removed. */
   onLeftOver(names: BenchNames, trouble: Trouble): void;
@@ -33,7 +36,7 @@ export class Bench {
   readonly #listener: BenchListener;
   readonly #preparing = new AbortController();
   #run: BenchRun | undefined;
-  /** Set while the topic may exist. */
+  /** The names of the run's topic and consumer groups. They are set only while the topic may exist, and so must be deleted at the end. */
   #names: BenchNames | undefined;
   #isCreating = false;
   #isLoading = false;
@@ -82,7 +85,8 @@ export class Bench {
    * removed in any case.
    */
   stop(): void {
-    // The deletion of the topic could overtake its creation, so the first call lets the creation finish.
+    // The first interrupt does not abort a CreateTopics request in flight. Otherwise the cleanup's DeleteTopics could arrive before it, and
+    // the topic would be left behind.
     if (!this.#isCreating || this.#stopCount > 0) this.#preparing.abort();
     if (this.#stopCount++ === 0 && this.#isLoading) this.#run?.interrupt();
     else this.#run?.fail(interrupted("before all records were read"));

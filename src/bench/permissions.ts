@@ -1,6 +1,6 @@
 /**
- * Finds all permissions that a run lacks, before it creates its topic. A run that could not delete its topic would leave it behind.
- * It avoids requests whose errors Weir would list as an application's mistake.
+ * Checks that the user has all ACLs that a bench run needs, before the run creates its topic. Without DELETE, for example, the topic would
+ * be left behind. The check avoids requests whose errors Weir would report to its operator as client errors.
  */
 import { toShellWord } from "../base/text/shell-word.ts";
 import { ignoreTrouble, keepTrouble, nonRetryable } from "../base/trouble.ts";
@@ -33,11 +33,14 @@ const NOT_TOLD = -(2 ** 31);
 export interface BenchNames {
   readonly topic: string;
   readonly groups: readonly string[];
-  /** Empty without transactions. */
+  /** The transactional id of each producer. The list is empty if the run uses no transactions. */
   readonly transactionalIds: readonly string[];
 }
 
-/** Tries once. Rejects with a Trouble that names what is missing. Servers before Kafka 2.3 show only whether a name may be described. */
+/**
+ * Checks that the user has the ACLs for the run's topic, consumer groups and transactional ids. Rejects with a Trouble that names the
+ * missing ones. It does not retry. Servers before Kafka 2.3 do not report authorized operations, so only DESCRIBE can be checked there.
+ */
 export async function checkPermissions(
   client: KafkaClient,
   { topic, groups, transactionalIds }: BenchNames,
@@ -111,7 +114,7 @@ async function findMissingOnGroup(client: KafkaClient, group: string): Promise<r
   const { errorCode } = await (await client.any()).request(findCoordinatorApi, search, { max: 3 });
   if (errorCode === ErrorCodes.GROUP_AUTHORIZATION_FAILED) return ["DESCRIBE", ...GROUP_NEEDS];
   const request = (version: number) => newDescribeGroupsRequest({ groups: [group], includeAuthorizedOperations: version >= 3 });
-  // From version 6 on, a group that does not exist is an error.
+  // DescribeGroups is sent with version 5 at most. The consumer group does not exist yet, and from version 6 on that is an error.
   const [described] = (await (await client.coordinator(group)).request(describeGroupsApi, request, { max: 5 })).groups;
   expectNone(described?.errorCode ?? ErrorCodes.NONE, `group ${group}`);
   return listMissing(GROUP_NEEDS, described?.authorizedOperations ?? NOT_TOLD);

@@ -1,6 +1,7 @@
 /**
- * Reads records again, long after the groups have read them (decision 0068). One reader follows far behind during the load, so that records
- * are read again before retention deletes them. After the load, the second reading reads the whole topic, and compares the offsets.
+ * Reads the bench's records a second time, long after the consumer groups have read them (decision 0068). During the load, one reader
+ * follows far behind the producers, so that records are read again before retention deletes them. After the load, another reader reads the
+ * whole topic, and checks that each record is at its acknowledged offset.
  */
 import type { SecondReading } from "./bench-result.ts";
 import { GroupCheck, type GroupCheckOptions } from "./check/group-check.ts";
@@ -65,7 +66,10 @@ export class Rereading {
     this.#second.tick();
   }
 
-  /** Reports the last violations. */
+  /**
+   * Ends the second read of the topic. It reports the records that are still missing, or are not at their acknowledged offsets, and returns
+   * the counts for the result.
+   */
   end(): SecondReading {
     const { writes, violations, retention, measurements } = this.#options;
     const second = this.#second;
@@ -75,7 +79,8 @@ export class Rereading {
       if (!isFinished) continue;
       const { matchingCount, differing } = writes.ledger.compare(partition);
       atOffsets += matchingCount;
-      // A lost or repeated record already explains a difference.
+      // Records at wrong offsets are not reported if the partition already has a violation. A lost or duplicate record explains the
+      // difference too.
       if (differing.length === 0 || violations.concern(partition) || retention.excusesGap(partition)) continue;
       for (const { first, last } of differing) violations.add("moved", "", partition, first, last + 1 - first);
     }
@@ -89,7 +94,10 @@ export class Rereading {
     };
   }
 
-  /** This check measures no latency for the records that it reads. */
+  /**
+   * Creates the verifier for a reader that reads records a second time. Unlike those of the consumer groups, it records no delivery
+   * latency.
+   */
   #makeCheck(listeners: Pick<GroupCheckOptions, "onFound" | "onSkipped"> = {}): GroupCheck {
     const { measurements } = this.#options;
     const timeOnly = {

@@ -54,7 +54,9 @@ export function describeBatches({ batches: { maxBytes, lingerMs, meanRecords }, 
   return `batch.size=${maxBytes}${lowered}, linger.ms=${lingerMs}, ${countOf(meanRecords, "record")} a batch on average`;
 }
 
-/** The settings by which deletions were judged. */
+/**
+ * Describes the topic's retention settings during the run, in the order in which they applied. Deleted records were checked against them.
+ */
 export function describeRetention({ retention: { settings } }: BenchResult): string {
   const show = ({ retentionMs, retentionBytes, isDeleted, isCompacted }: RetentionSettings): string => {
     const policies = [...(isCompacted ? ["compact"] : []), ...(isDeleted ? ["delete"] : [])];
@@ -94,7 +96,7 @@ function describeSecondReading({ secondReading: { read, deleted, atOffsets } }: 
   return `A reading after the load found ${amount}${where}, possibly in a cache.${rest}`;
 }
 
-/** What the verdict does not cover. */
+/** Returns the notes for the report that say what the bench has not verified, such as whether the records have reached the bucket. */
 export function listUnchecked({ verdict, secondReading, retention }: BenchResult, isWeir: boolean): string[] {
   const { read, atOffsets, deleted, unfinishedPartitions, readFarBehind } = secondReading;
   const ofCache = isWeir
@@ -113,7 +115,10 @@ export function listUnchecked({ verdict, secondReading, retention }: BenchResult
   return notes.filter((note) => note !== false);
 }
 
-/** What limits the meaning of the figures. */
+/**
+ * Returns the warnings for the report about what may have distorted the measured rates and latencies, such as the bench's own CPU being the
+ * limit.
+ */
 export function listCaveats({ cpu, records, load, isInterrupted, elapsedMs }: BenchResult): string[] {
   const { ignoredProperties = [] } = load;
   const caveats = [

@@ -4,7 +4,10 @@ import { parseTopicValue } from "../config/topic-settings.ts";
 import type { BenchLoad } from "./bench-options.ts";
 import type { RetentionSettings } from "./bench-result.ts";
 
-/** Returns undefined if the setting is absent, or the broker will reject its value. Throws Trouble "invalid-config" for a wrong unit. */
+/**
+ * Returns the numeric value of a setting of the bench's topic. Returns undefined if it is not set, or is so invalid that the broker will
+ * reject it. Throws the Trouble "invalid-config" for a wrong unit.
+ */
 export function findTopicNumber(
   { topicConfigs }: Pick<BenchLoad, "topicConfigs">,
   name: "max.message.bytes" | "retention.ms" | "retention.bytes",

@@ -1,7 +1,9 @@
 /**
- * Checks what one reader reads against what was written. It remembers the next sequence of each writer in each partition.
+ * Checks the records that one consumer of `weir bench` reads against those that were written. Each record carries its producer id's number
+ * (the *writer*) and a sequence number. This class remembers the next expected sequence number of each writer in each partition.
  *
- * If sequence 7 follows 4, then 5 and 6 are missing. They are out of order if they come soon, and otherwise they are lost.
+ * If sequence number 7 follows 4, then 5 and 6 are missing. They count as out of order if they arrive within `MISSING_MS`, and otherwise as
+ * lost.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { getInt64Number, getUint32, viewOf } from "../../protocol/big-endian.ts";
@@ -34,8 +36,8 @@ export interface GroupCheckOptions {
 }
 
 /**
- * Notes that a reader has skipped deleted records of a partition, and continues at the log start offset `start`. The next record of each of
- * `writers` may therefore skip sequence numbers.
+ * Notes that a reader has jumped over deleted records of a partition, and continues at the log start offset `start`. `writers` are the
+ * producers of which it has read no record since. Their next record may skip sequence numbers without that being a violation.
  */
 interface Skip {
   readonly start: number;
@@ -61,11 +63,14 @@ export class GroupCheck {
   /** The number of records that were deleted before the reader reached them. */
   skippedCount = 0;
   readonly #options: GroupCheckOptions;
-  /** The next expected sequence, by writer and partition. */
+  /** The sequence number that the reader expects next, indexed first by producer (`Writer.id`) and then by partition. */
   readonly #next: Float64Array[] = [];
   /** The ranges of sequence numbers that were skipped and may still arrive out of order, the oldest first. */
   readonly #missing: Missing[] = [];
-  /** For each partition, the last jump over deleted records, until every writer's next record has been read. */
+  /**
+   * For each partition, the reader's last jump over records that retention had deleted. The entry is removed once a later record of every
+   * producer has been read.
+   */
   readonly #skips: (Skip | undefined)[] = [];
   #changedCount = 0;
 
@@ -101,8 +106,9 @@ export class GroupCheck {
   }
 
   /**
-   * Reports acknowledged records between the offsets `from` and `to` as lost, because the log has no batch there. It applies only right
-   * after a jump over deleted records, when a gap in the sequence numbers is expected and proves nothing.
+   * Called when the log has no batches between the offsets `from` and `to`. Any records that were acknowledged there are reported as lost.
+   * This check is needed only right after the reader has jumped over deleted records. At other times the gap in the records' sequence
+   * numbers reveals the loss.
    */
   noteHole(partition: number, from: number, to: number): void {
     const { writes, retention } = this.#options;
@@ -122,7 +128,10 @@ export class GroupCheck {
     while ((this.#missing[0]?.sinceMs ?? Number.POSITIVE_INFINITY) < untilMs) this.#reportLost(this.#missing.shift()!);
   }
 
-  /** The group has read the partition to its end, at `offset`. */
+  /**
+   * Called when the reader has reached the end of the partition, at `offset`. Acknowledged records that it has still not seen are reported
+   * as lost, unless retention has deleted them.
+   */
   endPartition(partition: number, offset: number): void {
     for (const writer of this.#options.writes.writers) {
       const { id, acknowledged } = writer;
@@ -141,8 +150,8 @@ export class GroupCheck {
   }
 
   /**
-   * Counts the writer's acknowledged records in the partition that the reader still expects. After a deletion that is only an upper bound:
-   * the offsets between the log start and the writer's last record.
+   * Counts one producer's acknowledged records in the partition that the reader has yet to read. Right after a jump over deleted records,
+   * the exact number is unknown. The result is then capped at the number of offsets between the log start and that producer's last record.
    */
   #countAwaited({ id, acknowledged, ends }: Writer, partition: number): number {
     const skip = this.#skips[partition];
@@ -185,7 +194,10 @@ export class GroupCheck {
     }
   }
 
-  /** Returns false if the record was read before. */
+  /**
+   * Checks a record's sequence number against the one that is expected next from its producer. It notes skipped numbers as missing, and
+   * reports duplicates and late records. Returns false for a duplicate.
+   */
   #follow(writer: number, partition: number, sequence: number, offset: number, nowMs: number): boolean {
     const next = this.#getNext(writer);
     const from = next[partition]!;

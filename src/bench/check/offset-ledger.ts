@@ -14,7 +14,7 @@ export interface AcknowledgedBatch {
   readonly partition: number;
   readonly firstSequence: number;
   readonly count: number;
-  /** -1 if the leader has not reported it. */
+  /** The offset of the batch's first record, from the Produce response. It is -1 if the leader has not reported it. */
   readonly baseOffset: number;
   /** The records' timestamp. */
   readonly timestampMs: number;
@@ -37,7 +37,10 @@ export interface Span {
 }
 
 class PartitionSpans {
-  /** The spans, keyed by offset divided by `width`. */
+  /**
+   * The partition's summaries of acknowledged records. Each covers `width` offsets, and its key is the offset divided by `width`, rounded
+   * down.
+   */
   spans = new Map<number, Span>();
   width = 1;
   end = 0;
@@ -128,13 +131,19 @@ export class OffsetLedger {
     return span.oldestMs + share * (span.newestMs - span.oldestMs);
   }
 
-  /** Drops the spans below the log start offset `start`. That makes room, so the spans of the retained records need not be widened. */
+  /**
+   * Drops the summaries (spans) of the records below the log start offset `start`. The number of spans is limited, so this lets the
+   * remaining records keep narrower and more precise ones.
+   */
   forgetBelow(partition: number, start: number): void {
     const { spans } = this.#partitions[partition]!;
     for (const [key, { last }] of spans) if (last < start) spans.delete(key);
   }
 
-  /** The second reading has found an acknowledged record. */
+  /**
+   * Notes that the final read of the topic, after the load, has found an acknowledged record at `offset`. Its hash is subtracted from the
+   * sum for that range of offsets.
+   */
   noteFound(partition: number, writer: number, sequence: number, offset: number): void {
     const { spans, width } = this.#partitions[partition]!;
     const span = spans.get(Math.floor(offset / width));
@@ -143,7 +152,10 @@ export class OffsetLedger {
     span.hash = (span.hash - hashOf(writer, sequence, offset)) | 0;
   }
 
-  /** The second reading has skipped the offsets from `from` to before `to`. */
+  /**
+   * Notes that the final read of the topic, after the load, has skipped the offsets [from, to) because they were deleted. The ranges that
+   * overlap them are left out of the comparison.
+   */
   noteSkipped(partition: number, from: number, to: number): void {
     for (const span of this.#partitions[partition]!.spans.values()) span.isCut ||= span.last >= from && span.first < to;
   }

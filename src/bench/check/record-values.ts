@@ -19,7 +19,10 @@ export const WRITER_AT = 4;
 export const SEQUENCE_AT = 8;
 export const PLANNED_AT = 16;
 
-/** The size of the sample text. It is larger than the window of any codec, so that compression finds no repeated filler. */
+/**
+ * The size of the sample text from which each record value's filler is cut. It is larger than the window of any compression codec, so that
+ * repeated filler does not make the records unrealistically compressible.
+ */
 const SAMPLE_BYTES = 8 * 1024 * 1024;
 const FNV_PRIME = 0x01000193;
 const STATUSES = ["created", "paid", "packed", "shipped", "delivered", "returned"];
@@ -30,7 +33,10 @@ export class RecordValues {
   readonly #seed: number;
   readonly #sample: Buffer;
 
-  /** `seed` is a 32-bit integer. */
+  /**
+   * Generates the sample text that fills the record values. `seed` is a 32-bit integer, which makes the text and the records' hashes unique
+   * to this run.
+   */
   constructor({ recordBytes, values }: Pick<BenchLoad, "recordBytes" | "values">, seed: number) {
     this.sizeBytes = recordBytes;
     this.#seed = seed;
@@ -48,7 +54,10 @@ export class RecordValues {
     this.#sample.copy(bytes, at + LEAST_RECORD_BYTES, from, from + this.sizeBytes - LEAST_RECORD_BYTES);
   }
 
-  /** Whether the key and the first fields are as they were written. The value must have at least those fields. */
+  /**
+   * Whether the hash at the start of a record's value still matches the record's partition, key, writer, sequence number and planned time.
+   * The value must be at least `LEAST_RECORD_BYTES` long.
+   */
   hasIntactFields(bytes: Uint8Array, view: DataView, at: number, partition: number, keyAt: number, keyEnd: number): boolean {
     return view.getUint32(at, true) === this.#hash(bytes, view, at, partition, keyAt, keyEnd);
   }

@@ -10,7 +10,10 @@ import type { WriteCounts } from "./write-counts.ts";
 
 /** The tolerated clock skew. A broker's clock may be this far ahead, but by no more than half of `retention.ms`. */
 const SKEW_MS = 60_000;
-/** The share of `retention.bytes` that must remain. It is only half, because the bench only estimates the size of a log. */
+/**
+ * A deletion by size counts as justified if at least this share of `retention.bytes` remains in the partition. It is only half, because the
+ * bench can only estimate the size of a log.
+ */
 const REMAINING_SHARE = 0.5;
 const MAX_CHANGES = 20;
 
@@ -31,7 +34,7 @@ export class Retention {
   readonly changes: RetentionSettings[] = [];
   /** Why the server's settings cannot be read. */
   unknownReason: string | undefined;
-  /** Why the run cannot pass, although no loss is proven. */
+  /** Set if the bench can neither prove nor rule out a loss of records. It says why, and makes the run's verdict "incomplete". */
   doubt: string | undefined;
   /**
    * Whether `OffsetLedger` may drop its data about deleted offsets. It becomes false when the reading after the load begins, which needs
@@ -39,7 +42,10 @@ export class Retention {
    */
   mayForget = true;
   readonly #options: RetentionOptions;
-  /** For each partition, the offset below which deletions have been judged. */
+  /**
+   * For each partition, the highest log start offset seen so far. The deletions below it have already been checked against the retention
+   * settings.
+   */
   readonly #starts: Float64Array;
   /** For each partition, the offset below which earlier settings have allowed a deletion. */
   readonly #allowedEnds: Float64Array;
@@ -54,7 +60,10 @@ export class Retention {
     this.#allowedEnds = new Float64Array(options.writes.partitions);
   }
 
-  /** Each limit is infinite if it does not apply. */
+  /**
+   * The topic's `retention.ms` in effect. It is infinite if it is -1, or if `cleanup.policy` lacks "delete". The same holds for
+   * `limitBytes`.
+   */
   get limitMs(): number {
     return this.#settings.isDeleted ? toLimit(this.#settings.retentionMs) : Number.POSITIVE_INFINITY;
   }
@@ -68,8 +77,8 @@ export class Retention {
   }
 
   /**
-   * Records the retention settings that one broker has reported. Brokers can have different defaults, so the settings that delete most
-   * apply, among the brokers that `isLeader` accepts.
+   * Records the topic's retention settings as one broker has reported them. Brokers can have different defaults. So the check uses the
+   * shortest retention among the brokers that currently lead a partition (`isLeader`).
    */
   take(nodeId: number, settings: RetentionSettings, isLeader: (nodeId: number) => boolean): void {
     for (const known of this.#ofBrokers.keys()) if (!isLeader(known)) this.#ofBrokers.delete(known);
@@ -125,8 +134,8 @@ export class Retention {
   }
 
   /**
-   * Returns the offset below which retention may have deleted the partition's records. A range of offsets (span) counts as deletable as a
-   * whole if its first record is.
+   * Returns the offset below which the retention settings allow the partition's records to be deleted. Timestamps and sizes are known only
+   * for ranges of offsets. So a whole range counts as deletable if its first record is.
    */
   #findAllowedEnd(partition: number): number {
     const { clock, writes, recordBytes } = this.#options;

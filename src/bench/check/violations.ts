@@ -1,4 +1,7 @@
-/** The violations of a run, in words. It keeps the first ones, and counts all. */
+/**
+ * Collects the correctness violations that a bench run finds, such as lost records, and words their messages. It counts all of them, and
+ * keeps the first `MAX_VIOLATIONS`.
+ */
 import type { RecordViolationKind, Violation } from "../bench-result.ts";
 
 export const MAX_VIOLATIONS = 100;
@@ -41,8 +44,8 @@ export class Violations {
   }
 
   /**
-   * Consecutive records count as one violation. `group` is empty for a reader that reads records again, and then a known violation is not
-   * added twice.
+   * Adds a violation. Violations of the same kind at consecutive offsets are merged into one. `group` is the consumer group that found it,
+   * or "" for a reader that reads the records a second time. Such a reader does not add a violation that is already known.
    */
   add(kind: RecordViolationKind, group: string, partition: number, offset: number, records = 1): void {
     const covers = (known: Found): boolean =>

@@ -15,7 +15,10 @@ const [WRITER, PARTITION, SEQUENCE, COUNT, OFFSET, FIELDS] = [0, 1, 2, 3, 4, 5];
 export class Writer {
   readonly id: number;
   readonly written: Float64Array;
-  /** The records that a reader may see. The others are in a transaction whose commit has not been requested. */
+  /**
+   * For each partition, the number of written records that a `read_committed` consumer may see. The others are in a transaction whose
+   * commit has not been requested yet.
+   */
   readonly readable: Float64Array;
   readonly acknowledged: Float64Array;
   /** For each partition, the offset after the last acknowledged record. */
@@ -32,7 +35,7 @@ export class Writer {
 
 export class WriteCounts {
   readonly partitions: number;
-  /** By id. */
+  /** The record counts of each producer id that the run has used, indexed by `Writer.id`. */
   readonly writers: Writer[] = [];
   readonly ledger: OffsetLedger;
   acknowledgedCount = 0;

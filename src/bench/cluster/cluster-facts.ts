@@ -1,6 +1,7 @@
 /**
- * What the cluster says about itself during a run: its brokers, and on Weir its events and costs. It has connections of its own.
- * Every fact is optional and has a deadline. The facts hold no secret, so they may leave the cluster.
+ * Collects information about the cluster for the bench's report: its brokers, and for Weir also its events and costs. It uses connections
+ * of its own, separate from the load. Each request has a timeout, and the run goes on if one fails. The information contains no secrets, so
+ * the report may be shared.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -19,7 +20,7 @@ import { type Bill, CostMeter, MAX_BROKERS } from "./cost-meter.ts";
 import { MAX_EVENTS, type RunEvent, RunEvents } from "./run-events.ts";
 
 const REQUEST_MS = 2_000;
-/** How long the load waits for the first facts about the cluster, and the result for the last ones. */
+/** How long the bench waits for information about the cluster before it starts the load, and again before it reports the result. */
 const ROUND_MS = 8_000;
 /**
  * The time before costs are measured. A broker uploads records 10 s after they arrive. Until then its costs are lower than those of a
@@ -37,9 +38,12 @@ type Fact = "brokers" | "versions" | "events" | "bill";
 export interface BrokerFacts {
   readonly id: number;
   readonly zone: string | null;
-  /** The versions that the broker ran, with their commits. There are several after an upgrade. */
+  /** The Weir versions that the broker ran during the bench, each with its git commit. There are several if it was upgraded meanwhile. */
   readonly versions: readonly string[];
-  /** These four fields are from when the broker was first seen. Null or empty means unknown. */
+  /**
+   * The location of the broker's WAL, its replicas, and the failures that it survives, as of when the bench first saw the broker. Null or
+   * an empty list means unknown.
+   */
   readonly wal: string | null;
   readonly walReplicas: readonly string[];
   readonly survives: Survival | null;
@@ -54,7 +58,7 @@ export interface ClusterFacts {
   /** "other" is Apache Kafka, or any other server. */
   readonly server: "weir" | "other" | "unknown";
   readonly clusterId: string | null;
-  /** The finalized levels, such as that of `metadata.version`. */
+  /** The cluster's finalized feature levels by feature name, such as `metadata.version`. */
   readonly features: Readonly<Record<string, number>>;
   readonly brokers: readonly BrokerFacts[];
   readonly events: readonly RunEvent[];
@@ -91,7 +95,7 @@ export class ClusterWatch {
   #hasLoadEnded = false;
   #timer: TimerHandle | undefined;
 
-  /** `client` is for tests. */
+  /** `durationMs` is the planned length of the load, which decides how often the cluster is polled. Only tests pass their own `client`. */
   constructor(options: KafkaClientOptions, durationMs: number, client?: KafkaClient) {
     this.#client = client ?? new KafkaClient({ ...options, requestTimeoutMs: REQUEST_MS, connectTimeoutMs: REQUEST_MS });
     this.#everyMs = durationMs <= 600_000 ? 5_000 : 10_000;
@@ -112,7 +116,10 @@ export class ClusterWatch {
     this.#hasLoadEnded = true;
   }
 
-  /** `startedAtMs` is the wall time of the load's start. */
+  /**
+   * Polls the cluster one last time, and returns all that was collected about it. `startedAtMs` is the wall time at which the load began.
+   * The times of events are given relative to it.
+   */
   async end(startedAtMs: number): Promise<ClusterFacts> {
     this.#timer?.cancel();
     const last = this.#startRound().then(() => this.#client.close());
@@ -174,7 +181,10 @@ export class ClusterWatch {
     else this.#troubles.set(fact, trouble);
   }
 
-  /** Stops asking, because a broker logs each request that it denies. */
+  /**
+   * Stops requesting the broker versions, events and costs, because the server is not Weir or the user lacks the permission. A broker would
+   * otherwise log every denied request.
+   */
   #giveUp(trouble: Trouble): void {
     this.#about = { ...this.#about, server: trouble === NOT_WEIR ? "other" : "weir" };
     for (const fact of ["versions", "events", "bill"] as const) this.#troubles.set(fact, trouble);

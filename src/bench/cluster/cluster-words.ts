@@ -16,7 +16,10 @@ const KAFKA_RELEASES = [
   [15, "3.7"],
   [1, "3.6 or earlier"],
 ] as const;
-/** The run time after which the measured costs count as steady. The merging of objects, with its requests, begins only late. */
+/**
+ * The minimum measured time after which the estimated bill no longer counts as rough. Brokers begin to merge their uploaded objects only
+ * after a while, and those requests add to the cost.
+ */
 const STEADY_MS = 3_600_000;
 const FACT_NAMES = { brokers: "the brokers", versions: "versions and WALs", events: "events", bill: "the monthly bill" } as const;
 
@@ -37,7 +40,10 @@ export function describeServer({ server, brokers, features }: ClusterFacts): str
   return brokers.length === 0 ? name : `${name}, ${countOf(brokers.length, "broker")}${zones === 0 ? "" : ` in ${countOf(zones, "zone")}`}`;
 }
 
-/** One sentence for each caveat. A WAL in memory, for example, is faster than a durable one. */
+/**
+ * Returns one sentence for each limitation of durability that brokers have reported, such as a WAL in memory. These matter because such a
+ * broker is faster than a durable one.
+ */
 export function listBrokerCaveats({ brokers }: ClusterFacts): string[] {
   return [...Map.groupBy(brokers, ({ caveat }) => caveat)].flatMap(([caveat, some]) => {
     const who = `${some.length === 1 ? "broker" : "brokers"} ${some.map(({ id }) => id).join(", ")}`;

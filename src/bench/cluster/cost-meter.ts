@@ -1,6 +1,6 @@
 /**
- * The monthly bill at the load of a run. A broker's cost report counts since that broker's start, so the meter adds up the differences
- * between its reports. It keeps one report's totals for each broker. If a broker ends, only the time since its last report is missing.
+ * Estimates the monthly cloud bill at the load of a bench run. Each broker's cost report has totals since that broker's start, so this adds
+ * up the differences between its consecutive reports. If a broker dies, only the time since its last report is missing.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { sumZoneBucketCosts } from "../../client/admin/zones/zone-bucket-costs.ts";
@@ -25,11 +25,16 @@ export interface Bill {
   };
   readonly retentionDays: number;
   readonly storedBytes: number;
-  /** Bytes of objects for each byte of record batches. Null: nothing was uploaded. */
+  /**
+   * The bytes that were uploaded to the object store, divided by the bytes of the produced record batches. It is null if nothing was
+   * uploaded.
+   */
   readonly objectShare: number | null;
   /** Whether every broker has a zone. The traffic of brokers without one is not counted. */
   readonly hasZones: boolean;
-  /** The fee if all traffic of clients without a known zone crosses zones. It is no part of the total. */
+  /**
+   * The additional monthly cost if all traffic of clients with an unknown availability zone crosses zones. It is not included in the total.
+   */
   readonly unknownZoneDollarsPerMonth: number;
   /** The brokers that have not reported for the whole time. */
   readonly partialBrokers: readonly number[];
@@ -43,7 +48,10 @@ export interface SampleTime {
 
 type Totals = ReturnType<typeof toTotals>;
 
-/** In dollars, unless the name says bytes. `storage` is the fee for keeping the objects for a month. */
+/**
+ * Converts a broker's cost report to totals since that broker's start. They are in dollars, except for the fields named "bytes". `storage`
+ * is the fee for keeping the uploaded objects for a month.
+ */
 function toTotals(report: CostReportFields) {
   const { requests, prices, topics, objectShare, zones } = report;
   const { walWrites: _, ...ofZoneBuckets } = sumZoneBucketCosts([report]) ?? {};
@@ -72,13 +80,16 @@ export class CostMeter {
   #service = "S3";
   #hasZones = true;
 
-  /** The first reports are asked for at `startMs`. */
+  /** `startMs` is the monotonic time at which the brokers are first asked for their cost reports. The measurement begins then. */
   constructor(startMs: number) {
     this.#startMs = startMs;
     this.#endMs = startMs;
   }
 
-  /** `report` is undefined if the broker is listed but has not responded. */
+  /**
+   * Adds the costs that a broker has incurred since its previous report. `report` is undefined if the broker is in the cluster's metadata,
+   * but has not responded.
+   */
   add(nodeId: number, report: CostReportFields | undefined, time: SampleTime): void {
     if (!this.#brokers.has(nodeId)) this.#brokers.set(nodeId, false);
     if (report === undefined) return;

@@ -9,12 +9,17 @@ import { MAX_VIOLATIONS } from "../check/violations.ts";
 
 export const MAX_EVENTS = 300;
 const MAX_CHARACTERS = 300;
-/** The tolerated clock skew. A broker's clock may be this far behind. */
+/**
+ * How far a broker's clock may be behind the bench's. An event whose timestamp lies more than this before the start of the run is ignored.
+ */
 const SKEW_MS = 600_000;
-/** The maximum distance from a stall at which an event is shown beside it. */
+/** The maximum time between a cluster event and a stall (a period of high latency) for the report to show the event beside that stall. */
 const NEAR_MS = 3_000;
 
-/** `atMs` is the time since the run's start, by the clock of the broker that has recorded it. */
+/**
+ * An event that the cluster has reported during the run, such as a failover. `atMs` is the time since the run's start, by the clock of the
+ * broker that recorded it.
+ */
 export type RunEvent = Pick<EventReport, "atMs" | "kind" | "severity" | "broker" | "message">;
 
 const isLoss = ({ kind }: RunEvent): boolean => kind === "wal-abandoned";
@@ -48,12 +53,15 @@ export class RunEvents {
   readonly #startMs: number;
   #hasEarlier = false;
 
-  /** `startMs` is wall time. */
+  /** `startMs` is the wall time at which the bench began to watch the cluster's events. */
   constructor(startMs: number) {
     this.#startMs = startMs;
   }
 
-  /** `events` has the newest first. `isEarlier`: they were read before the load began. */
+  /**
+   * Adds the events from one response of the cluster, which lists the newest first. `isEarlier` is true if they were read before the load
+   * began. They are then only remembered as seen, and do not count for the run.
+   */
   add(events: readonly EventReport[], isEarlier: boolean): void {
     this.#hasEarlier ||= isEarlier;
     for (const { id, atMs, kind, severity, broker, message } of events.toReversed()) {
@@ -67,7 +75,7 @@ export class RunEvents {
     }
   }
 
-  /** The oldest first. */
+  /** Returns the events of the run, oldest first, with their times relative to the wall time `startedAtMs`. */
   list(startedAtMs: number): RunEvent[] {
     return [...this.#kept.values()].map((event) => ({ ...event, atMs: Math.round(event.atMs - startedAtMs) }));
   }

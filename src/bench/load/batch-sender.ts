@@ -22,7 +22,10 @@ import { type BatchFormat, OutgoingBatch } from "./outgoing-batch.ts";
 /** The maximum number of requests in flight. A leader recognizes the last five batches of a producer as duplicates. */
 const MAX_IN_FLIGHT = 5;
 const MAX_REQUEST_BYTES = 2 * 1024 * 1024;
-/** From version 12 on, a transaction follows the rules of KIP-890, which older servers lack. */
+/**
+ * The Produce versions that the bench uses. Version 12 is excluded, because with it transactions follow the rules of KIP-890, which older
+ * servers lack.
+ */
 const PRODUCE_VERSIONS = { min: 3, max: 11 };
 
 export interface BatchSenderOptions {
@@ -61,7 +64,10 @@ export class BatchSender {
   memoryBytes = 0;
   /** The size of the batches that were never sent. */
   unsentBytes = 0;
-  /** False if no more records can join the batches now, so they do not wait for `linger.ms`. */
+  /**
+   * Whether batches that are not full may wait for `linger.ms`. The producer sets it to false while it cannot add more records, so that
+   * they are sent at once.
+   */
   mayLinger = true;
   readonly #options: BatchSenderOptions;
   readonly #connections: LeaderConnections;
@@ -110,7 +116,7 @@ export class BatchSender {
     return batch.hasRoom;
   }
 
-  /** Nothing is sent until `release`. */
+  /** Stops sending batches until `release` is called. A transaction uses this to add its partitions before their records are sent. */
   hold(): void {
     this.#isHeld = true;
   }
@@ -228,7 +234,7 @@ export class BatchSender {
       onStored(batch, result.errorCode === ErrorCodes.NONE ? Number(result.baseOffset) : -1);
       return;
     }
-    // The errors of later batches only follow from that of the first.
+    // Only the error of the partition's first batch in flight is reported. The batches behind it fail only as a consequence.
     if (isFirst && result !== undefined)
       this.#noteTrouble(kafkaTrouble(result.errorCode, writing(leaders.topic, batch.partition), result.errorMessage, true));
     queue.hasFailed = queue.inFlight > 0;

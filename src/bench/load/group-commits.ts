@@ -1,4 +1,7 @@
-/** Commits the positions of a reader as one consumer group, every five seconds. It does not join the group, as with `assign()`. */
+/**
+ * Commits the offsets of one reader to its consumer group, every five seconds. The reader does not join the group, like a consumer that
+ * uses `assign()`.
+ */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { commitOffsets } from "../../client/admin/groups/committed-offsets.ts";
 import { PatientClient } from "./patient-client.ts";
@@ -12,7 +15,7 @@ export class GroupCommits {
   readonly #options: Options;
   readonly #reader: TopicReader;
   readonly #client: PatientClient;
-  /** The time of the next commit. It is infinite during a commit. */
+  /** The time of the next offset commit, in milliseconds since the start of the run. It is infinite while a commit is in flight. */
   #commitMs = COMMIT_EVERY_MS;
 
   constructor(options: Options, reader: TopicReader) {
@@ -21,7 +24,7 @@ export class GroupCommits {
     this.#client = new PatientClient(options.leaders, options.signal, (trouble) => options.measurements.noteError(trouble));
   }
 
-  /** Creates the group. Rejects with a Trouble. */
+  /** Commits the initial offsets, which creates the consumer group before the load begins. Rejects with a Trouble. */
   prepare(): Promise<void> {
     return this.#commit();
   }

@@ -1,4 +1,7 @@
-/** The connections of one producer or group to the leaders. Nothing waits for a connection, so one broker never holds up the others. */
+/**
+ * The connections of one bench producer or consumer to the partition leaders. They are opened in the background, and callers skip a leader
+ * that is not connected yet. So one slow broker never holds up the requests to the others.
+ */
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { ClientConnection, formatPlace, type Place } from "../../client/client-connection.ts";
 import type { Leaders } from "./leaders.ts";

@@ -12,8 +12,8 @@ const REFRESH_MS = 1_000;
 const EARLY_REFRESH_MS = 50;
 const REMEMBERED_CHANGES = 4;
 /**
- * The topic counts as deleted when it has been unknown for `afterMs`, and in this number of `responses`. One response is not enough,
- * because a broker's metadata can lag.
+ * The bench concludes that its topic was deleted once Metadata responses have reported it as unknown for at least `afterMs`, and at least
+ * `responses` times in a row. One response is not enough, because a broker's metadata can lag.
  */
 const DELETED = { afterMs: 3_000, responses: 10 };
 /** The Metadata versions that identify topics by name. */
@@ -36,7 +36,7 @@ const NO_LEADER: Leader = { nodeId: -1, epoch: -1, sinceMs: Number.NEGATIVE_INFI
 export class Leaders {
   readonly options: KafkaClientOptions;
   readonly topic: string;
-  /** The broker that has responded last. */
+  /** The address of the broker that last answered a Metadata request. New clients try it first. */
   lastPlace: Place | undefined;
   onDeleted: (() => void) | undefined;
   /** The leaders of each partition, the latest last. */
@@ -67,7 +67,7 @@ export class Leaders {
     return this.#leaders.every((known) => known.at(-1) !== NO_LEADER);
   }
 
-  /** `atMs` is monotonic. */
+  /** Returns the node id of the partition's leader at the monotonic time `atMs`, or -1 if that is unknown. */
   getNodeIdAt(partition: number, atMs: number): number {
     return (this.#leaders[partition]!.findLast(({ sinceMs }) => sinceMs <= atMs) ?? NO_LEADER).nodeId;
   }

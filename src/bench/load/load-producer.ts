@@ -21,11 +21,14 @@ import { Transactions } from "./transactions.ts";
 
 /** The buffer memory of all producers together, like Java's `buffer.memory`. */
 export const BUFFER_BYTES = 48 * 1024 * 1024;
-/** With `--rate max`, the most bytes that wait for a free request. More would only add latency. */
+/**
+ * With `--rate max`, the maximum bytes of batches that wait to be sent while the leaders' requests in flight are at their limit. Queueing
+ * more would only add latency.
+ */
 const MAX_UNSENT_BYTES = 2 * 1024 * 1024;
-/** The most bytes that one event-loop iteration writes, so that responses are not kept waiting. */
+/** The maximum bytes of records that a producer generates in one event-loop iteration, so that responses are not kept waiting. */
 const ITERATION_BYTES = 1024 * 1024;
-/** The interval between commits, the same as in Kafka Streams with exactly-once. */
+/** The interval between transaction commits. It is the default of Kafka Streams with exactly-once processing. */
 const COMMIT_INTERVAL_MS = 100;
 const ABORT_EVERY = 10;
 const ABORTED_RECORDS = 3;
@@ -54,7 +57,7 @@ export interface LoadProducerOptions {
   readonly values: RecordValues;
   readonly measurements: Measurements;
   readonly pool: BufferPool;
-  /** Ends all waiting. */
+  /** Aborts when the run ends. The producer then stops retrying and waiting. */
   readonly signal: AbortSignal;
   /** Returns whether the producers are too far ahead of the consumer groups. With `--rate max` they then wait. */
   isAhead(): boolean;
@@ -104,7 +107,10 @@ export class LoadProducer {
     return this.#session!.sender.connect();
   }
 
-  /** Resolves when the plan has ended and nothing is in flight, or after the signal. Rejects with a Trouble. */
+  /**
+   * Produces the records. Resolves when all planned records are sent and no request is in flight, or when the run's signal aborts. Rejects
+   * with a Trouble if the producer cannot continue.
+   */
   async run(): Promise<void> {
     const { signal, measurements, leaders, writes } = this.#options;
     let lastTrouble: Trouble | undefined;
@@ -148,7 +154,10 @@ export class LoadProducer {
     return this.#listWaiting().reduce((oldestMs, { plannedMs }) => Math.min(oldestMs, plannedMs[0]!), nextMs);
   }
 
-  /** The waiting records will never be acknowledged, but their wait still counts as a stall. */
+  /**
+   * Records how long the unacknowledged records have waited so far. Call it when they are given up. They will never be acknowledged, but
+   * their wait must still count as a stall.
+   */
   noteWaits(): void {
     const { measurements } = this.#options;
     for (const { partition, plannedMs } of this.#listWaiting())
@@ -322,7 +331,10 @@ export class LoadProducer {
     return bytes >= maxBytes;
   }
 
-  /** Waits for a response or a tick, and at most for `pauseMs`. Rejects if the session cannot continue. */
+  /**
+   * Waits until a Produce response arrives or the run's periodic timer fires, and at most for `pauseMs`. Rejects if the producer cannot
+   * continue with its current producer id.
+   */
   async #wait(session: Session, pauseMs: number | undefined): Promise<void> {
     const { leaders, signal } = this.#options;
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -8,7 +8,7 @@ import type { BenchLoad, BenchWorld } from "../bench-options.ts";
 import { PLANNED_AT, type RecordValues, SEQUENCE_AT, WRITER_AT } from "../check/record-values.ts";
 import { findTopicNumber } from "../topic-numbers.ts";
 
-/** The batch size without `batch.size`. It is well under Kafka's default `max.message.bytes`. */
+/** The maximum size of a batch if the user has not set `batch.size`. It is well under Kafka's default `max.message.bytes`. */
 const DEFAULT_BATCH_BYTES = 512 * 1024;
 /** The maximum overhead of a record: its length, attributes, two deltas, the lengths of key and value, and the count of headers. */
 const MAX_RECORD_OVERHEAD_BYTES = 20;
@@ -85,7 +85,7 @@ export class OutgoingBatch {
     const [bytes, view, keyLength] = [this.#memory, this.#view, key === undefined ? -1 : keyBytes];
     const recordBytes = 3 + measureVarint(index) + measureVarint(keyLength) + keyBytes + measureVarint(values.sizeBytes) + values.sizeBytes;
     let at = putVarint(bytes, this.length, recordBytes);
-    // The attributes and the timestamp delta.
+    // The record's attributes and its timestamp delta are both zero, and take one byte each.
     view.setUint16(at, 0);
     const keyAt = putVarint(bytes, putVarint(bytes, at + 2, index), keyLength);
     if (key !== undefined) bytes.set(key, keyAt);
@@ -94,7 +94,7 @@ export class OutgoingBatch {
     view.setFloat64(at + SEQUENCE_AT, sequence, true);
     view.setFloat64(at + PLANNED_AT, plannedMs, true);
     values.write(bytes, view, at, this.partition, keyAt, keyAt + keyBytes);
-    // No headers follow.
+    // The record ends with its number of headers, which is 0.
     this.length = putVarint(bytes, at + values.sizeBytes, 0);
     this.plannedMs.push(plannedMs);
   }
@@ -125,7 +125,7 @@ export class OutgoingBatch {
     this.sealed = this.#memory.subarray(0, this.length);
   }
 
-  /** Call it only when no request still has to encode the batch. */
+  /** Returns the batch's memory to the buffer pool. Call it only when no Produce request can still read that memory. */
   free(): void {
     this.#format.pool.give(this.#memory);
   }

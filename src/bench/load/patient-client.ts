@@ -1,11 +1,17 @@
-/** Requests to coordinators and the controller that are retried until they succeed. A silent broker is given up after a few seconds. */
+/**
+ * Sends the bench's requests to coordinators and to the controller, and retries them until they succeed. If a broker does not respond
+ * within a few seconds, the request is retried on a new connection.
+ */
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
 import { RETRY_MS } from "./leader-connections.ts";
 import type { Leaders } from "./leaders.ts";
 
 const FIRST_TIMEOUT_MS = 3_000;
-/** The backoff after CONCURRENT_TRANSACTIONS. Ending the previous transaction takes about one write. */
+/**
+ * The backoff after the error CONCURRENT_TRANSACTIONS. It is short, because the coordinator needs only about one write to finish the
+ * previous transaction.
+ */
 const CONCURRENT_RETRY_MS = 5;
 
 export class PatientClient {
@@ -15,7 +21,7 @@ export class PatientClient {
   #client: KafkaClient | undefined;
   #timeoutMs = FIRST_TIMEOUT_MS;
 
-  /** After `signal`, nothing is tried again. */
+  /** Once `signal` has aborted, the connections are closed and no request is retried. `onError` receives the failures that are retried. */
   constructor(leaders: Leaders, signal: AbortSignal, onError: (trouble: Trouble) => void) {
     this.#leaders = leaders;
     this.#signal = signal;

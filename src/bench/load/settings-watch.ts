@@ -54,7 +54,10 @@ export class SettingsWatch {
     }
   }
 
-  /** Returns false if a retry may help. A broker logs each request that it denies, so a denial is final. */
+  /**
+   * Reads the topic's retention settings from one leader. Returns false if that failed and a retry may help. A denied request is never
+   * retried, because the broker would log each denial.
+   */
   async #ask(leader: LeaderConnection): Promise<boolean> {
     if (this.#retention.unknownReason !== undefined) return true;
     const { title, resourceType, resourceName } = topicResource(this.#leaders.topic);

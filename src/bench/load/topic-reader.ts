@@ -1,6 +1,7 @@
 /**
- * Reads all partitions of the run's topic with read_committed, and passes each batch to its `GroupCheck` exactly once. It has one fetch at
- * a time in flight to each leader. Each consumer group has such a reader, and so do the two readings of `rereading.ts`.
+ * A consumer of `weir bench`. It reads all partitions of the run's topic with read_committed, and passes each batch to its `GroupCheck` for
+ * verification exactly once. It has one fetch at a time in flight to each leader. Each consumer group has such a reader. `rereading.ts` has
+ * two more, which read the records a second time.
  */
 import { ignoreTrouble, keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { freeAnswer } from "../../client/client-connection.ts";
@@ -54,8 +55,8 @@ export interface TopicReaderOptions {
   /** Whether the batch at the offset may be read now. If absent, the reader reads each batch as soon as it can. */
   isDue?(partition: number, offset: number): boolean;
   /**
-   * Whether the reader looks up each log start offset before its first fetch. Weir would report a fetch below that offset as a client's
-   * mistake.
+   * Whether the reader asks for each partition's log start offset before its first fetch. Without that it could fetch below the log start,
+   * which Weir would report to its operator as a client error.
    */
   readonly asksForStarts?: boolean;
   /** Called when the reader has read records. */
@@ -68,7 +69,10 @@ export interface TopicReaderOptions {
 class PartitionPosition {
   readonly partition: number;
   offset = 0;
-  /** The offset at which a fetch has returned earlier batches. They are reported once, however often the fetch is repeated. */
+  /**
+   * The fetch offset for which the leader has last returned batches that lie wholly before that offset. Such duplicates are reported only
+   * once, however often the same fetch is repeated.
+   */
   repeatedAt = -1;
   askedAt: LeaderConnection | undefined;
   askedMs = 0;
@@ -101,10 +105,13 @@ export class TopicReader {
   readonly check: GroupCheck;
   readonly #options: TopicReaderOptions;
   readonly #connections: LeaderConnections;
-  /** The partitions that were read last come last, so that a full response does not always leave out the same ones. */
+  /**
+   * The read position of each partition. A partition that has returned records moves to the end of this map, and so of the next Fetch
+   * request. So a response that reaches its size limit does not always leave out the same partitions.
+   */
   readonly #positions = new Map<number, PartitionPosition>();
   #hasBegun = false;
-  /** When the producers had ended. */
+  /** When the producers finished, in milliseconds since the start of the run. It is infinite until then. */
   #finishMs = Number.POSITIVE_INFINITY;
 
   constructor(options: TopicReaderOptions, check: GroupCheck) {
@@ -135,7 +142,7 @@ export class TopicReader {
     return [...this.#options.leaders.listNodeIds()].filter((nodeId) => this.#connections.tryGet(nodeId) === undefined).length === 0;
   }
 
-  /** No more records will be written. */
+  /** Tells the reader that the producers have finished. From then on, a partition counts as done once it has been read to its end. */
   finish(): void {
     this.#finishMs = this.#options.measurements.nowMs;
   }

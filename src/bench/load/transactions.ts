@@ -12,7 +12,10 @@ import { initProducerIdApi, newInitProducerIdRequest } from "../../protocol/mess
 const TRANSACTION_KEY = 1;
 export const TRANSACTION_TIMEOUT_MS = 60_000;
 
-/** Each function tries once, and rejects with a Trouble. */
+/**
+ * Sends the transaction requests of one transactional id to its coordinator. Each method makes one attempt, and rejects with a Trouble if
+ * it fails.
+ */
 export class Transactions {
   readonly id: string;
   readonly #subject: string;

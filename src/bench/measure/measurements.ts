@@ -1,4 +1,7 @@
-/** The clock of a run, and everything that it measures. Times are milliseconds since the start, and latency runs from the planned time. */
+/**
+ * Measures the latencies, rates, stalls and errors of a bench run. Times are milliseconds since the start of the run. A record's latency
+ * counts from its planned send time, not from when it was really sent.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { BenchError, BenchResult, TimelinePoint } from "../bench-result.ts";
@@ -28,7 +31,7 @@ export class Measurements {
   readonly #errors = new BoundedMap<string, BenchError>(MAX_ERRORS);
   #startMs: number;
   #second = new Span();
-  /** The seconds since the last `takeRecent`. */
+  /** The measurements of the whole seconds that have passed since the last call of `takeRecent`, for the next progress report. */
   #recent = new Span();
   #tickMs = 0;
   #busyMs = 0;
@@ -85,7 +88,10 @@ export class Measurements {
     if (Math.floor(nowMs / 1000) > Math.floor(this.#timeline.total.lengthMs / 1000)) this.#endSecond(nowMs);
   }
 
-  /** Returns undefined if no second has ended since the last call. */
+  /**
+   * Returns the measurements since the previous call, for a progress report. Returns undefined if no whole second has been completed since
+   * then.
+   */
   takeRecent(): TimelinePoint | undefined {
     const recent = this.#recent;
     if (recent.lengthMs === 0) return undefined;

@@ -1,4 +1,7 @@
-/** Joins the waits of records that overlap into stalls. It keeps the longest ones. */
+/**
+ * Finds the stalls of a bench run, which are periods in which records waited too long. Overlapping waits are merged into one stall. Only
+ * the `MAX_STALLS` longest stalls are kept.
+ */
 import type { Stall } from "../bench-result.ts";
 
 export const MAX_STALLS = 200;
@@ -29,7 +32,10 @@ export class Stalls {
     if (last !== undefined) this.#addPause(last);
   }
 
-  /** Calls come in the order of `endMs`. `broker` is -1 if it is not known. */
+  /**
+   * Notes that a record of the partition has waited too long, from `startMs` to `endMs`. Calls must come in the order of `endMs`. `broker`
+   * is the node id of the partition's leader, or -1 if that is unknown.
+   */
   noteWait(kind: WaitKind, startMs: number, endMs: number, partition: number, broker: number): void {
     let stall = this.#stalls.at(-1);
     if (stall === undefined || stall.endMs < startMs) {

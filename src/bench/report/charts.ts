@@ -1,6 +1,7 @@
 /**
- * The report's charts over time, as inline SVG. Only the lines are stretched to the page's width. Labels are placed in percent, so they
- * keep their size on a phone. A point is a level line over its interval, and an interval without records is a gap.
+ * Draws the report's charts over time as inline SVG. Only the data lines are stretched to the page's width. The labels are positioned in
+ * percent instead, so they keep their font size on a phone. Each measurement is drawn as a horizontal line across its interval. An interval
+ * without records leaves a gap.
  */
 import type { BenchResult, TimelinePoint } from "../bench-result.ts";
 import type { RunEvent } from "../cluster/run-events.ts";
@@ -22,7 +23,7 @@ interface Series {
 
 interface Scale {
   readonly ticks: readonly number[];
-  /** 0 is the bottom, and 1 the top. */
+  /** Converts a value to its height in the chart, from 0 at the bottom to 1 at the top. */
   toShare(value: number): number;
   show(tick: number): string;
 }
@@ -36,7 +37,7 @@ function makeLinearScale(most: number, show: Scale["show"]): Scale {
   return { ticks: Array.from({ length: count + 1 }, (_, at) => at * step), toShare: (value) => value / (count * step), show };
 }
 
-/** The scale has whole powers of ten, from 0.1 ms on. */
+/** Creates a logarithmic axis for latencies. It has a tick at each power of ten, and starts at 0.1 ms at the lowest. */
 function makeLatencyScale(values: readonly number[]): Scale {
   const low = Math.floor(Math.log10(Math.max(0.1, Math.min(...values, 1_000))));
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(...values, 1))));

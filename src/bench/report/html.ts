@@ -3,13 +3,16 @@ import { cutText } from "../../base/text/cut-text.ts";
 import { escapeControls } from "../../base/trouble.ts";
 
 const MAX_CHARACTERS = 2_000;
-/** These characters can reorder a line. */
+/**
+ * Matches Unicode's bidirectional control characters. They are replaced in the report, because they can change the order in which a line is
+ * displayed.
+ */
 const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
 
 export class Html {
   readonly text: string;
 
-  /** `text` is not escaped. */
+  /** Wraps text that is already safe HTML. It is inserted into the report without escaping. */
   constructor(text: string) {
     this.text = text;
   }

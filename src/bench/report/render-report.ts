@@ -33,7 +33,7 @@ const SURVIVES: Readonly<Record<string, string>> = {
   "all-machines": "the loss of all machines",
 };
 
-/** Describes the bench that has made the run. */
+/** Describes the `weir bench` process that made the run, for the report's section on settings. */
 export interface RunSetting {
   readonly version: string;
   readonly machine: string;
