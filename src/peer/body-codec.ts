@@ -12,8 +12,8 @@ import { AssertionFailure, assert } from "../base/assert.ts";
 const TAG = "$";
 
 /**
- * Pairs of an old and a new property name, which are applied at any depth of a message. They must not be used for objects whose keys a user
- * chooses.
+ * Pairs of property names [from, to], for properties that have another name on the wire than in the code. They are renamed at any depth of
+ * a message. So they must not be used for messages with objects whose keys a user chooses.
  */
 export type Renames = readonly (readonly [from: string, to: string])[];
 

@@ -8,7 +8,10 @@ import { FrameSender } from "./frame-sender.ts";
 import { FRAME_HEADER_BYTES } from "./messages.ts";
 
 export interface FramedProtocol<Message> {
-  /** The byte that the opening end sends before its frames. The accepting end selects the stream's handler by it (`peer-arrival.ts`). */
+  /**
+   * The byte that the connecting broker sends before its first frame. It tells the accepting broker which protocol the connection speaks
+   * (`peer-arrival.ts`).
+   */
   readonly firstByte?: number;
   readonly maxFrameBytes: number;
   /** Returns whether the send queue is long enough for the peer to count as not reading. */

@@ -1,4 +1,7 @@
-/** A connection from another broker, after its certificate was accepted. It is always read, so a ping never waits for other requests. */
+/**
+ * Serves the requests on a connection that another broker has opened, after its certificate was accepted. Reading from the socket is never
+ * paused, so a ping does not wait behind other requests.
+ */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";

@@ -1,6 +1,6 @@
 /**
- * The timer for pings between brokers. It also measures how late the event loop is, because a process that is too busy to respond looks
- * dead from outside, and finds all others silent itself.
+ * The timer that triggers the pings between brokers. It also measures how late the event loop runs it. That delay matters in two ways. To
+ * other brokers, a very busy process looks dead. And to that process, all others seem silent, because it has not read their responses yet.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
@@ -18,12 +18,12 @@ export class LoopWatch {
     this.onTick = onTick;
   }
 
-  /** How late the last tick came, or how late the next one is by now. */
+  /** The event-loop delay: how late the timer last fired, or how overdue it is now if that is more. */
   get delayMs(): number {
     return Math.max(this.lastDelayMs, this.overdueMs);
   }
 
-  /** How late the next tick is by now. */
+  /** How long the timer is overdue now, because the event loop is busy. It is 0 if the timer is not due or not running. */
   get overdueMs(): number {
     return this.timer === undefined ? 0 : Math.max(0, this.clock.monotonicMs() - this.dueMs);
   }

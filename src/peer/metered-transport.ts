@@ -1,6 +1,6 @@
 /**
- * Reports the traffic of the connections that this process makes, both messages and streams. Accepted connections are left alone,
- * because the broker that has made them counts both directions.
+ * Counts the network traffic between brokers, on the connections that this process opens. Accepted connections are not counted, because the
+ * broker that opened them counts both directions.
  */
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import type { PeerTransport } from "./peer-transport.ts";

@@ -25,19 +25,28 @@ import { PeerStreams } from "./peer-streams.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 import { isPingDue, orderPeers } from "./ping-plan.ts";
 
-/** The pause between two reads of the metadata log that unknown processes cause. */
+/**
+ * The minimum pause between two reads of the metadata log that are triggered by connections with an unknown certificate. Such a read checks
+ * whether the certificate belongs to a new broker.
+ */
 const NEWCOMERS_PAUSE_MS = 250;
-/** The maximum number of connections whose certificate is not known yet. Further ones are rejected. */
+/**
+ * The maximum number of connections with an unknown certificate that wait while the metadata log is read for new brokers. Further ones are
+ * rejected.
+ */
 const STRANGERS_MAX = 64;
 /** The maximum time for which a connection with an unknown certificate waits for the metadata log to be read. */
 const MEET_MS = 8000;
 const FORMER_MAX = 32;
-/** The maximum time to wait for a read of the metadata log before a peer is reported as lost. */
+/**
+ * Before an unreachable broker is reported as lost, the metadata log is read to see whether it has shut down gracefully. This is the
+ * maximum time to wait for that read.
+ */
 const LEARN_MS = 250;
 /** The number of ping intervals for which this broker pings all others, after one of them has reported a missing ping response. */
 const ALERT_TICKS = 2;
 
-/** The dependencies that come from the process's environment (`World`), which the simulator replaces. */
+/** The network transport, the clock and the other dependencies that the simulator replaces with its own. */
 export interface NetworkPeersParts {
   readonly transport: PeerTransport;
   readonly clock: Clock;
@@ -63,8 +72,8 @@ export class NetworkPeers implements PeerNetwork {
   private readonly strangers = new Set<PeerArrival>();
   private readonly streams: PeerStreams;
   /**
-   * The certificate fingerprints of the most recent former peers. A process that does not know yet that it has left the cluster connects
-   * again.
+   * The certificate fingerprints of the brokers that have most recently left the cluster or restarted. Such a process may reconnect before
+   * it learns that it has left. Its rejection is then logged only at the debug level.
    */
   private readonly former: string[] = [];
   private readonly handlers = new Map<string, PeerHandler>();
@@ -132,8 +141,8 @@ export class NetworkPeers implements PeerNetwork {
   }
 
   /**
-   * Sends the pings that are due. If this broker is itself missing a response, they carry an alert that makes the receivers ping all
-   * brokers. Received alerts are not forwarded, so alerts stop when their cause does.
+   * Sends the pings that are due. If some broker has not answered this one's previous ping, the pings carry an alert, which makes their
+   * receivers ping all brokers. A received alert is not forwarded, so the alerts stop when their cause does.
    */
   #ping(delayMs: number): void {
     const clients = this.#pingOrder.map((nodeId) => this.clients.get(nodeId)!).filter((client) => client.isConnected);
@@ -327,7 +336,9 @@ class Newcomers {
   private readonly clock: Clock;
   private readonly learn: () => Promise<void>;
   private running: Promise<void> = Promise.resolve();
-  /** The next read. It has not begun, so it will see everything that is in the log now. */
+  /**
+   * The next read of the metadata log, which waiting callers share. It has not begun yet, so it will see everything that is in the log now.
+   */
   private next: Promise<void> | undefined;
   private lastEndMs = Number.NEGATIVE_INFINITY;
 

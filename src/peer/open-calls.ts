@@ -1,6 +1,6 @@
 /**
- * Counts the open requests of one connection between brokers, at either end. Each kind of call has its own limit, so requests that wait
- * never take the place of another kind, such as a ping. A request above its limit fails at once.
+ * Counts the requests in flight on one connection between brokers, at either end. Each kind of request has its own limit. So a backlog of
+ * one kind cannot block another kind, such as pings. A request above its limit fails at once.
  */
 import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";

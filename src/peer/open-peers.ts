@@ -1,4 +1,4 @@
-/** Constructs a broker's connections to the other brokers from its settings. `World` supplies the transport. */
+/** Creates a broker's connections to the other brokers from its settings. The caller supplies the transport, which is TLS or simulated. */
 import type { Config } from "../config/config.ts";
 import { NetworkPeers, type NetworkPeersParts } from "./network-peers.ts";
 import type { PeerNetwork } from "./peer-network.ts";

@@ -51,7 +51,10 @@ export const PEER_CALL_KINDS = [
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 
-/** A kind of request between brokers, with the types of its request and its response. At run time it is only the kind's name. */
+/**
+ * Identifies a kind of request between brokers, and carries the types of its request and response for the compiler. At run time the value
+ * is just the name of that kind, such as "ping".
+ */
 export type PeerCall<Request, Reply> = PeerCallKind & { readonly __signature: (request: Request) => Reply };
 
 /** Handles one kind of request from another broker. It may reject with a Trouble, which that broker receives. Any other error is a bug. */
@@ -67,13 +70,19 @@ export interface Pulse {
 }
 
 export interface Ping extends Pulse {
-  /** Set if the sender misses a ping response from some peer. The receiver then pings all its own peers (`ping-plan.ts`). */
+  /**
+   * Set if some broker has not answered the sender's previous ping. The receiver then pings all other brokers too, so that a failure is
+   * noticed quickly (`ping-plan.ts`).
+   */
   readonly isAlert?: true;
 }
 
 /** The latency of a broker's WAL volume, as `cluster/load/volume-watch.ts` measures it. */
 export interface VolumePulse {
-  /** The median latency of the volume's last writes. With `isSlow`, it is that of its last slow writes. */
+  /**
+   * The median latency of the most recent writes to the broker's WAL volume. If `isSlow` is set, it is the median of the most recent slow
+   * writes.
+   */
   readonly writeMs: number;
   /** Set if the volume has been much slower than the other brokers' volumes for a minute. */
   readonly isSlow?: true;
@@ -95,5 +104,5 @@ export interface PulseAnswer extends Pulse {
   readonly volume?: VolumePulse;
 }
 
-/** The ping call. `PeerNetwork` handles it itself. */
+/** The request with which brokers check that the others are alive. Unlike other requests, it is answered by `PeerNetwork` itself. */
 export const PING = peerCall<Ping, PulseAnswer>("ping");

@@ -9,7 +9,7 @@ import { decodeMessage, FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, type PeerMessage 
 export const QUEUED_BYTES_MAX = 2 * (FRAME_HEADER_BYTES + MESSAGE_BYTES_MAX);
 
 const PROTOCOL: FramedProtocol<PeerMessage> = {
-  // The size limit of the first message, which is only a `hello`.
+  // This limit applies only to the first message, which must be a small `hello`. It is raised to `MESSAGE_BYTES_MAX` after that.
   maxFrameBytes: 1024,
   isOverfull: ({ waitingBytes }) => waitingBytes > QUEUED_BYTES_MAX,
   decode: decodeMessage,

@@ -26,11 +26,14 @@ const HELLO_MS = 10_000;
 /** The time without a response after which a connection is closed. */
 const SILENCE_MAX_MS = 10_000;
 const RECONNECT = { firstPauseMs: 50, maxPauseMs: 1000, shares: [0.5, 1] } as const;
-/** The number of consecutive failures after which a warning is logged. A broker that has only just registered is rejected once or twice. */
+/**
+ * The number of consecutive failures to connect to another broker after which a warning is logged. One or two are normal for a broker that
+ * has only just registered, because the others do not know its certificate yet.
+ */
 const FAILURES_BEFORE_WARNING = 5;
 /**
- * The minimum lifetime of a successful connection. A shorter one counts as a failure to connect. Otherwise a peer that closes every
- * connection would be retried without backoff.
+ * How long a connection to another broker must last to count as successful. A shorter one counts as a failure to connect. Otherwise a
+ * broker that closes every connection would be retried without backoff.
  */
 const STABLE_MS = 1000;
 /**
@@ -45,8 +48,8 @@ export interface ClientParts {
   readonly random: Random;
   readonly logger: Logger;
   /**
-   * Reads the metadata log to learn which brokers are in the cluster, with a short timeout. This connection is closed if its broker has
-   * left.
+   * Reads the metadata log, with a short timeout, to update the list of brokers. If the other broker has left the cluster, this client is
+   * closed as a result.
    */
   readonly learn: () => Promise<void>;
   readonly onLost: (nodeId: number) => void;
@@ -162,7 +165,7 @@ export class PeerClient {
         ...(typeof reply?.volume?.writeMs === "number" ? { volume: reply.volume } : {}),
       };
     };
-    // The ping's deadline is later than the time at which a silent connection is closed.
+    // The ping's timeout is twice `SILENCE_MAX_MS`, so it never fires. A connection without a response is closed before that.
     this.request(PING, { loopDelayMs: ownDelayMs, ...(isAlert ? { isAlert } : {}) }, 2 * SILENCE_MAX_MS).then(answered, () => {});
   }
 

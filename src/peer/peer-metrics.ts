@@ -5,8 +5,8 @@ import type { PeerState } from "./peer-network.ts";
 
 const SECONDS_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 /**
- * The values of the metric label `kind`. No broker sends "moved" requests. Their series stay at 0, so that queries which name that label
- * still match.
+ * The values of the metric label `kind`, one for each kind of request between brokers. "moved" is not a request that any broker sends. Its
+ * series are still exported, with the value 0, so that existing queries for it still match.
  */
 const KIND_LABELS = [...PEER_CALL_KINDS, "moved"] as const;
 

@@ -1,7 +1,7 @@
 /**
  * The interface through which a broker talks to the other brokers of its cluster. The metadata log stays the only source of truth. Messages
- * only make things faster, and the content of a lost one is found in the log. The implementations are `network-peers.ts`, and `no-peers.ts`
- * for a process without connections.
+ * only speed things up, and a broker that misses one learns the same from the log. The implementations are `network-peers.ts`, and
+ * `no-peers.ts` for a process without connections.
  *
  * Requests and replies consist of numbers, strings, booleans, null, arrays, plain objects, Uint8Array and Map (`body-codec.ts`).
  */
@@ -17,7 +17,10 @@ export interface PeerPlace {
   readonly fingerprint: string;
 }
 
-/** What is known of a peer without asking it. The fields of `PulseAnswer` are from its last response to a ping. */
+/**
+ * This broker's current view of another broker, which is available without a request. The fields that it inherits from `PulseAnswer` come
+ * from that broker's last response to a ping.
+ */
 export interface PeerState extends PulseAnswer {
   readonly isConnected: boolean;
   /**
@@ -47,7 +50,10 @@ export function isAnswering(state: PeerState | undefined): boolean {
 export type StreamHandler = (fromNodeId: number, connection: TransportConnection) => ConnectionEvents;
 
 export interface PeerNetwork {
-  /** This broker's peer address and fingerprint, as its registration has them. */
+  /**
+   * The host and port at which other brokers reach this one, and the fingerprint of its certificate. They are published when it registers
+   * in the cluster metadata.
+   */
   readonly local: Omit<PeerPlace, "nodeId">;
   /**
    * Sets the brokers that may connect and be called. It is called after each change of the cluster metadata. This broker's own entry is

@@ -1,6 +1,7 @@
 /**
- * The connections between brokers that carry a protocol of their own instead of messages. This file only enforces membership. A stream ends
- * when the process at its other end leaves the cluster.
+ * Manages the streams between brokers. A stream is a separate connection with a protocol of its own, such as WAL replication, and not the
+ * usual requests and responses. This file does not interpret the data. It limits the number of streams, and closes them when the broker at
+ * the other end leaves the cluster.
  */
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";

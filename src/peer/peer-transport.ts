@@ -1,7 +1,7 @@
 /**
- * Byte streams between brokers that know each other by the fingerprints of their certificates. The implementations are `tls-transport.ts`
- * and that of the simulator. A stream is passed on only when the other side has proved its certificate. The caller decides whether that
- * certificate is accepted.
+ * The interface for connections between brokers, which identify each other by the fingerprints of their certificates. The implementations
+ * are `tls-transport.ts` and that of the simulator. A connection is handed to the caller only after the other side has proved that it owns
+ * its certificate. The caller decides whether that certificate belongs to the cluster.
  */
 import type { ConnectionEvents, TransportConnection, TransportListener } from "../base/transport.ts";
 

@@ -1,9 +1,10 @@
 /**
- * Chooses which other brokers this one pings at each tick of its timer. If everybody pinged everybody, an idle broker's cost would grow
- * with the cluster.
+ * Chooses which other brokers this one pings at each tick of its ping timer. If every broker pinged all others each time, the cost for an
+ * idle broker would grow with the cluster.
  *
- * Each broker watches the next two by node id at every tick, so every broker has two watchers. The other peers are pinged round-robin. A
- * watcher that misses an answer raises an alert, and then everybody pings everybody (`network-peers.ts`). The functions here are pure.
+ * At every tick, each broker pings the next two brokers by node id. So every broker is watched closely by two others. The remaining brokers
+ * are pinged round-robin. A broker that misses a response raises an alert, and then all brokers ping all others (`network-peers.ts`). The
+ * functions here are pure.
  */
 
 /** Up to this number of peers, all of them are pinged at every tick. */

@@ -23,7 +23,10 @@ import type { PeerPlace } from "./peer-network.ts";
 import type { PeerAcceptEvents, PeerTransport } from "./peer-transport.ts";
 
 const HANDSHAKE_MS = 5000;
-/** The maximum number of concurrent inbound handshakes. A further one replaces an old one, so idle connections cannot keep a broker out. */
+/**
+ * The maximum number of unfinished TLS handshakes on the listener for other brokers. At the limit, a new connection closes an old one. So
+ * connections that never finish their handshake cannot lock a broker out.
+ */
 const HANDSHAKES_MAX = 256;
 
 /** The error code that the connecting side receives for a completed handshake with a self-signed certificate. */
@@ -76,7 +79,8 @@ export class TlsTransport implements PeerTransport {
           handshake: (socket, isDone, error) =>
             this.guard(() => {
               if (socket.data.timer === undefined) return;
-              // The other side has closed the connection itself, and knows the reason.
+              // The other side has reset the connection during the handshake. That is not logged as a rejection here, because the other
+              // side knows the reason.
               if (!isDone && codeOf(error) === "ECONNRESET") return endHandshake(socket);
               const fingerprint = isDone ? readPeer(socket) : undefined;
               if (fingerprint === undefined)
