@@ -15,7 +15,10 @@ import type { HttpHandler } from "./http-listener.ts";
 import { nameRegistryUrl } from "./misplaced-registry.ts";
 import { servePages } from "./page-files.ts";
 
-/** `closed` aborts when the broker drains or is fenced. `rest` is awaited between the steps of the construction. */
+/**
+ * Builds the HTTP handler for the API and the console's pages. `closed` aborts when the broker drains or is fenced. `rest` is awaited
+ * between the steps of the construction, so that the event loop can serve Kafka requests meanwhile.
+ */
 export async function makeConsoleApp(
   services: ConsoleServices,
   parts: LoginParts,

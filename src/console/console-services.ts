@@ -1,4 +1,7 @@
-/** The broker's services that the console and the HTTP API use. Data that ACLs protect is never read from `metadata` unchecked. */
+/**
+ * The broker's services that the console and the HTTP API use. `metadata` gives access to all cluster metadata without any ACL check, so
+ * code that shows data from it must check the ACLs itself.
+ */
 
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";

@@ -1,9 +1,10 @@
 /**
- * Authenticates HTTP requests: by a user's password (HTTP Basic), by a token that a listener accepts (Bearer), or by a client
- * certificate. Metrics name topics and groups, so they also need DESCRIBE on the cluster. Tenants get their own part without it.
+ * Authenticates HTTP requests by a user's password (HTTP Basic), by an OAuth token that a Kafka listener accepts (Bearer), or by a client
+ * certificate. Metrics contain the names of topics and consumer groups, so reading them also needs DESCRIBE on the cluster. Without that
+ * permission, a tenant's users get only the tenant's own metrics.
  *
- * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a
- * while, as a keyed hash. Passwords are hashed off the event loop (`security/sasl/password-hasher.ts`).
+ * A scraper sends its password with each request, and hashing a password costs milliseconds. So a verified login is cached for five
+ * minutes, as a keyed hash. Passwords are hashed off the event loop (`security/sasl/password-hasher.ts`).
  */
 
 import { createHmac } from "node:crypto";
@@ -66,7 +67,7 @@ export interface HttpAuthenticatorOptions {
     }): void;
     isBanned(remote: string, listener: string): boolean;
   };
-  /** Default: true. */
+  /** Whether HTTP requests may authenticate with a password. The default is true. */
   readonly takesPasswords?: boolean;
   /** The most distinct passwords that may wait for their check. Requests with the same password share one check. */
   readonly maxPending?: number | undefined;
@@ -74,7 +75,10 @@ export interface HttpAuthenticatorOptions {
   readonly onLogin?: (host: string) => void;
 }
 
-/** The parts that exist once the broker serves. */
+/**
+ * The authorizer and the login mechanisms that HTTP authentication needs. They become available only when the broker has started. Until
+ * then, a request that must be authenticated gets status 503.
+ */
 export interface HttpAccessRules {
   readonly authorizer: Authorizer;
   /** If false, requests without a login are rejected, even if the ACLs allow the anonymous user something. */
@@ -89,7 +93,7 @@ export interface HttpAccessRules {
   getUsersToken(): object;
 }
 
-/** `authorization` is the value of the header. */
+/** Parses the value of an `Authorization: Basic` header into user name and password. Returns undefined if it has another form. */
 export function parseBasic(authorization: string): { readonly user: string; readonly password: string } | undefined {
   const [, encoded] = /^Basic +([A-Za-z0-9+/=_-]+) *$/i.exec(authorization) ?? [];
   const text = Buffer.from(encoded ?? "", "base64").toString();
@@ -221,7 +225,7 @@ export class HttpAuthenticator {
     if (usersToken !== this.#usersToken) this.#remembered.clear();
     this.#usersToken = usersToken;
     const nowMs = this.#options.clock.monotonicMs();
-    // The entries are in order of expiry.
+    // Removes the expired logins from the cache. The map is in order of expiry, so the loop stops at the first login that is still valid.
     for (const [key, { endsMs }] of this.#remembered) {
       if (endsMs > nowMs) break;
       this.#remembered.delete(key);

@@ -6,7 +6,7 @@ import type { HttpCaller } from "./http-authenticator.ts";
 /** An idle connection is closed after this time. It is longer than the usual interval between two scrapes, and than any long poll. */
 export const IDLE_MS = 90_000;
 
-/** Where each listener serves the schema registry. */
+/** The URL path under which each HTTP listener serves the schema registry. */
 export const REGISTRY_ROOTS: Readonly<Record<HttpListenerName, string>> = { http: "/registry", registry: "" };
 
 export function isForRegistry({ url }: Request, listener: HttpListenerName): boolean {
@@ -29,7 +29,10 @@ const PROXY_PATHS = /^\/(?:consumers|(?:kafka\/)?v3)(?:\/|$)/;
 /** The paths that the REST Proxy shares with pages of the console. */
 const SHARED_PATHS = /^\/(?:brokers|topics(?:\/[^/]+(?:\/partitions(?:\/.*)?)?)?)\/?$/;
 
-/** The HTTP routes of Confluent's REST Proxy are at the root of `http.listener`. A read that accepts HTML is for the console. */
+/**
+ * Returns whether a request is for the routes of Confluent's REST Proxy, which are at the root of `http.listener`. Some paths, such as
+ * /topics, are also pages of the console. There, a GET or HEAD that accepts HTML is for the console.
+ */
 export function isForRestProxy({ url, method, headers }: Request): boolean {
   const path = URL.parse(url, "http://localhost")?.pathname ?? "";
   const isPage = (method === "GET" || method === "HEAD") && headers.get("accept")?.includes("text/html") === true;
@@ -45,18 +48,21 @@ export type ServeHttp = (request: Request, peer: Pick<HttpCaller, "remote" | "pe
 export interface HttpServer {
   readonly host: string;
   readonly port: number;
-  /** New connections see the new certificate. */
+  /** Replaces the listener's TLS certificate. Only new connections use the new one. */
   renewTls(tls: TlsSettings): void;
   close(): Promise<void>;
 }
 
 export interface HttpPlace {
-  /** The default is "http". */
+  /** Which of the broker's HTTP listeners this is. The default is "http". */
   readonly name?: HttpListenerName;
   readonly host: string;
   readonly port: number;
   /** Undefined for plain HTTP. */
   readonly tls?: TlsSettings | undefined;
-  /** The path of `console.url`. All paths are served below it too. */
+  /**
+   * The path prefix in `console.url`, such as "/weir", for use behind a reverse proxy. Every path is served both with and without this
+   * prefix.
+   */
   readonly prefix?: string | undefined;
 }

@@ -40,7 +40,7 @@ import type { ScrapeTarget } from "./scrape-targets.ts";
 import type { TenantView } from "./tenant-scrape.ts";
 
 export interface HttpSources {
-  /** Returns why clients should go elsewhere for now. The list is empty when the broker is ready. */
+  /** Returns the reasons why this broker cannot serve Kafka clients now. The list is empty when the broker is ready. */
   getReadinessProblems(): readonly string[];
   /** Returns the failures during which clients are still served, such as failing uploads. */
   getImpairments(): readonly string[];
@@ -48,22 +48,28 @@ export interface HttpSources {
   listNeighbourProblems?(): Promise<readonly string[]>;
   /** Returns the warnings for operators that do not affect clients. */
   getWarnings(): readonly string[];
-  /** Why topics of `create.topics` do not exist. These are among the warnings too. */
+  /** Returns the reasons why topics that the setting `create.topics` names do not exist. `getWarnings` returns these reasons too. */
   getMissingTopics?(): readonly string[];
   /** Renders the Prometheus metrics. With `view`, it renders only those of the tenants in it. */
   renderMetrics(view?: TenantView): Promise<string | ReadableStream<Uint8Array>>;
   readonly metricsContentType: string;
   /** Lists the brokers that Prometheus should scrape. Returns undefined until this broker has registered in the cluster. */
   listTargets?(callerHost: string): readonly ScrapeTarget[] | undefined;
-  /** Returns the handler of all other paths, or undefined until the broker serves. */
+  /**
+   * Returns the handler for every path except /healthz, /readyz and /metrics: the console, the API and the schema registry, among others.
+   * Returns undefined while the broker is starting.
+   */
   getConsole(): HttpHandler | undefined;
-  /** Decides who may read the pages that name topics and groups. If undefined, everybody may. */
+  /**
+   * Decides who may read /metrics and the details of /readyz, which contain the names of topics and consumer groups. If it is undefined,
+   * everybody may.
+   */
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
 }
 
 /**
- * The limit for request bodies that is passed to Bun.serve. It is above every limit of `access/admission.ts`, so that the client gets that
- * file's error, which names the cause.
+ * The limit for request bodies that is passed to Bun.serve. It is higher than every limit in `access/admission.ts`. So an oversized body is
+ * rejected there, with an error that names the cause, and not by Bun.
  */
 const MAX_BODY_BYTES = 2 ** 32;
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
@@ -81,8 +87,9 @@ async function answerReadiness({ authenticator, ...sources }: HttpSources, calle
   const isStrict = options.has("strict") || options.has("machine");
   const ofNeighbours = options.has("machine") ? ((await sources.listNeighbourProblems?.()) ?? []) : [];
   const [reasons, impairments] = [[...sources.getReadinessProblems(), ...missing, ...ofNeighbours], sources.getImpairments()];
-  // If the broker is not ready, impairments are listed too, because they are often the cause. For example, an object store outage makes the
-  // lease expire.
+  // Impairments are failures during which the broker normally stays ready, such as failing uploads. If the broker is not ready, they are
+  // listed among the problems too, because they are often the cause. For example, during an object store outage the broker cannot poll the
+  // metadata log, so its lease expires.
   const problems = isStrict || reasons.length > 0 ? [...reasons, ...impairments] : [];
   const warnings = [...impairments, ...sources.getWarnings()];
   if (problems.length + warnings.length === 0 || authenticator === undefined) return answerProblems(problems, warnings);
@@ -101,7 +108,8 @@ async function answerTargets({ authenticator, listTargets }: HttpSources, caller
   const access = await authenticator?.check(caller);
   if (access?.kind === "refused") return refuseScraper(access);
   const targets = listTargets?.(hostOf(caller.remote));
-  // Prometheus keeps its last list after an error. An empty list would remove all targets.
+  // A starting broker responds with status 503, not with an empty list. Prometheus keeps its last list of targets after an error, but an
+  // empty list would remove them all.
   return targets === undefined ? answerProblems(["the broker is starting"]) : Response.json(targets);
 }
 
@@ -164,7 +172,10 @@ function makeServe(sources: HttpSources, name: HttpListenerName, prefix: string)
   };
 }
 
-/** Throws Trouble "http-port-in-use" or "http-bad-address". `world` is for https. */
+/**
+ * Opens an HTTP or HTTPS listener. Throws a Trouble with the code "http-port-in-use" or "http-bad-address" if that fails. `world`, the
+ * socket transport and the clock, is used only for HTTPS.
+ */
 export function startHttpServer(place: HttpPlace, sources: HttpSources, world: HttpWorld): HttpServer {
   const { name = "http" } = place;
   const setting = HTTP_LISTENER_SETTINGS[name];

@@ -1,7 +1,7 @@
 /**
  * Serves HTTPS with the same TLS listener code as the Kafka listeners. That code provides the client's certificate, times out slow
- * handshakes, and reloads certificates. Bun's own HTTP server can do none of that. The parser of `node:http` accepts any stream as a
- * connection.
+ * handshakes, and reloads certificates. Bun's own HTTP server can do none of that. Each decrypted connection is handed to the HTTP parser
+ * of `node:http`, which accepts any stream as a connection.
  */
 
 import { once } from "node:events";
@@ -23,7 +23,7 @@ export interface HttpWorld {
   readonly clock: Clock;
 }
 
-/** A connection in the form that the HTTP parser takes. */
+/** Wraps a TLS connection as a Node.js duplex stream, so that the HTTP parser of `node:http` can use it. */
 class SocketStream extends Duplex implements ConnectionEvents {
   readonly #connection: TransportConnection;
   #rest: { readonly bytes: Uint8Array; readonly done: () => void } | undefined;
@@ -98,7 +98,7 @@ class SocketStream extends Duplex implements ConnectionEvents {
   }
 }
 
-/** Throws the Troubles of `Transport.listen`. */
+/** Opens an HTTPS listener that passes each request to `serve`. If the port cannot be opened, it throws the error of `Transport.listen`. */
 export function serveHttps(
   { name = "http", host, port, tls }: HttpPlace & { readonly tls: TlsSettings },
   { transport, clock }: HttpWorld,
@@ -148,7 +148,8 @@ async function respond(request: IncomingMessage, response: ServerResponse, serve
     await send(answered, response, gone.signal);
   } finally {
     socket.off("close", abort);
-    // The unread rest of a rejected body would block the connection's next request.
+    // Any unread part of the request body, as after a rejection, is read and discarded. Otherwise it would block the next request on this
+    // connection.
     request.removeAllListeners("data").resume();
   }
 }

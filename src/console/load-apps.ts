@@ -13,8 +13,8 @@ import type { ConsoleServices } from "./console-services.ts";
 import type { HttpHandler } from "./http-listener.ts";
 
 /**
- * The pause between two loading steps. It lets the Kafka requests that one step has delayed finish before the next. They need several
- * event-loop iterations and a WAL write.
+ * The pause between two steps of loading the console's code. Each step blocks the event loop. The pause lets the Kafka requests that were
+ * delayed finish before the next step. They need several event-loop iterations and a WAL write.
  */
 const REST_MS = 3;
 

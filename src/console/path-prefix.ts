@@ -1,8 +1,9 @@
 /** Removes the path prefix of `console.url` from an HTTP request, if a reverse proxy has not. Later code sees paths without it. */
 
 /**
- * The header by which pages/kit/api.ts says that it has escaped %2F and %25 in the path twice. It does that because group and subject names
- * may contain slashes, and nginx turns %2F into a slash when it removes a prefix.
+ * The console's pages send this header if they have escaped %2F and %25 in the request's path a second time (see pages/kit/api.ts). They do
+ * that because the names of consumer groups and subjects may contain slashes, and nginx turns %2F into a slash when it removes a path
+ * prefix.
  */
 const ESCAPED_TWICE = "weir-escaped-twice";
 
@@ -11,7 +12,8 @@ export function removePrefix(request: Request, prefix: string): Request | Respon
   const url = prefix === "" ? null : URL.parse(request.url);
   if (url === null) return request;
   if (url.pathname === prefix) return new Response(null, { status: 307, headers: { location: `${prefix}/${url.search}` } });
-  // With "location /weir" and "proxy_pass http://broker/", nginx leaves two slashes.
+  // The prefix is removed if the path still has it. Otherwise a doubled leading slash is removed. nginx produces one with "location /weir"
+  // and "proxy_pass http://broker/".
   const removed = [prefix, "/"].find((start) => url.pathname.startsWith(`${start}/`));
   const { method, headers, body, signal } = request;
   const path = url.pathname.slice(removed?.length);

@@ -18,8 +18,8 @@ import type { HttpCaller } from "./http-authenticator.ts";
 import { type HttpHandler, REGISTRY_ROOTS } from "./http-listener.ts";
 
 /**
- * The maximum wait in the queue. Together with the registry's own limit of 20 s, it stays below the 30 s after which Confluent's clients
- * give up.
+ * How long a schema registry request may wait in the queue for concurrent requests. Together with the registry's own time limit of 20 s,
+ * this stays below the 30 s after which Confluent's clients give up.
  */
 const MAX_QUEUE_WAIT_MS = 9000;
 const BODIES_BYTES = 32 * MAX_REGISTRY_REQUEST_BYTES;
@@ -39,7 +39,8 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
   const foreignPages = new ForeignPages(config, parts.listener, "the schema registry");
   const open = new UserLimiter("open requests to the schema registry", { each: 8192, all: 16_384 });
   const bodies = new UserLimiter("bytes of request bodies", { each: BODIES_BYTES, all: 1.25 * BODIES_BYTES });
-  // Changes wait for each other at the registry, and must not hold up reads.
+  // Reads and changes have separate concurrency limits. The registry applies changes one after the other, so waiting changes could
+  // otherwise use up the limit and block reads.
   const reads = new UserLimiter("running reads of the schema registry", { each: 128, all: 512 });
   const others = new UserLimiter("running changes and checks of the schema registry", { each: 32, all: 128 });
 
@@ -57,7 +58,8 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
     const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
     taken.defer(await (method === "GET" ? reads : others).wait(who, clock, MAX_QUEUE_WAIT_MS));
     await waitBeforeStep(clock, body.length);
-    // A request with a cookie comes from the console's pages, which use subject names as they are stored, with the tenant's part.
+    // A request with a session cookie comes from the console's pages. Unlike a tenant's applications, those pages use the full stored names
+    // of subjects, which include the tenant.
     const asked = { method, target, body, ...(login.by === "cookie" && { hasStoredNames: true }) };
     return toRegistryResponse(await registry.ask(asked, { principal: login.principal, groups: login.groups, host }));
   }

@@ -1,8 +1,9 @@
 /**
  * Lists the brokers for `/metrics/targets`, in the format of Prometheus' HTTP service discovery.
  *
- * A broker that cannot be scraped is still listed, so that the alert `WeirFenced` reports it. That includes a failed broker after its
- * failover, for as long as `weir cluster` reports the loss. All brokers give a target the same labels, so Prometheus scrapes it only once.
+ * A broker that cannot be scraped is still listed, so that the alert `WeirFenced` reports it. A failed broker also stays listed after its
+ * failover, for as long as `weir cluster` reports it as lost. Every broker returns the same labels for a given target, so Prometheus
+ * scrapes the target only once even if it asks several brokers.
  */
 import { formatHostAndPort } from "../base/ip-address.ts";
 import { MOST_BROKERS } from "../config/limits.ts";
@@ -20,7 +21,7 @@ export interface ScrapeTarget {
 type Image = Pick<ClusterImage, "brokers" | "getBroker" | "getMember" | "getConfigs" | "configuredResources">;
 
 export interface TargetsRequest {
-  /** The broker that answers. */
+  /** The node id of the broker that serves this request for the list of targets. */
   readonly nodeId: number;
   readonly nowMs: number;
   /** The address from which Prometheus has connected. */
@@ -42,7 +43,8 @@ export function listScrapeTargets(image: Image, { nodeId: ownId, nowMs, callerHo
     // A loopback address is listed only if Prometheus runs on the same machine. Elsewhere, 127.0.0.1:8080 would be some other program.
     const isUsable = isLoopbackHost(host) ? isLoopbackHost(callerHost) && machine === own?.machine : !EVERY_INTERFACE.has(host);
     const address = formatHostAndPort(isUsable ? host : machine, port);
-    // A broker with another node id may have taken the address of a stopped one.
+    // A stopped broker is left out if its address is already listed, because a broker with another node id may have taken over that
+    // address.
     if (!runs && targets.some((target) => target.targets[0] === address)) continue;
     const rack = broker?.rack ?? FAILURES.get(image, nodeId)?.rack ?? "";
     targets.push({ targets: [address], labels: { broker_id: String(nodeId), rack, machine } });
@@ -50,7 +52,10 @@ export function listScrapeTargets(image: Image, { nodeId: ownId, nowMs, callerHo
   return targets;
 }
 
-/** Lists the brokers that should respond, the running ones first. */
+/**
+ * Returns the node ids of the brokers that Prometheus should scrape: those that have not left the cluster, and those that were recently
+ * lost in a failure. Running brokers come first.
+ */
 function listExpected(image: Image, nowMs: number): ReadonlySet<number> {
   const members = image.brokers().filter((broker) => !hasLeft(broker));
   const lost = listFailures(image).filter(
@@ -60,9 +65,10 @@ function listExpected(image: Image, nowMs: number): ReadonlySet<number> {
 }
 
 /**
- * Guesses the HTTP address of a broker that has not stored it, such as one of release 0.4.0. It probably has this broker's configuration,
- * and `brokers=N` increments all ports together. For example, if this broker has the ports 9092 and 8080, a broker with 9093 has 8081. If
- * not even the host is known, the result is a name that never resolves.
+ * Guesses the HTTP address of a broker that has not stored it in the cluster metadata, such as a broker of release 0.4.0. That broker
+ * probably has the same configuration as this one, and `brokers=N` increments all ports together. For example, if this broker has Kafka
+ * port 9092 and HTTP port 8080, a broker with Kafka port 9093 has HTTP port 8081. If not even its host is known, the result has a host name
+ * that never resolves.
  */
 function guessAddress(image: Image, nodeId: number, ownId: number): HttpAddress {
   const [listener, ownListener] = [nodeId, ownId].map((id) => image.getBroker(id)?.listeners[0]);

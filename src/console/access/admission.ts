@@ -16,7 +16,10 @@ const LOGIN_BODY_BYTES = 16 * 1024;
 const SESSION_PATHS = ["/session", "/session/sso", "/session/sso/finish"].map((path) => API_PATH + path);
 const RECORDS_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records$`);
 
-/** `closed` aborts when the broker drains or is fenced. */
+/**
+ * Creates the middleware that authenticates and limits API requests. `closed` aborts when the broker drains or is fenced, which ends the
+ * open event streams.
+ */
 export function admit(services: ConsoleServices, logins: Logins, closed: AbortSignal): MiddlewareHandler<ApiEnv> {
   const { config, clock } = services;
   const recordsBytes = getRecordsBodyBytes(config);
@@ -24,7 +27,8 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
   const requests = new UserLimiter("open requests", { each: 128, all: 512 });
   const streams = new UserLimiter("event streams", { each: 32, all: 256 });
   const bodies = new UserLimiter("bytes of request bodies", { each: bodiesBytes, all: bodiesBytes + 16 * BODY_BYTES });
-  // Unauthenticated requests have their own limit, so that they cannot crowd out users.
+  // Requests to the login routes (/session) need no authentication. They have their own limit, so that they cannot crowd out the requests
+  // of logged-in users.
   const sessionRequests = new UserLimiter("open requests to /session", { each: 32, all: 256 });
 
   return async (context, next) => {
@@ -59,14 +63,14 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
       giveBack();
       ended.abort();
     };
-    // The response to HEAD is never read.
+    // Nobody reads the body of the response to a HEAD request, so its event stream is ended at once.
     const signal = request.method === "HEAD" ? AbortSignal.abort() : AbortSignal.any([request.signal, closed]);
     try {
       giveBack = streams.take(who);
     } catch (error) {
       onEnd();
       body.cancel().catch(() => {});
-      // Otherwise the error response would inherit the headers of the event stream.
+      // The response is cleared first. Otherwise the error response would inherit the headers of the event stream.
       context.res = undefined;
       throw error;
     }

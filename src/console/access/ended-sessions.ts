@@ -1,4 +1,7 @@
-/** The console sessions whose users have logged out. Running brokers notify each other. Nothing is stored, so a restart forgets them. */
+/**
+ * Remembers the console sessions whose users have logged out, so that their cookies are rejected. A broker notifies the other running
+ * brokers of each logout. The list is only in memory, so a broker forgets it at a restart.
+ */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

@@ -38,7 +38,7 @@ export class ForeignPages {
     this.#refusesProxies = readAccessSetting(config, listener) === "auto" && this.#hosts.length === 0;
   }
 
-  /** Returns undefined if the request may pass. */
+  /** Checks the Host and Origin headers of a request. Returns the reason to reject the request, or undefined if it is allowed. */
   check(request: Request): Refusal | undefined {
     return (this.#isOpen ? this.#checkHost(request) : undefined) ?? this.#checkOrigin(request);
   }
@@ -84,7 +84,8 @@ export class ForeignPages {
     const host = URL.parse(origin ?? "")?.host;
     const isOwnOrigin = origin === null || (!!host && (host === headers.get("host")?.toLowerCase() || this.#hosts.includes(host)));
     if (isLink || (isOwnSite && isOwnOrigin)) return undefined;
-    // The remedy suggests no setting for a page that the browser knows to be from another site.
+    // The rejection tells the operator to add the page's host to `console.hosts`. It does not name that host if the browser says, in
+    // Sec-Fetch-Site, that the page belongs to another site.
     const setting = this.#describeSetting(isOwnSite ? (host ?? "") : "");
     return {
       status: 403,

@@ -44,7 +44,7 @@ export class Logins {
    * adds is ignored.
    */
   readonly takesLogins: boolean;
-  /** Whether passwords are accepted, and the session cookies that stand for them. */
+  /** Whether users may log in with a password. If false, the session cookies of earlier password logins are rejected too. */
   readonly takesPasswords: boolean;
   readonly singleSignOn: SingleSignOn | undefined;
   /** Browsers do not separate cookies by port, so each cluster has its own cookie name. */
@@ -90,7 +90,7 @@ export class Logins {
     return groups.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
   }
 
-  /** The remedy for a caller without a login. */
+  /** The advice on how to log in, for the error response to a caller who is not logged in. */
   get remedy(): string {
     const open = `console.access=open admits everybody who can reach ${HTTP_LISTENER_SETTINGS[this.#parts.listener]}`;
     if (this.singleSignOn !== undefined && !(this.takesPasswords && this.hasUsers)) {
@@ -158,7 +158,10 @@ export class Logins {
     return { url, cookie: this.#formatCookie(request, cookie, ATTEMPT_MS) };
   }
 
-  /** Works like `logIn`. `query` is the query string with which the provider has redirected the browser back. */
+  /**
+   * Completes a single sign-on and starts a session, or throws an ApiProblem. `query` is the query string with which the identity provider
+   * has redirected the browser back. The returned `cookie` is the value for Set-Cookie.
+   */
   async finishSingleSignOn(request: Request, caller: HttpCaller, query: string): Promise<{ login: Login; cookie: string }> {
     const { config, clock } = this.#services;
     const singleSignOn = this.#needSingleSignOn();

@@ -1,25 +1,29 @@
 /**
- * Spreads the parsing of large request bodies over event-loop iterations. One such step cannot be interrupted. If 24 requests each ran one
- * in the same iteration, the broker would pause for the sum of their times.
+ * Spreads the parsing of large request bodies over several event-loop iterations. Parsing a body is one synchronous step, which cannot be
+ * interrupted. If 24 requests each parsed a body in the same iteration, the broker would pause for the sum of their times.
  */
 import type { Clock } from "../../base/clock.ts";
 
 /**
- * The size from which a step waits in the queue. Parsing less takes a few milliseconds at most, so it need not wait behind large bodies.
+ * The smallest request body that waits in the queue before it is parsed. Parsing a smaller one takes a few milliseconds at most, so it need
+ * not wait behind large bodies.
  */
 const LONG_STEP_BYTES = 32 * 1024;
 /**
- * The total bytes that queued steps may process in one event-loop iteration. Steps share an iteration, so that a busy broker still serves
- * many requests a second.
+ * The total bytes of queued request bodies that may be parsed in one event-loop iteration. Several bodies share an iteration, so that a
+ * busy broker still serves many requests a second.
  */
 const ITERATION_BYTES = 256 * 1024;
 
-/** For each broker, the tail of the queue. It resolves with the bytes used in the event-loop iteration of the last step. */
+/**
+ * The last entry in each broker's queue of large parsing steps. The broker's clock serves as the key. The promise resolves when that step
+ * may run, with the bytes that count against its event-loop iteration so far.
+ */
 const lastInQueue = new WeakMap<Clock, Promise<number>>();
 
 /**
- * Await this before synchronous work on `bytes` bytes, such as parsing a body. A broker's long steps then run in order, and the event loop
- * runs between them.
+ * Await this before synchronous work on `bytes` bytes, such as parsing a body. Work on 32 KiB or more waits in a queue, so that the event
+ * loop can run between such steps. Smaller work does not wait.
  */
 export function waitBeforeStep(clock: Clock, bytes: number): Promise<unknown> | undefined {
   if (bytes < LONG_STEP_BYTES) return undefined;

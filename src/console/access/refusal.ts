@@ -40,13 +40,13 @@ main{box-sizing:border-box;max-width:36rem;margin:16vh auto 0;padding:1.5rem 2re
 h1{font-size:1.35rem;margin:.25rem 0 1rem}b{color:light-dark(#0b6b78,#62c6d4)}p::first-letter{text-transform:uppercase}
 code{display:inline-block;font-size:.875em;padding:0 .3em;border-radius:4px;background:light-dark(#eef1f4,#242c35)}`;
 
-/** Lets a Content-Security-Policy allow exactly this inline style. */
+/** Returns the hash of an inline style sheet, in the form that lets a Content-Security-Policy allow exactly that style sheet. */
 export const toStyleSource = (style: string): string => `'sha256-${createHash("sha256").update(style).digest("base64")}'`;
 
 const toParagraph = (text: string): string =>
   `<p>${Bun.escapeHTML(text).replace(/\bconsole\.[a-z.]+=\S*[\w\]/]/g, "<code>$&</code>")}.</p>`;
 
-/** The REST Proxy's `error_code` for a status. */
+/** Returns the `error_code` of a REST Proxy error for an HTTP status: 40101 for 401, 40301 for 403, and otherwise the status itself. */
 export const toProxyCode = (status: number): number => (status === 401 || status === 403 ? status * 100 + 1 : status);
 
 /** The REST Proxy's content type for the response. */
@@ -85,7 +85,7 @@ export function toRegistryResponse({ status, body }: RegistryAnswer, headers: He
   return protect(new Response(body, { status, headers: { ...retry, ...headers, "content-type": REGISTRY_CONTENT_TYPE } }));
 }
 
-/** Iceberg's exception names, by the code of a rejection or by its status. */
+/** Maps Weir's code of a rejection, or else its HTTP status, to the exception name in an error of Iceberg's REST catalog. */
 const CATALOG_ERRORS: Readonly<Record<string, string>> = {
   "no-such-namespace": "NoSuchNamespaceException",
   "no-such-table": "NoSuchTableException",
@@ -97,7 +97,7 @@ const CATALOG_ERRORS: Readonly<Record<string, string>> = {
   503: "ServiceUnavailableException",
 };
 
-/** Responds in the format that Iceberg's clients read. */
+/** Builds the error response to a rejected request in the JSON format of Iceberg's REST catalog. */
 export function answerCatalogRefusal(_request: Request, refusal: PlainRefusal & { readonly code?: string }): Response {
   const { status, code = "", message, remedy, headers } = refusal;
   const type = CATALOG_ERRORS[code] ?? CATALOG_ERRORS[status] ?? "BadRequestException";

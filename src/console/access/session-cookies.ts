@@ -57,8 +57,8 @@ export class SessionCookies {
   }
 
   /**
-   * Returns the encrypted cookie value for a new session, or undefined if the user no longer exists. The caller must have checked the
-   * password. If the password is wrong, `tryOpen` rejects the cookie.
+   * Returns the encrypted cookie value for a new session, or undefined if the user no longer exists. This method does not check the
+   * password, so the caller must have done that. A cookie that is made from a wrong password is rejected later, by `tryOpen`.
    */
   async seal(user: string, password: string, endsAtMs: number): Promise<string | undefined> {
     const { credentials, hasher } = this.#options;
@@ -106,7 +106,10 @@ export class SessionCookies {
     return isValid() ? { session: { user, endsAtMs, isValid, end: () => ended.end(nonce) }, proof: { user, key, clientKey } } : undefined;
   }
 
-  /** Returns the user's SCRAM credential that SASL/PLAIN also checks passwords against. */
+  /**
+   * Returns one of the user's stored SCRAM credentials, with its mechanism. If the user has several, it is the one that SASL/PLAIN checks
+   * passwords against.
+   */
   #find(user: string) {
     const { credentials } = this.#options;
     const mechanism = SCRAM_MECHANISMS.findLast((each) => credentials.find(user, each) !== undefined);

@@ -35,7 +35,10 @@ export class StopGate {
     }
   }
 
-  /** Registers a change that continues after its response has begun. `close` waits until the returned function is called. */
+  /**
+   * Registers a request that keeps changing data after its streamed response has begun. When the broker stops, `close` waits until the
+   * returned function is called.
+   */
   hold(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#changes.add(promise);

@@ -8,11 +8,17 @@ export class UserLimiter {
   readonly #what: string;
   readonly #most: { readonly each: number; readonly all: number };
   readonly #held = new Map<string, number>();
-  /** The waiting requests by user. The user that was served last is at the end. */
+  /**
+   * For each user, the queue of requests that wait because a limit is reached. Users are served round-robin, so the user that was served
+   * last moves to the end of the map.
+   */
   readonly #waiting = new Map<string, Set<() => void>>();
   #total = 0;
 
-  /** `what` is a plural noun for the rejection message. */
+  /**
+   * `what` names the limited resource in the rejection message, such as "open requests". `most` has the limits for each user and for all
+   * users together.
+   */
   constructor(what: string, most: { readonly each: number; readonly all: number }) {
     this.#what = what;
     this.#most = most;

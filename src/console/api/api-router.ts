@@ -38,7 +38,10 @@ function describeIssue(issue: z.core.$ZodIssue): string {
   return `it must have at ${side} ${shown} ${issue.origin === "string" ? "characters" : "items"}`;
 }
 
-/** Creates a router. Each route that is added to it gets the OpenAPI `tags`, and rejects input that the route does not declare. */
+/**
+ * Creates a router. Each route that is added to it gets the OpenAPI `tags`, and rejects query parameters and body fields that are not in
+ * its schema.
+ */
 export function makeRouter(tags: string[] = []): ApiRouter {
   const router = new OpenAPIHono<ApiEnv>({
     defaultHook(result) {
@@ -76,8 +79,8 @@ export const TopicName = z
 export const TopicPath = z.object({ topic: TopicName });
 
 /**
- * An integer in a path, a query or a header. `z.coerce` would read empty text as 0, and the OpenAPI document would call the parameter
- * optional.
+ * Returns the schema of an integer parameter in a URL path, a query string or a header. It avoids `z.coerce`, which would read empty text
+ * as 0 and would make the OpenAPI document call the parameter optional.
  */
 export function wholeNumber(min: number, max: number) {
   return z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), z.number().int().min(min).max(max));
@@ -106,12 +109,12 @@ export const Problem = z
   })
   .openapi("Problem");
 
-/** The JSON body of a request. */
+/** Declares, for the OpenAPI definition of a route, a required JSON request body with the given schema. */
 export function body<Schema extends z.ZodType>(schema: Schema, description: string) {
   return { description, required: true, content: { "application/json": { schema } } } as const;
 }
 
-/** A JSON response. */
+/** Declares, for the OpenAPI definition of a route, a JSON response with the given schema. */
 export function answers<Schema extends z.ZodType>(schema: Schema, description: string) {
   return { description, content: { "application/json": { schema } } } as const;
 }

@@ -6,7 +6,10 @@ import type { PageQuery } from "./api-router.ts";
 
 type Key = string | number | bigint | null;
 
-/** The sort is stable. Null comes last in both orders. */
+/**
+ * Sorts the items by `keyOf`, in time slices between which the event loop runs. The sort is stable. Items with a null key come last, in
+ * ascending and in descending order.
+ */
 export async function sortBy<Item>(
   slices: TimeSlices,
   items: Iterable<Item>,
@@ -30,7 +33,10 @@ export function takePage<Item>(items: readonly Item[], { skip, limit }: { readon
   return items.slice(skip, skip + limit);
 }
 
-/** Returns one page of a list that is read completely. `textsOf` returns the texts that are searched, and that the rows are sorted by. */
+/**
+ * Filters `rows` by the query's search text, sorts them, and returns the requested page. `textsOf` returns the texts of a row that are
+ * searched, and that the rows are sorted by.
+ */
 export async function searchPage<Row>(slices: TimeSlices, rows: Iterable<Row>, query: PageQuery, textsOf: (row: Row) => readonly string[]) {
   const keyOf = (row: Row): string => textsOf(row).join("\0").toLowerCase();
   const isFound = matches(query.search);

@@ -14,7 +14,7 @@ export class ApiProblem extends Error {
   readonly status: number;
   readonly code: string;
   readonly remedy: string | undefined;
-  /** The input at fault, as a path: "settings.retention.ms". */
+  /** The path of the request field that is invalid, such as "settings.retention.ms". */
   readonly field: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
 
@@ -33,7 +33,7 @@ export class ApiProblem extends Error {
   }
 }
 
-/** HTTP statuses by the code of a Trouble. The first match counts. */
+/** Maps patterns for the code of a Trouble (a typed error) to HTTP statuses. The first pattern that matches applies. */
 export type Statuses = readonly (readonly [RegExp, number])[];
 
 export const findStatus = (statuses: Statuses, code: string): number | undefined => statuses.find(([pattern]) => pattern.test(code))?.[1];
@@ -47,7 +47,10 @@ const STATUSES: Statuses = [
   [/^throttling-quota-exceeded$/, 429],
 ];
 
-/** Returns a Trouble's remedy for the HTTP API. Only `plainRemedy` is used, because the other remedies name command-line options. */
+/**
+ * Returns the advice that the HTTP API shows with an error, if there is any. It uses the error's `plainRemedy`, because its ordinary
+ * `remedy` may name command-line options.
+ */
 export function remedyOf(trouble: Trouble): { readonly remedy?: string } {
   return trouble instanceof KafkaTrouble && trouble.plainRemedy !== undefined ? { remedy: trouble.plainRemedy } : {};
 }
@@ -77,7 +80,7 @@ function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices,
     return new ApiProblem(error.status, "invalid-request", error.message, remedy);
   }
   if (error instanceof Trouble && error.code === "broker-unreachable") {
-    // The client's own message blames the settings of a listener, which an HTTP user does not use.
+    // The message of the internal Kafka client is replaced. It blames the settings of a Kafka listener, which an HTTP user does not use.
     const who = /\bbroker \d+/.exec(nameAddressedBrokers(error.message))?.[0] ?? "a broker";
     if (hasCause(error, CutOff))
       return new ApiProblem(503, error.code, `${who} ${CUT_OFF}`, { remedy: "the cluster's health has the object store's error" });

@@ -50,16 +50,20 @@ function checkQuery({ search, searchParams }: URL, known: readonly string[], bod
   }
 }
 
-/** Returns the body without the fields that are ignored. Without a schema, the route takes no body. */
+/**
+ * Validates a JSON request body against the route's schema, and returns it without the fields that begin with `_`. Throws an ApiProblem for
+ * other unknown fields. `schema` is undefined for a route that takes no body.
+ */
 function checkBody(bytes: Uint8Array, schema: z.ZodType | undefined): string | null {
   if (bytes.length === 0) return null;
   if (!isUtf8(bytes)) throw new ApiProblem(400, "invalid-request", "the body is not UTF-8");
   const text = new TextDecoder().decode(bytes);
   const value = tryParseJson(text);
-  // If the route expects JSON, the router reports this error.
+  // A body that is not valid JSON is passed on unchanged if the route expects JSON, because the router reports that error itself. So is a
+  // body of only white space.
   if (value === undefined && (schema !== undefined || text.trim() === "")) return text;
   if (schema !== undefined) return dropIgnoredFields(schema, value) ? stringify(value) : text;
-  // Some clients send an empty object with every request.
+  // This route takes no body. `{}` and `null` are still accepted, because some clients send an empty object with every request.
   if (isObject(value)) checkFields({}, value, []);
   else if (value !== null) throw new ApiProblem(400, "invalid-request", "this route takes no body");
   return null;

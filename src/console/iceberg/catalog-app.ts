@@ -19,7 +19,10 @@ import { answerRoute } from "./catalog-routes.ts";
 
 const TOKENS_PATH = "/v1/oauth/tokens";
 const FORM_BYTES = 16 * 1024;
-/** The maximum size of a body. A body is read only to be discarded, so that its sender gets the response. */
+/**
+ * The maximum size of a request body. The catalog is read-only and uses no body. It still reads and discards each one, so that the client
+ * can finish sending and receives the response.
+ */
 const BODY_BYTES = 1024 ** 2;
 const MAX_QUEUE_WAIT_MS = 9000;
 
@@ -31,7 +34,8 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
   // Unauthenticated requests have their own limit, so that they cannot crowd out users.
   const forms = new UserLimiter("open requests for tokens", { each: 256, all: 1024 });
   const open = new UserLimiter("open requests to the Iceberg catalog", { each: 2048, all: 4096 });
-  // Each running request holds a table's metadata, which may have megabytes.
+  // Far fewer requests may run at once than may be open, because each running request holds an Iceberg table's metadata, which can be
+  // megabytes. The others wait in a queue.
   const running = new UserLimiter("running requests to the Iceberg catalog", { each: 32, all: 64 });
 
   function readPath(request: Request): string {

@@ -13,7 +13,7 @@ import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { type HttpCaller, parseBasic } from "../http-authenticator.ts";
 
-/** This prefix distinguishes these tokens from those of an OAuth provider. */
+/** The prefix of the tokens that Weir's Iceberg catalog issues. It distinguishes them from the tokens of an OAuth provider. */
 const TOKEN_START = "weir_";
 const EXCHANGE = "urn:ietf:params:oauth:grant-type:token-exchange";
 const ACCESS_TOKEN = "urn:ietf:params:oauth:token-type:access_token";
@@ -49,7 +49,10 @@ export class CatalogLogins {
     throw new ApiProblem(401, "login-failed", objection ?? ENDED, { remedy: "log in again", headers });
   }
 
-  /** Responds in OAuth's format. Throws an ApiProblem if the caller should try again. */
+  /**
+   * Handles POST /v1/oauth/tokens. It responds with a token, or with an error in OAuth's format. It throws an ApiProblem only for temporary
+   * failures, such as too many logins, after which the client should try again.
+   */
   async issueToken(request: Request, caller: HttpCaller, form: URLSearchParams): Promise<Response> {
     const { config, clock } = this.#services;
     const lastsMs = config.getNumber("console.session.ms");

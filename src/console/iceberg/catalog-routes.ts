@@ -25,7 +25,7 @@ interface Call {
 
 type Route = (call: Call) => Response | Promise<Response>;
 
-/** The request's name in the log entry of a denial. */
+/** The name by which the log refers to a catalog request that an ACL has denied. */
 const REQUEST_NAME = "Iceberg catalog";
 
 const NAMESPACES = "/v1/{prefix}/namespaces";
@@ -55,7 +55,10 @@ export const ROUTES = new Map<string, Route>([
   [`GET ${NAMESPACE}/views/{table}`, () => Promise.reject(new ApiProblem(404, "no-such-view", "this catalog has no views"))],
 ]);
 
-/** `path` is below the catalog's root. Rejects with an ApiProblem. */
+/**
+ * Finds the Iceberg catalog's route for a request, and runs it. `path` is the URL path without the leading /iceberg. Rejects with an
+ * ApiProblem if the request cannot be served.
+ */
 export async function answerRoute(services: ConsoleServices, who: Who, request: Request, path: string): Promise<Response> {
   const { catalog, namespace: own } = services.config.table;
   if (catalog !== undefined) {
@@ -147,8 +150,8 @@ async function loadCredentials(call: Call): Promise<Response> {
 }
 
 /**
- * Returns temporary credentials for the table's files in the bucket, if a role for that is configured. They name the path at which Java's
- * client renews them.
+ * Returns temporary object store credentials for the table's files, if a role for such credentials is configured. The result also names the
+ * catalog path at which Iceberg's Java client can renew them.
  */
 async function vend({ services, who, table }: Call, { location }: TablePointer) {
   const { credentialsRole, namespace, store } = services.config.table;
@@ -159,8 +162,8 @@ async function vend({ services, who, table }: Call, { location }: TablePointer) 
 }
 
 /**
- * Reports a failure of the object store as status 500 or 503. The request is not at fault, and a 404 would mean that the table does not
- * exist.
+ * Rethrows a failure of the object store as HTTP status 500, or as 503 if it is retryable. A 4xx status would be wrong, because the request
+ * is not at fault, and a client would take 404 to mean that the table does not exist.
  */
 function blameStore(error: unknown): never {
   if (!(error instanceof Trouble)) throw error;
@@ -182,8 +185,9 @@ async function findTable({ services, who, table }: Call, needs: readonly Operati
 }
 
 /**
- * Returns a table's metadata pointer and its topic. It returns undefined if the topic is deleted, because the pointer is removed a moment
- * later. A tenant's member gets no table of a topic outside the tenant, even if that topic is shared with it.
+ * Returns an Iceberg table's metadata pointer and the name of its topic. If the topic is deleted, it returns undefined, although the
+ * pointer remains for a moment. For a member of a tenant, it also returns undefined if the topic is outside that tenant, even if the topic
+ * is shared with it.
  */
 function getTable(
   { metadata: { image }, authorizer }: ConsoleServices,

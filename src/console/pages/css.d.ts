@@ -1,2 +1,2 @@
-/** A style sheet is imported for its effect. The bundler joins all of them. */
+/** Lets TypeScript import CSS files. Such an import has no value. It only makes the bundler add the file to the console's style sheet. */
 declare module "*.css";

@@ -11,12 +11,17 @@ import { MAX_STRUCTURE_BYTES } from "../api/records/parse-records.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const MAX_INT = 2 ** 31 - 1;
-/** The maximum number of top-level field names and values that are examined in a body. No valid body has that many. */
+/**
+ * The maximum number of top-level field names and field values that are examined in the JSON body of a REST Proxy request. No valid body
+ * has that many.
+ */
 const MAX_BODY_PIECES = 32;
 /** The maximum size of a body apart from its records. It has at most two schemas, and the registry accepts 2 MiB for each. */
 const MAX_OTHER_BYTES = 5 * 1024 ** 2;
 
-/** `name` starts the error messages, for example "record 3". */
+/**
+ * Parses JSON without rounding its numbers, or throws a ProxyError. `name` is what the error messages call this JSON, such as "record 3".
+ */
 export function parseJson(json: Buffer, name: string): ExactJson {
   if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json, MAX_STRUCTURE_BYTES) > MAX_STRUCTURE_BYTES)
     throw new ProxyError(ProxyCodes.TOO_LARGE, `${name} has more than 4 MiB of JSON outside its strings`);
@@ -69,13 +74,16 @@ export class Fields {
     throw this.reject(field, "must be a whole number from 0");
   }
 
-  /** No schema has an id below 1. Typed languages send 0 or -1 for a field that is not set. */
+  /**
+   * Returns the schema id in `field`, or undefined if it is not set. Values below 1 count as not set. No schema has such an id, and clients
+   * in statically typed languages send 0 or -1 for an unset field.
+   */
   getSchemaId(field: string): number | undefined {
     const json = this.get(field);
     return json instanceof ExactNumber && Number(json.text) <= 0 ? undefined : this.getInt(field);
   }
 
-  /** The choice is case-insensitive. */
+  /** Returns which of `choices` the text in `field` is, ignoring case, or undefined if the field is absent. Throws for any other text. */
   getChoice<Choice extends string>(field: string, choices: readonly Choice[]): Choice | undefined {
     const text = this.getText(field)?.toUpperCase();
     const choice = choices.find((each) => each === text);
@@ -83,7 +91,7 @@ export class Fields {
     return choice;
   }
 
-  /** The padding is optional. */
+  /** Decodes the base64 text in `field`, or returns null if the field is absent. The padding ("=") is optional. */
   getBase64(field: string): Uint8Array | null {
     const json = this.get(field);
     if (json === undefined) return null;
@@ -93,8 +101,8 @@ export class Fields {
 }
 
 /**
- * Collects at most `most` pieces of JSON from `steps`, and yields to the event loop in between. Undefined items only mark where it may
- * yield.
+ * Collects up to `most` JSON fragments from `steps`, a generator that splits a large body. It lets the event loop run now and then. An
+ * undefined item from `steps` is no fragment, but only an opportunity for such a pause.
  */
 export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefined>, most: number): Promise<Buffer[]> {
   const slices = new TimeSlices(clock, "an import");

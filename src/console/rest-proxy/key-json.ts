@@ -1,16 +1,20 @@
 /**
- * Serializes a record key in the format JSON, or with a JSON Schema. Its bytes determine the partition, so they must equal those of
- * Confluent's REST Proxy. That writes 19.90 as 19.9, and an emoji as two escapes in upper case.
+ * Serializes a record key that a REST Proxy request sends in the format JSON, or with a JSON Schema. The key's bytes determine its
+ * partition, so they must equal the bytes that Confluent's REST Proxy writes. For example, Confluent's writes 19.90 as 19.9, and an emoji
+ * as two \u escapes in upper case.
  */
 import { type ExactJson, ExactNumber, parseExactJson, printExactJson } from "../../schema/exact-json.ts";
 import { toJavaNumber } from "../../schema/numbers.ts";
 
 /**
- * The maximum length of a key that is rewritten. A longer key stays as it was sent, because rewriting it would block the event loop. A
- * topic rejects it by default.
+ * The maximum length of a JSON key that is rewritten into the notation of Confluent's REST Proxy. A longer key stays as it was sent,
+ * because rewriting it would block the event loop. With default settings, a topic rejects such a large key anyway.
  */
 const MAX_REWRITTEN_CHARACTERS = 1024 ** 2;
-/** An escaped backslash is matched too, so that the text after it is not taken for an escape. */
+/**
+ * Matches what must be written as an upper-case \u escape: existing \u escapes, and surrogates. It also matches an escaped backslash, so
+ * that the text after that is not mistaken for an escape.
+ */
 const SPECIAL = /\\\\|\\u[\da-f]{4}|[\ud800-\udfff]/g;
 
 export function printKey(key: ExactJson): string {
@@ -22,7 +26,7 @@ export function printKey(key: ExactJson): string {
   });
 }
 
-/** Rewrites a key that a JSON Schema has accepted. */
+/** Rewrites a JSON key, which has passed validation by a JSON Schema, into the bytes that Confluent's REST Proxy would write. */
 export function rewriteKey(json: Uint8Array): Uint8Array {
   return json.length > 3 * MAX_REWRITTEN_CHARACTERS ? json : Buffer.from(printKey(parseExactJson(new TextDecoder().decode(json))));
 }

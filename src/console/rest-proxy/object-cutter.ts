@@ -4,12 +4,15 @@ import { GrowingBytes } from "../access/growing-bytes.ts";
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const [OPEN] = Buffer.from("{");
-/** White space, and the bytes of a byte order mark. */
+/** The bytes that are allowed between two JSON objects: white space, and the bytes of a byte order mark. */
 const BETWEEN = new Set(Buffer.from(" \t\r\n\uFEFF"));
 
 export class ObjectCutter {
   readonly #held = new GrowingBytes();
-  /** Only braces count, so that a record with an unclosed array does not swallow the records after it. */
+  /**
+   * Tracks the nesting depth, to find the end of each JSON object. It counts only braces and not brackets, so that a record with an
+   * unclosed array does not swallow the records after it.
+   */
   readonly #scanner = new NestingScanner({ countsArrays: false });
   #hasObject = false;
 

@@ -26,7 +26,10 @@ export interface StreamBounds {
   onEnd(): void;
 }
 
-/** Keeps reading the body while records are written. */
+/**
+ * Buffers the body of a streaming produce request. It keeps reading from the connection while earlier records are being written, up to
+ * READ_AHEAD_BYTES.
+ */
 class ReadAhead {
   readonly #reader: { read(): Promise<{ readonly value?: Uint8Array | undefined }>; cancel(): Promise<void> };
   readonly #clock: Clock;
@@ -121,7 +124,7 @@ async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, b
           else if (objects.push(object) === RECORDS_OF_A_WRITE) yield await write(objects.splice(0));
         }
       } finally {
-        // The records before a syntax error get their reports too.
+        // The complete records are written even if a syntax error follows them, so that they get their delivery reports.
         if (objects.length > 0) yield await write(objects.splice(0));
       }
       if (cutter.heldBytes > bounds.maxRecordBytes)

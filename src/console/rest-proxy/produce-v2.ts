@@ -31,7 +31,7 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
   chargeRecords(call, items.length);
   const drafts: Draft[] = [];
   const maxJsonBytes = getMaxJsonBytes(call, request.storedName, format in SCHEMA_FORMATS);
-  // A record that is too large fails alone.
+  // The errors of oversized records, by their index in the request. Such a record fails alone, and the other records are still written.
   const tooLarge = new Map<number, ProxyError>();
   const slices = new TimeSlices(clock, "an import");
   for (const [at, item] of items.entries()) {
@@ -92,7 +92,7 @@ function readRecord(json: Buffer, name: string, format: string, ofPath: number |
 }
 
 function readSchema(body: Fields, part: RecordPart, format: string, drafts: readonly Draft[]): NamedSchema | undefined {
-  // Typed languages send 0 and "" for the fields that are not set.
+  // A schema id of 0 and an empty schema text count as absent, because clients in statically typed languages send those for unset fields.
   const [type, id, text] = [SCHEMA_FORMATS[format], body.getSchemaId(`${part}_schema_id`), body.getText(`${part}_schema`) || undefined];
   if ((id ?? text) !== undefined) {
     if (type !== undefined) return { part, type, id, text };

@@ -31,7 +31,7 @@ const RECORD_FIELDS = ["partition_id", "headers", "key", "value", "timestamp"];
 const SCHEMA_FIELDS = ["subject", "subject_name_strategy", "schema_id", "schema_version", "schema"];
 const FORMATS = ["BINARY", "JSON", "STRING", ...Object.keys(SCHEMA_FORMATS)];
 const Timestamp = z.iso.datetime({ offset: true });
-/** The end of the range of a Date. */
+/** The latest timestamp that a JavaScript Date can represent. */
 const MAX_TIME_MS = 8.64e15;
 
 export interface Target extends NamedTopic {
@@ -39,7 +39,10 @@ export interface Target extends NamedTopic {
   readonly clusterId: string;
 }
 
-/** A key or a value. With a schema, `bytes` and `format` are set when `pending` is encoded. */
+/**
+ * A record's key or value. If it must be encoded with a schema, `pending` holds its JSON text and the schema. `bytes` and `format` are then
+ * filled in later, by the encoding.
+ */
 interface Part {
   bytes: Uint8Array | null;
   format: object;
@@ -57,7 +60,10 @@ type Report = ReturnType<typeof toReport> | ProxyError;
 export const printReports = (reports: readonly Report[]): string =>
   reports.map((report) => `${JSON.stringify(report instanceof ProxyError ? report : { error_code: 200, ...report })}\r\n`).join("");
 
-/** Handles a body with a Content-Length. */
+/**
+ * Produces the records of a v3 request that has a Content-Length, so that its whole body is read first. `produce-stream.ts` handles
+ * streaming requests.
+ */
 export async function produceV3(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
   const cutter = new ObjectCutter();
   const objects = await takePieces(call.services.clock, cutter.cutInSteps(body), MAX_BODY_RECORDS + 1);
@@ -99,7 +105,8 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
   for (const json of items) {
     if (slices.isOver) await slices.next();
     const name = `entry ${entries.size + 1}`;
-    // An oversized entry fails the whole request. It is not parsed, so its id is not known for a report of its own.
+    // An oversized entry fails the whole batch request. It cannot get its own error in the response, because that needs the entry's `id`,
+    // and the entry is not parsed.
     if (json.length > maxJsonBytes) throw tooMuchJson(name, json);
     await waitBeforeStep(clock, json.length);
     const fields = new Fields(parseJson(json, name), name, ["id", ...RECORD_FIELDS]);

@@ -33,7 +33,8 @@ const NO_ROUTE =
   "Weir serves only the REST Proxy's routes that produce, and those that list clusters, topics and partitions: /api/v1 has the rest";
 
 /**
- * How a route reads its input within the limits on requests, streams and memory. All that it reserves is released when its response ends.
+ * The functions with which a REST Proxy route reads its request body, within the limits on concurrent requests, streams and memory.
+ * Everything that they reserve is released when the response ends.
  */
 interface Admission {
   /** Reads the whole body, and then waits in the queue until the request may run. */

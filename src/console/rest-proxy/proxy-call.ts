@@ -38,27 +38,33 @@ export interface Stored {
 }
 
 /**
- * The maximum number of records in a body with a Content-Length. The REST Proxy has no such limit, so it is higher than that of Weir's own
- * API.
+ * The maximum number of records in one REST Proxy request that is not streamed. It is higher than the limit of Weir's own HTTP API, because
+ * Confluent's REST Proxy has no such limit.
  */
 export const MAX_BODY_RECORDS = 100_000;
 /** The estimated memory of the JavaScript objects for one record and its delivery report. */
 const BYTES_OF_A_RECORD = 400;
 
 /**
- * Counts the records beyond MAX_RECORDS against the memory limit, because small records take far more memory than their text. `reportBytes`
- * is the size of the request data that each delivery report repeats.
+ * Counts the JavaScript objects of a request's records against the memory limit, because small records take far more memory than their JSON
+ * text. The first MAX_RECORDS records are not counted. `reportBytes` is the size of the names that each record's delivery report repeats.
  */
 export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): void {
   if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));
 }
 
-/** Await it before a step that goes through all records of a request. */
+/**
+ * Await this before a synchronous loop over all `count` records of a request. If there are many, the request waits in a queue, so that the
+ * event loop can run between such loops.
+ */
 export const waitBeforeRecords = ({ services }: ProxyCall, count: number) => waitBeforeStep(services.clock, count * BYTES_OF_A_RECORD);
 
 const NOT_SENT = new ProxyError(ProxyCodes.RETRIABLE, "the record was not sent, because an earlier record of its partition has failed");
 
-/** As for a Kafka producer, `auto.create.topics.enable` and the ACLs decide whether a missing topic is created. */
+/**
+ * Returns the metadata of the topic to produce to. A missing topic is created if `auto.create.topics.enable` and the ACLs allow that, as
+ * for a Kafka producer.
+ */
 export async function openTopic({ kafka }: ProxyCall, name: string): Promise<TopicInfo> {
   return (await kafka.retrying(() => kafka.topics([name], true)))[0]!;
 }

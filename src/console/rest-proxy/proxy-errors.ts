@@ -1,4 +1,7 @@
-/** The errors of Confluent's REST Proxy. A code is an HTTP status, or a status with two more digits. */
+/**
+ * The error codes of Confluent's REST Proxy. Each is an HTTP status, such as 422, or an HTTP status followed by two more digits, such as
+ * 40401.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import { toProxyCode } from "../access/refusal.ts";
 import { ApiProblem, toProblem } from "../api/problems.ts";

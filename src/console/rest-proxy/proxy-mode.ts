@@ -1,6 +1,6 @@
 /**
- * The behaviour that the setting `rest.proxy.mode` selects. README.md has the same table. A request or stream keeps the mode in which it
- * began.
+ * The differences between the two values of the setting `rest.proxy.mode`: "confluent" and "weir-0.2". README.md has them as a table. If
+ * the setting changes, a running request or stream keeps the mode in which it began.
  */
 import type { Config } from "../../config/config.ts";
 import { REST_PROXY_MODE, type RestProxyMode } from "../../config/rest-proxy-setting.ts";
@@ -12,13 +12,13 @@ import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 export interface ProxyMode {
   /** The JSON notation of records that a schema encodes. If it is undefined, Weir's own notation is used. */
   readonly dialect: Dialect | undefined;
-  /** Writes a key in the format JSON. */
+  /** Serializes a record key that the request sends in the embedded format JSON, which has no schema. */
   printKey(key: ExactJson): string;
-  /** Writes a key that a JSON Schema has accepted. */
+  /** Returns the bytes to store for a JSON key that has passed validation by a JSON Schema. */
   rewriteKey(json: Uint8Array): Uint8Array;
   /** Whether a Protobuf schema reuses the id of a registered version that differs only in the order of its nested messages. */
   readonly reusesProtobufIds: boolean;
-  /** Whether the member of a tenant may leave out its prefix, and sees lists without it. */
+  /** Whether a member of a tenant may leave the tenant's prefix out of topic names, and gets lists of topics without that prefix. */
   readonly hasShortNames: boolean;
   /** The code for a key or value that does not fit its schema. */
   readonly misfitCode: number;
@@ -43,8 +43,8 @@ const MODES: Readonly<Record<RestProxyMode, ProxyMode>> = {
     // SCHEMA_LOOKUP_FAILED is not used, because HTTP clients retry its status 408, and this error is permanent.
     rejectedSchemaCode: ProxyCodes.SCHEMA_REJECTED,
     toRecordCode: (error) => (isDenial(error) ? error.errorCode : error.isRetriable ? ProxyCodes.RETRIABLE : ProxyCodes.NOT_RETRIABLE),
-    // In Confluent's REST Proxy, an invalid record leaves the status at 200. Many clients look only at the status, so it does report a
-    // missing permission and a retriable failure.
+    // Confluent's REST Proxy responds with HTTP status 200 even if a record is invalid, and so does this mode. A missing permission or a
+    // retriable failure does set the status, because many clients look only at the status.
     setsStatus: (error) => isDenial(error) || error.isRetriable || error.status === 408,
   },
   "weir-0.2": {
@@ -61,9 +61,9 @@ const MODES: Readonly<Record<RestProxyMode, ProxyMode>> = {
 };
 
 export function getProxyMode(config: Config): ProxyMode {
-  // A dynamic setting is stored with the blanks that it was given.
+  // The value is trimmed, because a dynamic broker setting is stored with any surrounding white space that it was given.
   const name = config.get(REST_PROXY_MODE).trim();
-  // A broker of an earlier release does not check the value before it stores it.
+  // The stored mode can be invalid, because a broker of an earlier release stores this setting without validating it.
   if (!Object.hasOwn(MODES, name)) throw new ProxyError(500, `${REST_PROXY_MODE} must be ${Object.keys(MODES).join(" or ")}`);
   return MODES[name as RestProxyMode];
 }

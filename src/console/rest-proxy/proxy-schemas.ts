@@ -16,7 +16,10 @@ import type { NamedTopic } from "./topic-names.ts";
 export const SCHEMA_FORMATS: Readonly<Record<string, SchemaType>> = { AVRO: "AVRO", PROTOBUF: "PROTOBUF", JSONSCHEMA: "JSON" };
 export const STRATEGIES = ["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"] as const;
 
-/** The maximum number of characters in one call. It keeps a call far below the decoder's limits for time and output. */
+/**
+ * The number of JSON characters at which a call to the schema encoder takes no more records. It keeps each call far below the encoder's
+ * limits on time and output size.
+ */
 const CHARACTERS_AT_ONCE = 2 * 1024 ** 2;
 
 /**
@@ -25,7 +28,7 @@ const CHARACTERS_AT_ONCE = 2 * 1024 ** 2;
  */
 export interface NamedSchema {
   readonly part: RecordPart;
-  /** Required with `text`. */
+  /** The type of the schema. It is required if the request gives the schema as `text`. */
   readonly type: SchemaType | undefined;
   readonly id: number | undefined;
   readonly text: string | undefined;
@@ -37,7 +40,7 @@ export interface NamedSchema {
 export interface FoundSchema {
   readonly part: RecordPart;
   readonly subject: string;
-  /** Undefined if the request has named an id. */
+  /** The schema's version in the subject. It is undefined if the request has named the schema by its id. */
   readonly version: number | undefined;
   readonly id: number;
   readonly source: SchemaSource;
@@ -75,7 +78,7 @@ export class ProxySchemas {
     }
   }
 
-  /** Returns undefined if the subject does not have the schema. */
+  /** Returns the version under which the subject has this schema, or undefined if the subject does not have it. */
   async findVersion({ subject, version, id }: FoundSchema): Promise<number | undefined> {
     return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(id, subject)))?.version;
   }
@@ -109,7 +112,8 @@ export class ProxySchemas {
             : new ProxyError(mode.misfitCode, `${name} does not fit schema ${id}: ${result.problem}`),
         );
       }
-      // A schema's defaults can make a record far larger than its text.
+      // The growth through encoding counts against the memory limit, because a schema's default values can make a record far larger than
+      // its JSON text.
       if (growthBytes > 0) this.#call.charge(growthBytes);
     }
     return outputs;
@@ -120,9 +124,9 @@ export class ProxySchemas {
     if (text === undefined) return this.#registry.readVersion(subject, version ?? "latest");
     const schema = { schemaType: type!, schema: text, references: [] };
     if (type !== "PROTOBUF" || !this.#call.mode.reusesProtobufIds) return this.#registry.register(subject, schema);
-    // The schema is looked up first, because registering it would add a version even if only a map has moved among the nested messages. The
-    // new id would change the keys' bytes, and so their partitions. These routes write only the first message, so the order of nested ones
-    // does not matter.
+    // A Protobuf schema is looked up before it is registered. Registering would add a new version even if the only difference is the
+    // position of a map's entry among the nested messages. The new schema id would change the bytes of keys, and so their partitions. The
+    // order of nested messages does not matter here, because the REST Proxy routes encode only the schema's first message.
     const known = await this.#registry.lookUp(subject, schema).catch((error: unknown) => {
       if (error instanceof RegistryRefusal && error.status < 500 && !error.retryable) return undefined;
       throw error;

@@ -1,6 +1,7 @@
 /**
- * The names of topics for a member of a tenant. The member of `shop` calls the topic `shop.orders` by its short name `orders`, as its Kafka
- * clients do, or by its stored name. So `shop.orders` can also be the short name of `shop.shop.orders`.
+ * Resolves the topic names in REST Proxy requests from a member of a tenant. A member of the tenant `shop` can call the topic `shop.orders`
+ * by that stored name, or by the short name `orders`, as its Kafka clients do. So `shop.orders` is ambiguous, because it is also the short
+ * name of `shop.shop.orders`.
  */
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
@@ -16,7 +17,10 @@ export interface NamedTopic {
   readonly storedName: string;
 }
 
-/** Returns "" if the user knows topics only by their stored names. */
+/**
+ * Returns the tenant's prefix that this user may leave out of topic names, such as "shop.". Returns "" if the user must use the full stored
+ * names.
+ */
 function getPrefix({ services, user, mode }: ProxyCall): string {
   const tenant = mode.hasShortNames ? services.authorizer.findTenant(toWho(user)) : undefined;
   return tenant === undefined ? "" : toTenantPrefix(tenant.name);
@@ -25,7 +29,10 @@ function getPrefix({ services, user, mode }: ProxyCall): string {
 const isSeen = (scope: UserScope, storedName: string): boolean =>
   scope.services.metadata.image.getTopic(storedName) !== undefined && mayOnTopic(scope, Operation.DESCRIBE, storedName);
 
-/** Throws a ProxyError if the name stands for two topics. */
+/**
+ * Resolves a topic name from a request to the stored name, which includes the tenant's prefix. Throws a ProxyError if the name is both the
+ * stored name of one topic and the short name of another.
+ */
 export function readTopicName(scope: ProxyCall, topic: string): NamedTopic {
   const prefix = getPrefix(scope);
   if (prefix === "" || !topic.startsWith(prefix)) return { topic, storedName: toStoredName(prefix, topic) };
@@ -35,7 +42,10 @@ export function readTopicName(scope: ProxyCall, topic: string): NamedTopic {
   throw invalid(`${topic} is the stored name of one topic, and the short name of another. ${remedy}`);
 }
 
-/** Returns the name for a list. It is the short name, unless `readTopicName` would read that as another topic. */
+/**
+ * Returns the name under which a topic is listed for this user. That is the name without the tenant's prefix, unless `readTopicName` would
+ * resolve that name to another topic.
+ */
 export function showTopicName(scope: ProxyCall, storedName: string): string {
   const prefix = getPrefix(scope);
   const short = toShortName(prefix, storedName);

@@ -3,8 +3,9 @@
 export type Claims = Readonly<Record<string, unknown>>;
 
 /**
- * Returns undefined if the provider does not say. Microsoft Entra ID never sends `email_verified`. Its optional claim `xms_edov` says that
- * the owner of the address's domain has verified it. Some providers send a flag as text.
+ * Returns whether the identity provider has verified the account's e-mail address, or undefined if the claims do not say. Microsoft Entra
+ * ID never sends `email_verified`. Its optional claim `xms_edov` says instead that the owner of the address's domain has verified the
+ * address. Some providers send these flags as text.
  */
 export function isEmailVerified(claims: Claims): boolean | undefined {
   const flag = claims.email_verified ?? claims.xms_edov;

@@ -27,7 +27,10 @@ export interface Account {
   readonly sources: readonly Claims[];
 }
 
-/** All methods reject with Trouble "sso-unavailable" or "sso-failed". The error messages never contain the client secret. */
+/**
+ * The client for one OpenID Connect provider. Its methods reject with a Trouble whose code is "sso-unavailable" or "sso-failed". The error
+ * messages never contain the client secret.
+ */
 export class OpenIdProvider {
   readonly #settings: OidcSettings;
   readonly #send: SendHttp;
@@ -38,7 +41,7 @@ export class OpenIdProvider {
     this.#send = send;
   }
 
-  /** Returns where the browser must go. */
+  /** Starts a login. Returns the URL of the provider's login page, to which the browser must be redirected. */
   begin({ state, nonce, verifier }: Attempt): Promise<string> {
     return this.#withClient(async (client) => {
       const { redirectUrl, scopes } = this.#settings;
@@ -47,7 +50,10 @@ export class OpenIdProvider {
     });
   }
 
-  /** `query` is the query string with which the browser was redirected back. */
+  /**
+   * Completes a login by exchanging the authorization code for tokens, and returns the account's claims. `query` is the query string with
+   * which the provider has redirected the browser back.
+   */
   finish({ state, nonce, verifier }: Attempt, query: string): Promise<Account> {
     return this.#withClient(async (client) => {
       const { redirectUrl, userClaim } = this.#settings;
@@ -90,9 +96,10 @@ export class OpenIdProvider {
     try {
       const client = new openid.Configuration(server, clientId, { [openid.clockTolerance]: clockSkewSeconds }, login);
       client[openid.customFetch] = this.#fetch;
-      // The library may accept http: URLs, because `#fetch` itself rejects them unless they are on loopback.
+      // The library's own check for HTTPS is turned off, so that a provider on a loopback address can use http:. `#fetch` rejects all other
+      // http: URLs.
       openid.allowInsecureRequests(client);
-      // Without this, the library trusts TLS alone and checks no signature.
+      // This makes `openid-client` verify the signature of the ID token. By default it relies on TLS alone.
       openid.enableNonRepudiationChecks(client);
       return await work(client);
     } catch (error) {
@@ -190,7 +197,10 @@ function readAccessToken(token: string, { iss, sub }: Claims): Claims {
 
 const toBasic = (id: string, secret: string): string => btoa(`${encodeURIComponent(id)}:${encodeURIComponent(secret)}`);
 
-/** The library's own Basic authentication also escapes "-", "_" and ".", which a provider that does not decode them would reject. */
+/**
+ * Sends the client id and secret by HTTP Basic. The implementation in `openid-client` is not used, because it also percent-encodes "-", "_"
+ * and ".". A provider that does not decode those would reject the credentials.
+ */
 function sendBasic(id: string, secret: string): openid.ClientAuth {
   return (_server, _client, _body, headers) => headers.set("authorization", `Basic ${toBasic(id, secret)}`);
 }

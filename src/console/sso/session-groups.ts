@@ -10,7 +10,10 @@ import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups
  */
 const ROOM_BYTES = 2000;
 
-/** If not all groups fit, those that an ACL, a tenant or `configured` names come first. */
+/**
+ * Returns as many of the user's groups, from the identity provider, as fit into the session cookie. If not all fit, priority goes to the
+ * groups that occur in an ACL, among a tenant's administrators, or in `configured`.
+ */
 export function fitGroups(user: string, groups: TokenGroups, image: MapSource, configured: readonly string[]): TokenGroups {
   const measure = (text: string): number => Buffer.byteLength(JSON.stringify(text)) + 1;
   const measureGroup = (group: string): number => measure(group) - GROUP_PREFIX.length;

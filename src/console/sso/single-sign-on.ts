@@ -75,7 +75,8 @@ export class SingleSignOn {
       const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
       const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
       if (objection === undefined) return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined });
-      // If the console admits unlisted users, the remedy adds `*`, because a list with only this name would lock them all out.
+      // The error tells an administrator to add the user to `console.oidc.users`. If the console now admits unlisted users, it also says to
+      // add `*`, because a list with only this one name would lock all others out.
       const entries = this.settings.takesOthers ? "this name and *" : "this name";
       throw new RefusedAccount(user, objection, `an administrator can allow it by listing ${entries} in console.oidc.users`);
     });
@@ -112,13 +113,15 @@ export class SingleSignOn {
   }
 
   /**
-   * Returns why this account may not log in, if there is a reason. Users can often choose their name at a provider, so it must not give
-   * them the permissions of a super user or of a user with a password.
+   * Returns why this single sign-on account may not log in, or undefined if it may. An account that is not explicitly listed is rejected if
+   * a super user or a user with a password has the same name. Users can often choose their name at the provider, and would otherwise get
+   * that user's permissions.
    */
   #findObjection(user: string, groups: readonly string[] = []): string | undefined {
     const { listedUsers, listedGroups, takesOthers } = this.settings;
     if (listedUsers.has(user)) return undefined;
-    // Members of a tenant's user groups are admitted like those of `console.oidc.users`, because an operator has assigned these groups.
+    // An account is also admitted if one of its identity provider groups belongs to a tenant. An operator has assigned that group to the
+    // tenant, so it counts like a group in `console.oidc.users`.
     const tenants = this.#listAdmitting(this.#parts.metadata.image);
     if (!takesOthers && !groups.some((group) => listedGroups.includes(group) || findGroupTenant(tenants, group) !== undefined)) {
       const isInDoubt = listedGroups.length > 0 && groups.includes(UNKNOWN_GROUPS);

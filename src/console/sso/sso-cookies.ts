@@ -41,7 +41,7 @@ export class SsoCookies {
     return `~${Buffer.concat([nonce, cipher.update(JSON.stringify(content)), cipher.final(), cipher.getAuthTag()]).toString("base64url")}`;
   }
 
-  /** Returns undefined if the cookie is not ours, or has expired. */
+  /** Decrypts a single sign-on cookie. Returns undefined if it was not encrypted with this cluster's key, or has expired. */
   tryOpen(value: string): (SsoCookie & { readonly id: string }) | undefined {
     if (!value.startsWith("~")) return undefined;
     const sealed = Buffer.from(value.slice(1), "base64url");

@@ -4,13 +4,13 @@ import type { ConnectionEvents, TransportConnection } from "../../base/transport
 import type { Who } from "../../security/authorizer.ts";
 
 /**
- * The first byte, "V", of a stream between brokers that carries the Kafka requests of HTTP users. The streams of relays and of WAL replicas
- * begin with other bytes.
+ * The first byte ("V") of a connection between brokers that carries the Kafka requests of HTTP users. It tells the receiving broker what
+ * kind of connection this is. Connections for zone proxying and for WAL replicas begin with other bytes.
  */
 export const USER_STREAM_BYTE = 0x56;
 
 export interface HttpUser {
-  /** "User:alice", or "User:ANONYMOUS" where the console is open. */
+  /** The Kafka principal, such as "User:alice". It is "User:ANONYMOUS" if the console needs no login, and the user has not logged in. */
   readonly principal: string;
   readonly groups?: Who["groups"];
   /** For example "127.0.0.1:51234". */
@@ -19,7 +19,7 @@ export interface HttpUser {
   isValid(): boolean;
 }
 
-/** Converts a user for calls of the authorizer. */
+/** Converts an HTTP user to the identity that the authorizer checks ACLs against: principal, user groups and host. */
 export const toWho = ({ principal, groups, remoteAddress }: HttpUser): Who => ({ principal, groups, host: hostOf(remoteAddress) });
 
 /** Serves Kafka's protocol on a connection for `principal`, whom an HTTP listener has already authenticated. */

@@ -10,10 +10,13 @@ import type { Clock } from "../../base/clock.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 
-/** The maximum bytes that are delivered in one event-loop iteration. The receiver copies a chunk, and producers wait meanwhile. */
+/**
+ * The maximum bytes that the pipe delivers in one event-loop iteration. The receiver copies what it gets, which blocks the event loop and
+ * delays Kafka producers.
+ */
 const ITERATION_BYTES = 128 * 1024;
 const MIN_POOLED_BYTES = 16 * 1024;
-/** The pool retains enough memory for the chunks of one Fetch response. */
+/** The settings of the buffer pool for the pipe's chunks. It retains enough memory for one Fetch response. */
 const POOL = { retainedBytes: 2 * 1024 * 1024, idleMs: 500 };
 
 class PipeEnd implements TransportConnection {
@@ -110,7 +113,10 @@ class PipeEnd implements TransportConnection {
   }
 }
 
-/** `accept` receives the far end, whose `remoteAddress` is `fromAddress`. Returns the near end, whose events are `events`. */
+/**
+ * Opens an in-memory connection, and returns the client's end, which reports to `events`. `accept` receives the server's end, on which the
+ * client's address appears as `fromAddress`.
+ */
 export function openPipe(
   clock: Clock,
   fromAddress: string,

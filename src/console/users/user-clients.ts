@@ -13,7 +13,7 @@ import type { AcceptHttpUser, HttpUser } from "./http-user.ts";
 import { openPipe } from "./memory-pipe.ts";
 import { UserStream } from "./user-stream.ts";
 
-/** The client id in quotas and the audit log. */
+/** The Kafka client id of the requests that the HTTP API sends for its users. Quotas and the audit log see this id. */
 export const CLIENT_ID = "weir-http";
 const CONNECT_MS = 3_000;
 const REQUEST_MS = 15_000;

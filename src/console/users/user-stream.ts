@@ -45,11 +45,17 @@ const PROTOCOL: FramedProtocol<UserStreamMessage> = {
 export class UserStream extends FramedStream<UserStreamMessage> {
   readonly #clock: Clock;
   readonly #accept: AcceptHttpUser | undefined;
-  /** This stream's end of each connection's pipe. */
+  /**
+   * Each multiplexed Kafka connection is attached to this stream by an in-memory pipe. This maps the connection's number to the stream's
+   * end of that pipe.
+   */
   readonly #pipes = new Map<number, TransportConnection>();
   #lastNumber = 0;
 
-  /** `accept` receives the new connections. The end that opens the stream and its connections has none. */
+  /**
+   * `accept` is called for each Kafka connection that the other broker opens over this stream. It is undefined at the broker that opened
+   * the stream, because only that broker opens connections.
+   */
   constructor(clock: Clock, accept?: AcceptHttpUser) {
     super(PROTOCOL, { message: (message) => this.#receive(message), closed: () => this.#endPipes() }, accept ? "accepting" : "opening");
     this.#clock = clock;

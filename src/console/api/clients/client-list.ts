@@ -1,6 +1,7 @@
 /**
- * Filters and paginates the applications for the HTTP API. The findings and errors that are shown above the list cover the applications of
- * all its pages.
+ * Filters and paginates the list of client applications for the HTTP API. An application is all connections of one user with one client id.
+ * The response also has a summary of findings (detected problems) and errors. It covers all applications that match the filter, not only
+ * those of the current page.
  */
 import { type Application, isTool, listProblems } from "../../../client/admin/clients/add-applications.ts";
 import { dropSteps, withTrend } from "../../../client/admin/clients/application-trend.ts";

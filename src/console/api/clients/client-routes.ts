@@ -1,4 +1,7 @@
-/** The routes for the applications that use the cluster, and for the findings about them. */
+/**
+ * The HTTP routes that list the client applications of the cluster, and the findings. A finding is a detected problem that causes no error,
+ * such as a consumer group that keeps rebalancing.
+ */
 import { createRoute } from "@hono/zod-openapi";
 import { readApplications } from "../../../client/admin/clients/read-applications.ts";
 import { readKnownFindings } from "../../../client/admin/findings/known-findings.ts";

@@ -1,4 +1,4 @@
-/** The schemas of the routes for applications and findings. */
+/** The request and response schemas of the HTTP routes for client applications and findings (detected problems that cause no error). */
 import { z } from "@hono/zod-openapi";
 import { Attention, NamedApplication, NamedApplications } from "../../../client/admin/result-schemas.ts";
 import { ClientError, ClientTopic, Time } from "../../../protocol/report-schemas.ts";

@@ -1,4 +1,7 @@
-/** The routes that list and change the silenced findings. */
+/**
+ * The HTTP routes that list, add and remove silences. A silence stops the brokers from reporting one kind of finding (a detected problem)
+ * for one consumer group or client application.
+ */
 import { createRoute } from "@hono/zod-openapi";
 import { addSilence, readSilences, removeSilence } from "../../../client/admin/findings/change-silences.ts";
 import { findSilenceError } from "../../../config/findings/silences.ts";

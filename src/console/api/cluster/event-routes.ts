@@ -69,7 +69,8 @@ async function makeRound(
     cluster: () => readOverview(kafka, services),
     brokers() {
       if (mayOnCluster(scope, Operation.DESCRIBE)) return readBrokers(scope);
-      // The request is rejected here, because the Kafka request handler would log an ACL denial for every event.
+      // A user without DESCRIBE on the cluster is rejected here, before any Kafka request is sent. The Kafka request handler would log an
+      // ACL denial for every event of the stream.
       throw new ApiProblem(403, "cluster-authorization-failed", "the brokers are shown only with DESCRIBE on the cluster");
     },
     async topics(): Promise<TopicsEvent> {

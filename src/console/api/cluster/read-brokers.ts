@@ -119,8 +119,8 @@ function describeSide(side: SideReport): WalSide {
 }
 
 function listMoves(reports: ReadonlyMap<number, StatsReport>, balance: BalanceReport | undefined): PartitionMove[] {
-  // The reports are sorted by node id. Each broker lists its own report first, and the order of the moves must not depend on which broker
-  // responds.
+  // The brokers' reports are sorted by node id first. In `reports`, the broker that serves this HTTP request comes first, and the order of
+  // the partition moves must be the same at every broker.
   const reported = [...reports]
     .sort(([left], [right]) => left - right)
     .flatMap(([from, { vitals }]) =>

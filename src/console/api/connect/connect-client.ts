@@ -11,7 +11,10 @@ import type { ConnectSettings } from "../../../config/security/connect-settings.
 import { loadTrusted } from "../../../security/certificates.ts";
 
 const WORKER_TIMEOUT_MS = 5000;
-/** The time after which no further worker is tried. */
+/**
+ * The time limit for trying one Kafka Connect worker after the other. If an attempt fails later than this after the first one began, no
+ * further worker is tried.
+ */
 const FAILOVER_MS = 9000;
 /** The maximum size of a response, which is parsed on the broker's event loop. */
 const MAX_RESPONSE_MIB = 16;
@@ -26,7 +29,10 @@ const Expanded = z.object({
   info: z.object({ config: z.record(z.string(), z.string().nullable()) }),
 });
 
-/** A connector as Connect describes it, with its secrets. Only `connector-views.ts` turns it into a response. */
+/**
+ * A connector as Kafka Connect describes it. Its settings may contain secrets, so only `connector-views.ts`, which hides them, may turn it
+ * into an HTTP response.
+ */
 export type RawConnector = z.infer<typeof Expanded> & { readonly name: string };
 
 /** The failure of a request to one Kafka Connect worker. `isUnsent` is true if the worker has certainly not received the request. */
@@ -39,7 +45,10 @@ export class WorkerTrouble extends Trouble {
   }
 }
 
-/** All methods reject with a Trouble whose code begins with "connect". */
+/**
+ * The client of a Kafka Connect cluster. If a worker fails, it tries the next one. Its methods reject with a Trouble (a typed error) whose
+ * code begins with "connect".
+ */
 export class ConnectClient {
   readonly #settings: ConnectSettings;
   readonly #world: { readonly sendHttp: SendHttp; readonly clock: Clock };
@@ -130,7 +139,7 @@ function tryParseConnectors(body: Uint8Array): readonly RawConnector[] | undefin
     if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return undefined;
     return Object.entries(parsed).map(([name, each]) => ({ name, ...Expanded.parse(each) }));
   } catch {
-    // The error is dropped, because the parser's message quotes the text.
+    // The parse error is dropped, because its message quotes Kafka Connect's response, which may contain secrets.
     return undefined;
   }
 }

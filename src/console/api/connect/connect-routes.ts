@@ -18,7 +18,10 @@ import { describeInstances, hasFailure, readRows } from "./connector-views.ts";
 
 const STATUSES: Readonly<Record<string, number>> = { "connector-not-found": 404, "connect-rejected": 409, "connect-rebalancing": 409 };
 
-/** Returns the client if the user has the permission. `api` names the request in the audit log. */
+/**
+ * Returns the Kafka Connect client if the user may do `operation` on the cluster, and throws otherwise. `api` names the request in the
+ * audit log.
+ */
 type Authorize = (scope: Scope, operation: Operation, api: string) => ConnectClient;
 
 /** Returns the connector's name from the path. URLs drop the segments "." and "..", so such names arrive with a leading "~". */

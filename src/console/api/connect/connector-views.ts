@@ -23,7 +23,10 @@ function findGroup({ name, status, info }: RawConnector): string | undefined {
   return status.type === "sink" ? (info.config["consumer.override.group.id"]?.trim() ?? `connect-${name}`) : undefined;
 }
 
-/** Returns the lags by group. Connectors are shown without their lag while a broker is unavailable. */
+/**
+ * Returns the consumer lag of the given sink connectors, by consumer group id. If a broker is unavailable, lags are missing instead of
+ * failing the request, so that the connectors are still shown.
+ */
 async function readSinkLags(scope: Scope, connectors: readonly RawConnector[]): Promise<ReadonlyMap<string | undefined, GroupLag>> {
   const wanted = new Set(connectors.map(findGroup).filter((group) => group !== undefined && mayOnGroup(scope, Operation.DESCRIBE, group)));
   if (wanted.size === 0) return new Map();

@@ -1,7 +1,8 @@
 /**
- * What may be shown of a Java stack trace: the exceptions' classes, their first frames, and the common words of their messages.
- * A message can quote a record, or a secret that is encoded, was replaced since, or came from a config provider. No search for the
- * settings' values would find those, so a word is shown only if it is known.
+ * Reduces the Java stack trace of a failed connector to the parts that cannot reveal a secret: the classes of the exceptions, their first
+ * frames, and the common words of their messages.
+ * A message can quote a record. It can also quote a secret that is encoded, has been replaced since, or came from a config provider. A
+ * search for the values of the connector's settings would find none of those. So a word is shown only if it is on an allowlist.
  */
 import { type RawSettings, type ShownSetting, tryShowValue } from "./harmless-settings.ts";
 
@@ -34,8 +35,8 @@ const COMMON_WORDS: ReadonlySet<string> = new Set(
 );
 
 /**
- * Names of classes and settings that may be shown even if the connector's own settings lack them. They occur in the errors of Connect and
- * of common plugins.
+ * An allowlist of class names and setting names that may appear in a filtered stack trace, even if the connector's own settings do not
+ * contain them. They occur in the errors of Kafka Connect and of common plugins.
  */
 const KNOWN_NAMES: ReadonlySet<string> = new Set(
   `JsonConverter StringConverter ByteArrayConverter AvroConverter ProtobufConverter JsonSchemaConverter JsonNode HashMap schemas.enable
@@ -55,7 +56,7 @@ const MAX_WORD_LENGTH = 300;
 
 const splitWords = (text: string): string[] => [/[^a-z]+/, /\D+/, /[^\w.]+/].flatMap((gap) => text.toLowerCase().split(gap));
 
-/** Lists only the exception classes. The last is the root cause. */
+/** Returns the class names of the exceptions in a Java stack trace, without their messages. The last is the root cause. */
 export const listExceptions = (trace: string): string[] => [...trace.matchAll(CAUSE)].slice(-MAX_CAUSES).map(([, type]) => type!);
 
 /**
@@ -65,7 +66,8 @@ export const listExceptions = (trace: string): string[] => [...trace.matchAll(CA
 export function makeTraceFilter(settings: RawSettings, shown: readonly ShownSetting[]): (trace: string) => string {
   const own = new Set(shown.flatMap(({ name, value }) => [name, ...(value?.split(/\s*,\s*/) ?? [])]));
   const hidden = Object.entries(settings).filter(([name, value]) => name !== "name" && tryShowValue(name, value) === undefined);
-  // The words of hidden settings are never shown, because a password can be a common word, or equal the value of a shown setting.
+  // A word that occurs in the value of a hidden setting is removed from the stack trace, even if it is on an allowlist. A password can be a
+  // common word, or equal the value of a setting that is shown.
   const suspect = new Set(hidden.flatMap(([, value]) => splitWords(value ?? "")));
   const isKnown = (token: string): boolean => {
     if (token.length > MAX_WORD_LENGTH) return false;

@@ -28,9 +28,15 @@ import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from
 
 const STEP_LETTERS_MAX = 500;
 export const STEP_BYTES_MAX = 4 * 1024 * 1024;
-/** The time limit of a step for reading, and again for writing. */
+/**
+ * How long one request that sends dead letters back may spend on reading them. It may then spend the same time on writing them to their
+ * source topics.
+ */
 const STEP_MS = 3_000;
-/** A step that has run for longer than this does not start to send, because its lock expires after 45 s. */
+/**
+ * A request that has already run for longer than this does not start to send dead letters back. Its lock, which keeps other requests from
+ * sending the same letters, expires after 45 s.
+ */
 const LAST_SEND_MS = 20_000;
 /**
  * The retention of the committed offsets that record how far the dead letters were sent back: a hundred years. If they expired after the
@@ -42,7 +48,10 @@ const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
 /** The context of a request that sends dead letters back. It stops sending at the first Produce response that a quota has throttled. */
 export interface ReturnScope extends Scope {
-  /** A separate client for fetches and writes. A quota may throttle its connections, which must not delay the offset commit or the lock. */
+  /**
+   * A second Kafka client, which fetches and produces the records. A quota may throttle its connections. That must not delay the first
+   * client, which commits the progress offsets and holds the lock.
+   */
   readonly records: KafkaClient;
   onThrottle(throttleMs: number): void;
 }
@@ -153,7 +162,8 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
   };
   if (request.dryRun) pass(letters);
   else if (letters.length > 0) {
-    // The unchanged offsets are committed first as a test, so that nothing is sent unless the progress can be stored.
+    // The progress offsets are first committed unchanged, as a test. So no dead letter is sent unless the progress can be stored
+    // afterwards.
     await commit(`no dead letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
     if (services.clock.monotonicMs() - startMs > LAST_SEND_MS) throw notReadYet(topic);
     await send(scope, letters, pass).finally(() =>
@@ -172,7 +182,10 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
   };
 }
 
-/** Reads the letters of one step, ordered by partition and offset. */
+/**
+ * Reads the dead letters that one HTTP request will send back, ordered by partition and offset. It stops at a limit on their number, their
+ * bytes or the time.
+ */
 async function readLetters(scope: Scope, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
   const { kafka, services } = scope;
   const starts = await kafka.retrying(() => readShareStarts(kafka, groupId));
@@ -206,8 +219,8 @@ function countBytes({ key, value, headers = [] }: RecordInput): number {
 }
 
 /**
- * Sends the letters one batch at a time, in order, and calls `pass` with the letters that are done. So if a batch is rejected, `pass` has
- * received exactly the letters before it.
+ * Produces the dead letters to their source topics, in order and one batch at a time. After each batch, it calls `pass` with the letters
+ * that were sent or skipped. So if a batch is rejected, `pass` has received exactly the letters before that batch.
  */
 async function send(scope: ReturnScope, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
   const { records: kafka } = scope;

@@ -1,4 +1,7 @@
-/** The schema of what the brokers have seen of a group in the last hour. */
+/**
+ * The response schema for a consumer group's activity in the last hour: its errors, subscriptions, offset commits that went backwards, and
+ * replaced members.
+ */
 import { z } from "@hono/zod-openapi";
 import { GroupSubscription, NamedApplication } from "../../../client/admin/result-schemas.ts";
 import { ClientError, Rewind } from "../../../protocol/report-schemas.ts";

@@ -98,8 +98,8 @@ export async function commitForGroup(kafka: KafkaClient, groupId: string, { offs
 }
 
 /**
- * Runs `work` with retries, and turns conflicts into status 409. A DecodeError means that a member has a malformed assignment, so it is
- * reported as a group that is not empty.
+ * Runs `work`, a change of a consumer group's offsets, with retries. Conflicts become HTTP status 409. A DecodeError comes from a member
+ * with a malformed assignment. It proves that the group has a member, so it is reported as "non-empty-group".
  */
 async function attempt<Result>(kafka: KafkaClient, failure: string, work: () => Promise<Result>): Promise<Result> {
   try {

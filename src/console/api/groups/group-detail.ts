@@ -161,7 +161,8 @@ async function readVisibleGroup(scope: Scope, groupId: string): Promise<VisibleG
       subscribed: member.subscribed?.filter((topic) => mayOnTopic(scope, Operation.DESCRIBE, topic)) ?? null,
       assigned: member.assigned.filter(({ topic }) => mayOnTopic(scope, Operation.DESCRIBE, topic)),
     }));
-    // The explanation of idle members would count the partitions of hidden topics.
+    // If ACLs hide some of the assigned topics from the user, the sentence that explains why members are idle is left out. It would reveal
+    // the number of partitions of the hidden topics.
     const hidesTopics = members.some(({ assigned }, index) => assigned.length < group.members[index]!.assigned.length);
     return { ...group, members, areMembersHidden: false, idleMembers: hidesTopics ? null : explainIdleMembers(group) };
   } catch (error) {
@@ -179,8 +180,8 @@ async function readPartitions(scope: Scope, group: GroupView, wantsAges: boolean
     isComplete = false;
   };
   const positions = await readPositions(scope, group, wantsAges, onMissing);
-  // Missing brokers are ignored here. The lag in records is complete even if a broker without any of the group's partitions has not
-  // responded.
+  // A broker that does not respond to `explainLag` does not make the result incomplete. That broker may lead none of the group's
+  // partitions, and the lag in records has already been read above.
   const { partitions, ...times } = await explainLag(scope.kafka, group.group, positions, () => {});
   const holders = partitions.flatMap(({ transaction }) => transaction ?? []);
   const rows = positions.map((position, index): Row => ({ ...position, ...partitions[index]! }));

@@ -1,4 +1,7 @@
-/** Lists groups for the HTTP API. The number of Kafka requests grows with the number of brokers and partitions, not with that of groups. */
+/**
+ * Lists consumer groups and the other types of groups for the HTTP API. The number of Kafka requests that it sends grows with the number of
+ * brokers and partitions, but not with the number of groups.
+ */
 
 import { collectInSlices, filterInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
@@ -23,7 +26,7 @@ interface Entry {
   readonly listing: Listing;
   readonly type: GroupType;
   readonly topics: Set<string>;
-  /** The topics that its members subscribe to. They need not exist. */
+  /** The topics that the group's members subscribe to. These topics need not exist. */
   subscribed: readonly string[];
   members: number | null;
   measured: GroupLag | undefined;
@@ -62,7 +65,10 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
 const countErrors = ({ listing, topics, subscribed }: Entry, errors: GroupErrors): number | null =>
   errors.count(listing.groupId, new Set([...topics, ...subscribed]));
 
-/** Sets the `rank` of each entry. It reads members and offsets only for the groups that may have errors. */
+/**
+ * Computes each consumer group's `rank`, its sort key when the list is sorted by status. Groups with errors or warnings come first. Members
+ * and offsets are read only for the groups that may have errors.
+ */
 async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors, onMissing: OnMissing): Promise<void> {
   const { kafka, services } = scope;
   const slices = startListing(services);
@@ -122,7 +128,10 @@ function toRow(entry: Entry, errors: GroupErrors): GroupRow {
   };
 }
 
-/** Reads the members and the lag of the entries that lack them. */
+/**
+ * Reads the members and the lag of each listed group, and stores them in its entry. It skips the groups that were read before, and those
+ * that the user may not describe.
+ */
 async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   const slices = startListing(scope.services);
   const allowed = await filterInSlices(

@@ -13,7 +13,10 @@ import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../
 const JOIN = { memberEpoch: 0, rebalanceTimeoutMs: 30_000, subscribedTopicNames: [], topicPartitions: [] };
 const LEAVE = { memberEpoch: -1 };
 
-/** Returns undefined if somebody else holds the lock, and then `work` has not run. */
+/**
+ * Runs `work` while holding the cluster-wide lock named `groupId`, and returns its result. If somebody else holds the lock, it returns
+ * undefined without running `work`.
+ */
 export async function tryWithLock<Result>(kafka: KafkaClient, groupId: string, work: () => Promise<Result>): Promise<Result | undefined> {
   const memberId = Buffer.from(kafka.options.random.fillBytes(new Uint8Array(16))).toString("base64url");
   const heartbeat = (fields: typeof JOIN | typeof LEAVE) =>
@@ -31,7 +34,8 @@ export async function tryWithLock<Result>(kafka: KafkaClient, groupId: string, w
     await heartbeat(LEAVE)
       .then(() => deleteGroup(kafka, groupId))
       .catch((error: unknown) => {
-        // If leaving fails, the member expires, and then the empty group does.
+        // A failure to release the lock is ignored. The member of the lock's consumer group then expires by its session timeout, and the
+        // empty group expires later.
         if (!(error instanceof Trouble)) throw error;
       });
   }

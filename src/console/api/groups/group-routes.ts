@@ -1,4 +1,4 @@
-/** The HTTP routes for groups of all four types. */
+/** The HTTP routes for classic groups, consumer groups, share groups and streams groups. */
 
 import { createRoute, z } from "@hono/zod-openapi";
 import { describeGroupEvent, readGroupHistory } from "../../../client/admin/groups/group-history.ts";

@@ -4,7 +4,10 @@ import { NamedApplication, NamedApplications } from "../../../client/admin/resul
 import { EventMember } from "../../../protocol/report-schemas.ts";
 import { Count, Int64, Int64OrNull, Order, PageQuery, pageOf, TopicName } from "../api-router.ts";
 
-/** The maximum length of a group id. At three bytes for each character, the id and a suffix still fit into a string of Kafka's protocol. */
+/**
+ * The maximum length of a consumer group id. Even at three UTF-8 bytes a character, the id and a suffix such as ".dead-letters" fit into a
+ * string of Kafka's protocol (32,767 bytes).
+ */
 export const GROUP_ID_CHARACTERS_MAX = 10_000;
 
 const isComplete = z.boolean().describe("Whether all brokers responded. If not, some data is missing.");

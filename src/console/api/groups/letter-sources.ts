@@ -1,4 +1,7 @@
-/** Finds the original record of a share group's dead letter. The dead letter lacks its headers, and perhaps its key and value. */
+/**
+ * Reads the original record of a share group's dead letter from the source topic. The dead letter alone is not enough to send the record
+ * back, because it lacks the original's headers, and perhaps its key and value.
+ */
 
 import { Trouble, unlessTrouble } from "../../../base/trouble.ts";
 import { keyOf } from "../../../client/admin/groups/group-view.ts";

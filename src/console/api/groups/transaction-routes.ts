@@ -1,4 +1,4 @@
-/** The route for open transactions. */
+/** The HTTP route that lists the open Kafka transactions of partitions. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { type GetApplications, readTransactionApplications } from "../../../client/admin/findings/find-applications.ts";

@@ -18,8 +18,8 @@ const STATUSES: Statuses = [
 ];
 
 /**
- * Turns the rejection of a link request into an ApiProblem. The HTTP API drops the remedies of most Troubles, but keeps these, because they
- * are about the source cluster.
+ * Turns the rejection of a cluster link request into an HTTP error. The HTTP API usually drops an error's remedy (its advice to the
+ * operator). Here the remedy is kept, because it is about the link's source cluster.
  */
 function explainRefusal(error: unknown): unknown {
   if (!(error instanceof Trouble) || error.retryable) return error;
@@ -30,7 +30,10 @@ function explainRefusal(error: unknown): unknown {
   return new ApiProblem(status, code, message, status === 403 ? {} : { remedy });
 }
 
-/** Only a status request is retried, because a change without a response may have taken effect. */
+/**
+ * Sends a cluster link request to the broker, and returns the response. Only a status request is retried, because a request that changes a
+ * link may have taken effect although its response was lost.
+ */
 export function ask<Question extends LinkQuestion>(kafka: KafkaClient, question: Question): Promise<AnswerTo<Question["verb"]>> {
   const once = () => askLinks(kafka, question);
   return (question.verb === "status" ? kafka.retrying(once) : once()).catch((error: unknown) => Promise.reject(explainRefusal(error)));

@@ -30,7 +30,10 @@ function showProgress({ copiedShare, lagRecords, lagSeconds, bytesLeft, bytesPer
   return { copiedShare, lagRecords: toInt64(lagRecords), lagSeconds, bytesLeft, bytesPerSecond, secondsLeft };
 }
 
-/** The link's problems, then those of its topics, then the warnings. */
+/**
+ * Lists everything that needs attention on a cluster link: first the problems of the link itself, then the problems of its topics, then the
+ * warnings.
+ */
 export function listNotes({ problems, warnings, topics }: Report.LinkStatus): LinkNote[] {
   const ofTopics = topics.flatMap(({ topic, problem }) => (problem === null ? [] : { ...problem, topic }));
   const skips = topics

@@ -19,12 +19,16 @@ import { mayOnCluster, type Scope } from "../scope.ts";
 import { findOwnLoss, mayDecideLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./permission-schemas.ts";
 
-/** The cast is safe, because the numeric codes in a stored ACL, such as its operation, are all known ones. */
+/**
+ * Converts a stored ACL to a row of the HTTP API, with names instead of numeric codes. The cast is safe, because a stored ACL has only
+ * known codes.
+ */
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
 
 /**
- * Returns the ACL that the Kafka request handler would store for an administrator of these tenants, or throws if it is outside them. The
- * check is repeated here, because a dry run does not reach that handler.
+ * Checks an ACL that a tenant's administrator wants to add or remove, and returns it in the form in which it is stored. Throws if the ACL
+ * reaches outside the tenants that this user administers. The Kafka request handler makes the same check, but a dry run does not reach that
+ * handler.
  */
 function keepInside(administered: readonly Tenant[], kind: "add" | "remove", given: Acl): Acl {
   const tenants = administered.map(({ name }) => name);
@@ -50,7 +54,8 @@ export async function changeAcls(
   const before = await filterInSlices(startListing(scope.services), present, (acl) => mayDecideLoss(acl, changed));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);
-  // No ACL can remove a permission from a tenant's administrator.
+  // `ownLoss` warns users that the change takes permissions from themselves. It is "none" for a tenant's administrator, from whom no ACL
+  // can remove a permission.
   const ownLoss =
     settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(toWho(scope.user), settings, { before, after, changed });
   const warnings = (kind === "add" ? changed : [])

@@ -18,15 +18,18 @@ export interface AclStep {
 }
 
 /**
- * Returns false if this ACL pattern can match none of the resources of the `changed` ones. Such an ACL does not affect the result of
- * `findOwnLoss`, so it can be left out.
+ * Returns whether an existing ACL can apply to a resource that one of the `changed` ACLs applies to. If not, that ACL has no effect on the
+ * permissions that the user loses through the change, so `findOwnLoss` does not need it.
  */
 export function mayDecideLoss({ resourceType, resourceName: name }: AclPattern, changed: readonly AclPattern[]): boolean {
   const overlaps = (other: string): boolean => name === WILDCARD || other === WILDCARD || name.startsWith(other) || other.startsWith(name);
   return changed.some((acl) => acl.resourceType === resourceType && overlaps(acl.resourceName));
 }
 
-/** Returns what `who` loses through the change of ACLs. With `authorizer.log.only`, it is what they will lose once ACLs are enforced. */
+/**
+ * Returns which permissions the user `who` loses through a change of ACLs: "none", "some", or "control", which is the permission to change
+ * ACLs. With `authorizer.log.only`, the result is what the user will lose once ACLs are enforced.
+ */
 export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogOnly">, step: AclStep): AclChange["ownLoss"] {
   const own = [who.principal, ...(who.groups ?? [])];
   if (own.some((principal) => settings.superUsers.has(principal))) return "none";
@@ -39,7 +42,8 @@ export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogO
     return was === true && is === false;
   };
   if (isLost(Operation.ALTER, AclResource.CLUSTER, CLUSTER_NAME)) return "control";
-  // The user's own ACLs that a changed pattern covers are checked too. For example, a DENY on `*` overrides an ALLOW on `orders`.
+  // A changed wildcard or prefix ACL can override the user's existing ACLs on single resources, so those resources are checked too. For
+  // example, a new DENY on `*` overrides an ALLOW on `orders`.
   const hit = step.before.filter((acl) => own.includes(acl.principal) && step.changed.some((wide) => covers(wide, acl)));
   const losesAny = ({ resourceType, resourceName, patternType }: AclPattern): boolean => {
     const names = patternType === PatternType.PREFIXED ? [resourceName, `${resourceName}\0`] : [resourceName];

@@ -14,7 +14,7 @@ import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { NewQuota, Quota, QuotaRemoval } from "./permission-schemas.ts";
 
-/** Pairs of the API's name and Kafka's name for each entity type. */
+/** For each type of quota entity, its field name in the HTTP API and its name in Kafka's protocol. */
 const ENTITY_TYPES = [
   ["user", "user"],
   ["clientId", "client-id"],
@@ -80,7 +80,7 @@ function readQuotas(kafka: KafkaClient): Promise<readonly Quota[]> {
       entity: Object.fromEntries(
         ENTITY_TYPES.flatMap(([field, type]) => entity.filter((part) => part.entityType === type).map((part) => [field, part.entityName])),
       ),
-      // Kafka's protocol can store infinity, which JSON lacks.
+      // A quota value can be infinity in Kafka's protocol. JSON cannot represent that, so it becomes the largest finite number.
       values: Object.fromEntries(values.map(({ key, value }) => [key, Math.min(value, Number.MAX_VALUE)])),
     }));
   });

@@ -1,4 +1,7 @@
-/** The HTTP routes for users with SCRAM credentials. A password is hashed off the event loop, and only the hash reaches the handler. */
+/**
+ * The HTTP routes for users with SCRAM credentials. These routes hash a password off the event loop, and send only the hash to the broker's
+ * Kafka request handler.
+ */
 
 import { createRoute } from "@hono/zod-openapi";
 import { collectInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";

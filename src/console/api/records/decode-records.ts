@@ -23,7 +23,10 @@ import type { OneRecordQuery } from "./record-schemas.ts";
 export const RECORDS_AT_ONCE = 500;
 const REGISTRY_WITHIN_MS = 2000;
 const DECODED_WITHIN_MS = 5000;
-/** How long schemas are cached. A long-running response then fetches them again, because the user's permissions may have changed. */
+/**
+ * How long an HTTP read caches the schemas from the schema registry. A long-running response then fetches them again, because the user's
+ * permissions may have changed.
+ */
 const SCHEMAS_KEPT_MS = 10_000;
 /** The maximum characters of JSON that one call of `decode` produces. A few bytes can decode to megabytes. */
 const MAX_CHARACTERS = 32 * 1024 ** 2;
@@ -81,7 +84,7 @@ export class RecordDecoding {
     this.#choices = choices;
   }
 
-  /** Rejects if the query names a subject that cannot be used. */
+  /** Creates the decoder for the records of one HTTP read. Rejects if the query names a schema registry subject that cannot be used. */
   static async open(scope: UserScope, topic: string, query: OneRecordQuery): Promise<RecordDecoding> {
     const choices = { key: readChoice(query, "key"), value: readChoice(query, "value") };
     const decoding = new RecordDecoding(scope, topic, choices);
@@ -96,7 +99,10 @@ export class RecordDecoding {
     return this.#choices[part] !== undefined;
   }
 
-  /** Returns a result for each record. It does not reject. */
+  /**
+   * Decodes the key and the value of each record by their schemas. It never rejects. A key or value that cannot be decoded gets a result
+   * that describes the problem.
+   */
   async decode(records: readonly CodedRecord[]): Promise<DecodedParts[]> {
     const { clock } = this.#scope.services;
     const { codec, chosen } = this.#open();

@@ -14,7 +14,10 @@ import type { UserScope } from "../scope.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
 import type { ProduceQuery } from "./produce-schemas.ts";
 
-/** How much larger than their JSON the encoded records may be. A schema's defaults can make a record far larger than its text. */
+/**
+ * The most bytes by which schema encoding may enlarge the keys, or the values, of one request, compared with their JSON text. A schema's
+ * default values can make a record far larger than its text.
+ */
 const MAX_GROWTH_BYTES = 16 * 1024 ** 2;
 
 export function openCodec(scope: UserScope): RecordCodec {
@@ -22,7 +25,10 @@ export function openCodec(scope: UserScope): RecordCodec {
   return new RecordCodec(new RegistryClient(askAsUser(scope)), () => services.getSchemaDecoder(), services.clock);
 }
 
-/** `sharedKey` is the key of the records that have none of their own. */
+/**
+ * Encodes the keys and values of the records with the schemas that the query names. `sharedKey` is the key for the records that have no key
+ * of their own.
+ */
 export async function encodeRecords(
   scope: UserScope,
   query: ProduceQuery,
@@ -36,7 +42,10 @@ export async function encodeRecords(
   return records.map((record, index) => ({ ...record, key: keys?.[index] ?? record.key, value: values?.[index] ?? record.value }));
 }
 
-/** Returns undefined if the query names no subject for this part. A null stays null. */
+/**
+ * Encodes either all keys or all values (`part`) of a produce request. Returns undefined if the query names no schema registry subject for
+ * them. A null key or value is not encoded, and stays null.
+ */
 async function encodePart(scope: UserScope, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
   const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
   const id = query[`${part}SchemaId`];

@@ -27,7 +27,8 @@ const HELD_BYTES = 2;
 /** The interval at which an export that finds no matching records sends white space. Otherwise a proxy would close the idle connection. */
 const QUIET_MS = 20_000;
 /**
- * The export fails after this many consecutive pages that do not advance the cursor. Each of those reads has already waited for records.
+ * An export reads its records page by page. It fails after this many consecutive pages that do not advance its position in the topic. Each
+ * of those reads has already waited for records.
  */
 const MAX_STUCK_PAGES = 10;
 const LAST_LINE_MS = 200;
@@ -48,7 +49,10 @@ const EXPORT = createRoute({
 });
 
 type Selection = z.infer<typeof ExportQuery>;
-/** Checks the query's filter and subjects, and returns what a read of the topic needs. */
+/**
+ * A function that validates the search filter and the schema registry subjects of a query. It returns the context for reading the topic:
+ * the Kafka client, the compiled filter and the decoder.
+ */
 type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Promise<Reading>;
 
 export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): void {
@@ -173,7 +177,10 @@ function streamFile(
   let held = Buffer.from(isCsv ? CSV_HEAD : "");
   let failure: ApiProblem | undefined;
 
-  /** Returns the next chunk of the file, or undefined if only the bytes in `held` are left. */
+  /**
+   * Returns the next chunk of the exported file, without its last two bytes, which wait in `held`. Returns undefined when all records are
+   * read, so that only `held` is left to send.
+   */
   const readPiece = async (): Promise<Uint8Array | undefined> => {
     for (const sinceMs = clock.monotonicMs(); clock.monotonicMs() - sinceMs < QUIET_MS; ) {
       const next = records ?? (await pages.next()).value;
@@ -190,7 +197,8 @@ function streamFile(
     {
       async pull(stream) {
         if (failure !== undefined) {
-          // The last line gets time to be sent, because resetting the connection discards unsent bytes.
+          // After a failure, the last line of the file names the error. This pause lets that line be sent, because resetting the connection
+          // discards unsent bytes.
           await clock.sleep(LAST_LINE_MS);
           return stream.error();
         }

@@ -19,7 +19,10 @@ interface Place {
   readonly partition: number;
   readonly start: bigint;
   readonly end: bigint;
-  /** The log end offset. It is beyond `end` while a transaction is open. */
+  /**
+   * The partition's log end offset. In a read_committed read, `end` is the last stable offset, so `logEnd` is higher while a transaction is
+   * open.
+   */
   readonly logEnd: bigint;
   readonly position: bigint;
 }
@@ -59,9 +62,11 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
   if (isOfOtherTopic)
     throw new GoneProblem("cursor-of-other-topic", `the cursor belongs to another topic, or to an earlier ${name}`, places);
   for (const { partition, start, end, logEnd, position } of places) {
-    // Deleted records before the log start are an error only for a forward read without `maxLag`. Other reads may skip them.
+    // If the read's position is below the log start offset, records were deleted before they were read. That is an error only for a forward
+    // read without `maxLag`. A backward read just ends there, and a read with `maxLag` may skip records anyway.
     const isBelow = position < start && query.order === "oldest" && query.maxLag === undefined;
-    // A cursor of a read_uncommitted reader can lie beyond the last stable offset.
+    // The position is compared with the log end offset, not with the last stable offset. A cursor from a read_uncommitted read can lie
+    // between the two.
     if (!isBelow && position <= logEnd) continue;
     const message = `the cursor is at offset ${position} of ${name}-${partition}, which starts at ${start} and ends at ${end}`;
     throw new GoneProblem("cursor-out-of-range", message, places);

@@ -1,4 +1,7 @@
-/** How the HTTP API shows the gaps in a partition's offsets (`base/collections/offset-gaps.ts`). */
+/**
+ * The HTTP API's schema for offset gaps: ranges of a partition's offsets that a restore, a lost WAL or a failover has skipped. See
+ * `base/collections/offset-gaps.ts`.
+ */
 import { z } from "@hono/zod-openapi";
 import type { Gaps } from "../../../base/collections/offset-gaps.ts";
 import { Int64 } from "../api-router.ts";

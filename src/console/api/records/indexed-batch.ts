@@ -1,6 +1,6 @@
 /**
- * Random access to the records of one batch. A search mostly reads only key, value and headers, so no bigint is created for offset and
- * timestamp.
+ * Gives access to the records of one Kafka record batch by their index. A search mostly needs only the key, the value and the headers. So a
+ * record's offset and timestamp, which each cost a bigint, are decoded only on request.
  */
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { type DecodedRecord, type Decompress, type OpenBatch, openBatch, type RecordBody, readBody } from "../../../protocol/records.ts";
@@ -8,11 +8,11 @@ import { MAX_RECORD_HEADERS } from "./record-schemas.ts";
 
 const MAX_BATCH_HEADERS = 1_000_000;
 
-/** All methods throw a DecodeError for a damaged batch. */
+/** A record batch whose records can be read by index. The constructor and the methods throw a DecodeError if the batch is damaged. */
 export class IndexedBatch {
   readonly count: number;
   readonly #open: OpenBatch;
-  /** Where each record begins, and where the last one ends. */
+  /** The byte position at which each record begins. One more entry has the position at which the last record ends. */
   readonly #starts: Uint32Array;
   #headers = 0;
 
@@ -41,7 +41,10 @@ export class IndexedBatch {
     return low;
   }
 
-  /** The first index from `from` towards `to` whose key passes `test`, or `to`. It allocates nothing. */
+  /**
+   * Scans the records from index `from` towards index `to`, forwards or backwards. Returns the index of the first record whose key passes
+   * `test`, or `to` if none does. It allocates no memory.
+   */
   findKey(from: number, to: number, test: (bytes: Uint8Array, start: number, end: number) => boolean): number {
     const { reader } = this.#open;
     for (let index = from, step = Math.sign(to - from); index !== to; index += step) {

@@ -8,14 +8,17 @@ import { Operation } from "../../../security/authorizer.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnTopic, type UserScope } from "../scope.ts";
 
-/** The maximum JSON bytes for one byte of a record. The longest escape has six characters, and stands for one byte. */
+/**
+ * The most bytes of JSON text that one byte of a record can take. The longest escape, such as \u0001, has six characters and stands for one
+ * byte.
+ */
 const JSON_BYTES_OF_A_BYTE = 6;
 /** The bytes of JSON that are allowed in addition to a record's data, for field names, white space and the text of a schema. */
 const OTHER_BYTES = 1024 ** 2;
 
 /**
- * Returns the maximum size of one record's JSON. The limit is higher if a schema may encode the record, because the encoding omits field
- * names.
+ * Returns the maximum size of one record's JSON in an HTTP produce request. The limit is higher if the record may be encoded with a schema.
+ * That encoding omits field names, so large JSON can still make a small record.
  */
 export function getMaxJsonBytes(scope: UserScope, topic: string, mayHaveSchema: boolean): number {
   const { config, metadata } = scope.services;

@@ -1,4 +1,7 @@
-/** Turns a body of many records into bytes, within the bounds of a request. `client/records/record-lines.ts` has the format. */
+/**
+ * Parses an HTTP request body with many JSON records into the records' bytes, and enforces the limits on their number and size. The JSON
+ * format of a record is defined in `client/records/record-lines.ts`.
+ */
 import type { Clock } from "../../../base/clock.ts";
 import { looksLikeArray, measureStructure, splitInSteps } from "../../../base/text/json-pieces.ts";
 import { TimeSlices } from "../../../base/time-slices.ts";
@@ -19,8 +22,8 @@ export const ARRAY_TYPE = "application/vnd.weir.records+json";
 
 const NEWLINE = 0x0a;
 /**
- * The maximum size of a record's JSON outside its strings. Parsing a record is one step on the event loop, and its structure takes many
- * times its size in memory.
+ * The maximum bytes of a record's JSON that are not inside strings, such as brackets, commas and numbers. Parsing one record cannot be
+ * interrupted, so it blocks the event loop. The parsed objects also take many times these bytes in memory.
  */
 export const MAX_STRUCTURE_BYTES = 4 * 1024 * 1024;
 
@@ -38,7 +41,10 @@ export interface Parsing {
   readonly maxJsonBytes: number;
   /** Which of key and value will be encoded with a schema. */
   readonly encoded: readonly RecordPart[];
-  /** If the body is a piece of a file, the number of its first line. */
+  /**
+   * If the request body is one piece of an imported file, the line number in that file at which the body begins. Error messages then name
+   * line numbers.
+   */
   readonly firstLine: number | undefined;
 }
 

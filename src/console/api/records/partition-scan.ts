@@ -23,21 +23,27 @@ import { needsDecoder, tryMakeKeyTest } from "./record-tests.ts";
 import type { SearchJob } from "./search-job.ts";
 
 const WINDOW_GROWTH = 16;
-/** The share of a fetch's size limit that a backward scan aims to fill. The rest is a margin, because records differ in size. */
+/**
+ * The share of a Fetch's size limit that a backward scan aims to fill, when it estimates how many offsets to fetch next. The rest is a
+ * margin, because records differ in size.
+ */
 const WINDOW_SHARE = 0.9;
 const MAX_PIECES_WHEN_LATE = 1000;
 const KEYS_IN_A_RUN = 1000;
-/** The maximum decompressed bytes of batches whose records are collected for the schema decoder. */
+/**
+ * A search collects records from several batches, and sends them to the schema decoder together. They are sent once more than this many
+ * decompressed bytes have been scanned, which limits their memory.
+ */
 const MAX_WAITING_BYTES = 1024 * 1024;
 /**
- * The minimum bytes of batches that are sent to the background search job. Less is searched on the event loop, because it is not worth the
- * call.
+ * The minimum total size of the batches that are handed to the background search job. Smaller amounts are searched on the event loop,
+ * because calling the job would not pay off.
  */
 const MIN_SKIMMED_BYTES = 64 * 1024;
 const HEADER_OBJECT_BYTES = 100;
 const RECORD_OBJECT_BYTES = 300;
 
-/** What the partitions of one read share. */
+/** The settings, counters and limits of one HTTP read, which the scans of all its partitions share. */
 export interface ScanRules {
   readonly isBackwards: boolean;
   readonly limit: number;
@@ -56,7 +62,8 @@ export interface ScanRules {
   readonly scanned: RecordPage["scanned"];
   readonly skipped: RecordPage["skipped"];
   /**
-   * Called when the scan of a partition has advanced. Until the first call, the read continues even beyond its limits of time and bytes.
+   * Is called whenever the scan of a partition advances. Until the first such call, the HTTP read continues even beyond its limits of time
+   * and bytes, so that each request makes progress.
    */
   noteProgress(): void;
   /** Counts `bytes` against the broker's memory limit for reads. */
@@ -121,7 +128,10 @@ export class PartitionScan {
     return this.#rules.isBackwards ? laterOf(this.start, this.#scanned - BigInt(this.#windowOffsets)) : this.#scanned;
   }
 
-  /** Scans the `batches` that were fetched at `fetchOffset`. `roomBytes` is the size limit of the next fetch. */
+  /**
+   * Scans the `batches` that a Fetch at `fetchOffset` has returned. `roomBytes` is the size limit of the next Fetch for this partition. A
+   * backward scan uses it to choose how many offsets to fetch next.
+   */
   async take(batches: readonly FetchedBatch[], roomBytes: number): Promise<void> {
     const last = batches.at(-1);
     if (last === undefined) return;
@@ -137,7 +147,8 @@ export class PartitionScan {
     const window = batches.filter(({ baseOffset }) => baseOffset < this.#scanned);
     const offsets = Number(this.#scanned - earlierOf(fetchOffset, window[0]?.baseOffset ?? fetchOffset));
     const bytes = window.reduce((sum, batch) => sum + batch.bytes.length, 1);
-    // The size of an average batch is left free, because the next window may begin inside a batch, and that whole batch is fetched.
+    // `growth` is the factor by which the next range of offsets may be larger than this one. It leaves room in the Fetch for one average
+    // batch, because that range may begin inside a batch, which is then fetched whole.
     const growth = (WINDOW_SHARE * (roomBytes - bytes / Math.max(1, window.length))) / bytes;
     this.#windowOffsets = Math.max(1, Math.floor(offsets * (this.#rules.filter === undefined ? Math.min(WINDOW_GROWTH, growth) : growth)));
     if (await this.#scanBatches(window.reverse())) this.#moveTo(fetchOffset);
@@ -157,13 +168,16 @@ export class PartitionScan {
     return this.found.length < this.#rules.limit && !this.#rules.isLate();
   }
 
-  /** This method and those below return false if the scan has stopped before the end. */
+  /**
+   * Scans the batches for matching records. Returns false if a limit has stopped the scan before the last record. `#scanRecords` and
+   * `#scanWaiting` return false in the same case.
+   */
   async #scanBatches(batches: readonly FetchedBatch[]): Promise<boolean> {
     const { isBackwards, skipped, scanned, slices, isSpent, expand } = this.#rules;
     const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
     let bytesBefore = scanned.bytes;
-    // The index of the first batch that may go to the background job again. It moves ahead when the job skips nothing, because with
-    // frequent matches both the job and this loop would examine every batch.
+    // Batches below this index are not offered to the background search job, which skips batches without a match. The index moves ahead
+    // each time that the job skips nothing. Otherwise, with frequent matches, both the job and this loop would examine every batch.
     let skimsFrom = 0;
     for (let at = 0; at < batches.length; at++) {
       const batch = batches[at]!;
@@ -221,7 +235,10 @@ export class PartitionScan {
     return skimmed.batches;
   }
 
-  /** The hot loop of a search. It awaits only when it yields to the event loop, and for a record that is long or has a schema. */
+  /**
+   * Applies the search filter to the records of one batch. This is the hot loop of a search, so it does not await for each record. It
+   * awaits only when its time slice is over, or when a record is long or must be decoded by its schema.
+   */
   async #scanRecords(batch: IndexedBatch): Promise<boolean> {
     const { isBackwards, decodesAll, slices, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
@@ -230,8 +247,8 @@ export class PartitionScan {
     const mayBeKey = filter === undefined || (decodes && decodesAll) ? undefined : tryMakeKeyTest(filter, batch, decodes);
     for (let index = first; index !== end; index += step) {
       if (mayBeKey !== undefined && this.#waiting.length === 0) {
-        // `findKey` skips up to KEYS_IN_A_RUN records at once. It always leaves one for the code below, which yields to the event loop and
-        // moves the position.
+        // In a search by key, `findKey` skips up to KEYS_IN_A_RUN records whose keys cannot match. It never skips the last record of that
+        // run. The code below must see that record, so that it can yield to the event loop and advance the scan's position.
         const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), mayBeKey);
         scanned.records += Math.abs(found - index);
         index = found;
@@ -300,7 +317,8 @@ export class PartitionScan {
 
   async #continueCheck(check: Generator<void, Verdict>): Promise<Verdict> {
     const { slices, isLate } = this.#rules;
-    // A record with very many headers must not exceed the time budget.
+    // The filter checks a record in pieces, and a record with very many headers has very many pieces. If the read is past its deadline
+    // after MAX_PIECES_WHEN_LATE pieces, the check stops, and the record counts as partly searched.
     for (let pieces = 0; pieces < MAX_PIECES_WHEN_LATE || !isLate(); pieces++) {
       if (slices.isOver) await slices.next();
       const step = check.next();

@@ -29,7 +29,10 @@ import { readSample } from "./search-records.ts";
 
 type Scope = ApiEnv["Variables"];
 
-/** The time limit for reading a sample of the topic's keys. A slow bucket must not delay a write for longer. */
+/**
+ * Before a write, a sample of the topic's existing keys is read to detect which partitioner placed them. This is the time limit for that
+ * read, so that a slow object store does not delay the write for longer.
+ */
 const SAMPLE_WITHIN_MS = 3000;
 const MAX_SAMPLES = 1000;
 
@@ -45,7 +48,10 @@ const REMEDIES: Readonly<Record<WarningCode, string>> = {
 export const addRemedies = (warnings: readonly WriteWarning[]): Produced["warnings"] =>
   warnings.length === 0 ? undefined : warnings.map((warning) => ({ ...warning, remedy: REMEDIES[warning.code] }));
 
-/** Checks a body that is the value of one record. `type` is its content type, in lower case. Throws an ApiProblem. */
+/**
+ * Checks an HTTP request body that will be stored as the value of one record. Returns a warning if the body seems to contain several
+ * records. Throws an ApiProblem for a content type of Confluent's REST Proxy. `type` is the content type in lower case.
+ */
 export function checkRawBody(body: Buffer, type = ""): WriteWarning[] {
   if (type.startsWith("application/vnd.kafka."))
     throw new ApiProblem(415, "unsupported-content-type", "this route does not take the bodies of Confluent's REST Proxy", {
@@ -57,8 +63,8 @@ export function checkRawBody(body: Buffer, type = ""): WriteWarning[] {
 }
 
 /**
- * Chooses how long a sample of a topic's keys is cached. A sample with few keys is soon outdated. A failure is cached too, so that not
- * every write waits for another attempt.
+ * Returns how long a sample of a topic's keys, which reveals the topic's partitioner, is cached. A sample with few keys is soon outdated. A
+ * failed sampling (undefined) is cached too, so that not every write waits for another attempt.
  */
 function chooseKeptMs(sample: readonly SampledKey[] | undefined): number {
   if (sample === undefined) return 30_000;
@@ -68,8 +74,8 @@ function chooseKeptMs(sample: readonly SampledKey[] | undefined): number {
 export class ProduceChecks {
   readonly #limits: RecordLimits;
   /**
-   * Caches what the sampled keys of a topic have shown, by topic id, number of partitions and principal. Without it, each write would read
-   * the bucket.
+   * Caches the result of sampling a topic's keys, such as the partitioner that placed them. The cache key is the topic id, the number of
+   * partitions and the principal. Without the cache, each write would read from the object store.
    */
   readonly #samples = new Map<string, { readonly keys: Promise<TopicKeys>; endMs: number }>();
 
@@ -78,8 +84,9 @@ export class ProduceChecks {
   }
 
   /**
-   * Returns the partitioner and the warnings for a write. In `records`, the partitions and timestamps that the request ignores are already
-   * removed. `chosen` is the request's partition or partitioner for the records that name no partition.
+   * Returns the partitioner and the warnings for an HTTP write. If the request says to ignore the records' own partitions or timestamps,
+   * the caller must have removed those from `records`. `chosen` is the partition or the partitioner that the request names for records
+   * without a partition.
    */
   async check(
     scope: Scope,
@@ -109,7 +116,8 @@ export class ProduceChecks {
     const judge = async (): Promise<TopicKeys> => {
       const sample = await this.#sample(scope, name);
       entry.endMs = clock.monotonicMs() + chooseKeptMs(sample);
-      // If the sampling has failed, the earlier result is kept. Otherwise the same keys would suddenly go to other partitions.
+      // If sampling the topic's keys has failed, the partitioner that an earlier sample revealed is kept. Falling back to the default,
+      // murmur2, would suddenly send the same keys to other partitions.
       const earlier = sample === undefined ? await known?.keys : undefined;
       return earlier !== undefined && earlier.partitioner !== "murmur2" ? earlier : judgeKeys(name, sample, partitions.length);
     };
@@ -120,7 +128,9 @@ export class ProduceChecks {
     return entry.keys;
   }
 
-  /** Returns undefined if the sampling has failed or timed out. */
+  /**
+   * Reads the keys of some of the topic's oldest and newest records, with their partitions. Returns undefined if that fails or times out.
+   */
   async #sample(scope: Scope, topic: string): Promise<readonly SampledKey[] | undefined> {
     const { services, openKafka } = scope;
     const ended = new AbortController();

@@ -22,7 +22,10 @@ import { type PlacedRecord, RecordWriter, type Sequence } from "./write-records.
 const HEADER_PREFIX = "weir-header-";
 const STATUSES: Readonly<Record<string, number>> = { "outcome-unknown": 503, "out-of-order-sequence-number": 409 };
 
-/** The body has no zod schema, because the router would then read and parse it. */
+/**
+ * The route that writes records. Its body is declared without a Zod schema, because the router would otherwise read and parse the body
+ * itself.
+ */
 const PRODUCE = createRoute({
   method: "post",
   path: "/topics/{topic}/records",
@@ -115,7 +118,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
   });
 }
 
-/** What the query and the HTTP headers say about all records. */
+/** The key, partition, headers and options that the query string and the HTTP headers of a produce request set for all of its records. */
 type Shared = Pick<NamedRecord, "key" | "partition"> &
   Pick<ProduceQuery, "keepPartitions" | "keepTimestamps" | "partitioner"> & { readonly headers: readonly RecordHeader[] };
 

@@ -1,8 +1,9 @@
 /**
- * Reads one page of records for the HTTP API. It fetches repeatedly and merges the partitions by timestamp, until the page is full, the
- * partitions end, or a limit of time, bytes or memory is reached. If it returns a record while another partition may still have an earlier
- * one, the response lists that partition as `incomplete`. No state is kept for the next read. Every read sends at least one Fetch, so the
- * permission to read is always checked.
+ * Reads one page of records for the HTTP API. It fetches repeatedly and merges the partitions by timestamp. It stops when the page is full,
+ * when the partitions end, or at a limit of time, bytes or memory.
+ * At such a limit, the page can contain a record although another partition may still have one that comes before it. The response then
+ * lists that other partition as `incomplete`.
+ * No state is kept for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
  */
 
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
@@ -37,20 +38,24 @@ const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
 /**
- * The number of partitions that a backward search fetches from a broker at a time. Each then gets 128 KiB of the response, which is enough
- * to be sent to the background search job. With 100 partitions of 32 KiB each, the search would run on the event loop.
+ * The maximum number of partitions in one Fetch of a backward search. Each then gets 128 KiB of the 2 MiB response, which is enough to be
+ * handed to the background search job. With 100 partitions in a Fetch, each would get 32 KiB, and the search would run on the event loop.
  */
 const SEARCHED_PARTITIONS = 16;
 /**
- * How much a fetch without records adds to a partition's count of fetches. A backward search fetches the partitions with the lowest counts
- * first. So a partition whose records were not ready is retried soon, but cannot starve the others.
+ * The weight of a Fetch that returned no records for a partition, where a Fetch with records weighs 1. A backward search adds up these
+ * weights for each partition, and fetches the partitions with the lowest sums first. So a partition whose records were not ready is retried
+ * soon, but cannot starve the others.
  */
 const EMPTY_VISIT = 1 / 8;
 /** The `maxWaitMs` of a Fetch for records that are known to exist. They may have to come from the object store. */
 const FETCH_WAIT_MS = 500;
 /** How long a read may exceed its time limit (`scanMs`) while it has made no progress. */
 const GRACE_MS = 10_000;
-/** How long a read with `keepsOrder` may exceed its time limit (`scanMs`) while it does not know yet which record comes first. */
+/**
+ * How long a read that must return records in strict timestamp order (`keepsOrder`) may exceed its time limit (`scanMs`). The extra time
+ * applies only while the page is empty, because it is not yet known which partition has the first record.
+ */
 const ORDER_GRACE_MS = 2_000;
 
 export interface SearchFilter extends RecordFilter {
@@ -74,23 +79,29 @@ export type RawPage = Omit<RecordPage, "records"> & { readonly records: readonly
 
 interface MergeRules {
   readonly maxAnswerBytes?: number;
-  /** If true, a read that reaches a limit ends before the first record that may be out of order, unless the page would then be empty. */
+  /**
+   * If true, the page is kept in strict timestamp order. At a limit of time, bytes or memory, it ends as soon as a partition that was not
+   * read far enough might have the next record. An empty page still gets records.
+   */
   readonly keepsOrder?: boolean;
-  /** If true, unread partitions are reported as `incomplete` also when a limit of time, bytes or memory only makes the page shorter. */
+  /**
+   * If true, the caller needs the full `limit` of records. Partitions that were not read far enough are then always reported as
+   * `incomplete`, even if the page is only too short and not out of order.
+   */
   readonly needsLimit?: boolean;
 }
 
 export async function readPage(reading: Reading, query: ReadQuery): Promise<RecordPage> {
-  // Only a backward read without a filter keeps the strict order. A search would otherwise withhold its first match until all partitions
-  // are searched, and a forward read would wait for its slowest partition.
+  // Only a backward read without a filter returns its records in strict timestamp order across partitions. With strict order, a search
+  // would withhold its first match until all partitions are searched, and a forward read would wait for its slowest partition.
   const page = await readRecords(reading, query, { keepsOrder: query.order === "newest" && reading.filter === undefined });
   const decoded = query.decode === "true" ? await reading.decoding.decode(page.records) : [];
   return { ...page, records: page.records.map((record, index) => showRecord(record, query.cut === "true", decoded[index])) };
 }
 
 /**
- * Reads the last `limit` records: backwards to find where they start, and then forwards. The backward read gets more time, because no later
- * page returns a record that it has missed.
+ * Reads the last `limit` records of a topic. It first reads backwards to find the offsets at which they start, and then reads forwards from
+ * there. Without a filter, the backward read gets extra time, because a record that it misses is returned by no later page.
  */
 async function readLast(reading: Reading, query: ReadQuery, limit: number): Promise<RawPage> {
   const scanMs = query.scanMs + (reading.filter === undefined ? GRACE_MS : 0);
@@ -136,7 +147,7 @@ class RecordRead {
   readonly #scans = new Map<number, PartitionScan>();
   /** The preferred read replica of each partition (KIP-392). */
   readonly #replicas = new Map<number, number>();
-  /** How often each partition was fetched. */
+  /** How often each partition was fetched in this read. A Fetch that returned no records for it counts only as EMPTY_VISIT. */
   readonly #visits = new Map<number, number>();
   readonly #records: ConsumedRecord[] = [];
   readonly #incomplete = new Set<number>();
@@ -248,8 +259,8 @@ class RecordRead {
   }
 
   /**
-   * Fills the page in timestamp order. A record is added when no partition can have one that comes before it, or when a limit forbids more
-   * fetches.
+   * Fills the page with records in timestamp order, and fetches more when needed. A record is added once no other partition can have a
+   * record that comes before it. If a limit forbids further fetches, records are added without that certainty.
    */
   async #collect(scans: readonly PartitionScan[]): Promise<void> {
     const { isBackwards, limit, slices } = this.#rules;
@@ -277,8 +288,8 @@ class RecordRead {
   }
 
   /**
-   * Waits for new records at all leaders, until the first one responds. The connections to the others are then closed, because their
-   * pending fetches would block them.
+   * Sends a long-polling Fetch to the leaders of all partitions, and waits for the first response. The connections to the other leaders are
+   * then closed, because their pending fetches would block later requests on them.
    */
   async #waitForRecords(scans: readonly PartitionScan[], waitMs: number): Promise<void> {
     const { services, kafka, openKafka, signal } = this.#reading;
@@ -324,8 +335,8 @@ class RecordRead {
   }
 
   /**
-   * Returns the size limit for each partition of a Fetch. In a backward read the partitions share the total limit, because a response that
-   * does not cover a partition's whole window of offsets is discarded.
+   * Returns `partitionMaxBytes` for a Fetch of this many partitions. A backward read divides the total size limit among them. It needs a
+   * whole range of offsets from each partition, and must discard a partition's records if the response has only part of that range.
    */
   #getRoomBytes(partitions: number): number {
     const shareBytes = Math.floor(Math.min(FETCH_BYTES, this.#query.scanBytes) / partitions);
@@ -336,7 +347,8 @@ class RecordRead {
     this.#throttleMs = Math.max(this.#throttleMs, throttleTimeMs);
     for (const { partitionIndex, errorCode, preferredReadReplica } of partitions) {
       const subject = `partition ${this.#start.topic.name}-${partitionIndex}`;
-      // The error is retryable, because the retry reads the partition's start and end offsets again.
+      // OFFSET_OUT_OF_RANGE means that records were deleted during the read. It becomes a retryable error, because the retry reads the
+      // partition's start and end offsets again.
       if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE)
         throw new Trouble({ code: "range-changed", message: `${subject}: its records were deleted during the read`, retryable: true });
       expectNone(errorCode, reading(this.#start.topic.name, partitionIndex));
@@ -345,8 +357,8 @@ class RecordRead {
   };
 
   async #take(answers: readonly Fetched[]): Promise<void> {
-    // A search gets the full fetch size from its second fetch on, because it will probably read a lot. Other reads double the size each
-    // time.
+    // The Fetch size limit for each partition starts small. A search raises it to the maximum after its first Fetch, because it will
+    // probably read a lot. Other reads double it after each Fetch.
     this.#partitionBytes = this.#rules.filter === undefined ? Math.min(2 * this.#partitionBytes, FETCH_BYTES) : FETCH_BYTES;
     answers.forEach(this.#check);
     for (const { partitions } of answers) {
@@ -357,8 +369,8 @@ class RecordRead {
         await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
         this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
       }
-      // The response's buffer is released only if nothing refers to it. Found records are views of it, and so are records that a slow
-      // decoder still holds.
+      // The memory of the Fetch response is freed here only if nothing refers to it. The records that were found are views into that
+      // memory, and a slow schema decoder may still hold other records from it.
       if (this.#hasDecoded || partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0)) continue;
       for (const { records } of partitions) if (records instanceof Uint8Array) freeAnswer(records);
     }

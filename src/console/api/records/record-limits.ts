@@ -24,8 +24,9 @@ export class Claim {
   }
 
   /**
-   * Reserves `bytes` more, and returns whether that succeeded. It releases the old amount and reserves the new total, because ByteBudget
-   * admits a reservation above its limit if it is the only one.
+   * Reserves `bytes` more memory, and returns whether that succeeded. It releases the old amount and then reserves the new total.
+   * ByteBudget allows a reservation above its limit only if nothing else is reserved, so this lets a request that runs alone exceed the
+   * limit.
    */
   tryGrow(bytes: number): boolean {
     this.#budget.release(this.#bytes);
@@ -46,8 +47,8 @@ export class RecordLimits {
   readonly reads: ByteBudget;
   readonly #clock: Clock;
   /**
-   * When each principal's quota throttling ends. Kafka's way of pausing the connection has no effect here, because each HTTP request opens
-   * new Kafka connections.
+   * For each principal, the time until which a quota throttles it. Kafka throttles by pausing the client's connection. That has no effect
+   * here, because each HTTP request opens new Kafka connections.
    */
   readonly #throttleEndsMs = new Map<string, number>();
 

@@ -8,7 +8,10 @@ import { Count, Flag, INT32_MAX, Int64, Offset, Partition, Problem, TopicPath, w
 import { GapList } from "./gap-schema.ts";
 
 export const MAX_RECORDS = 10_000;
-/** The maximum number of headers of a record. A header takes two bytes in a batch, and about a hundred as an object. */
+/**
+ * The maximum number of headers of a record. It limits memory, because a header can take only two bytes in a batch, but takes about a
+ * hundred as a JavaScript object.
+ */
 export const MAX_RECORD_HEADERS = 10_000;
 const MEBIBYTE = 1024 * 1024;
 

@@ -1,6 +1,7 @@
 /**
- * Records as server-sent events. An event is one page, and its id is the page's cursor. The next page is read only when the connection has
- * taken the last one. Each page is a read of its own, so permissions are checked for each.
+ * Streams records as server-sent events. Each event is one page of records, and its id is the cursor that continues after that page. The
+ * next page is read only when the connection has accepted the previous one. Each page is a separate read, so permissions are checked for
+ * each.
  */
 import type { HttpUser } from "../../users/http-user.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
@@ -10,7 +11,10 @@ import { type Reading, readPage } from "./read-records.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";
 
 const HEARTBEAT_MS = 5000;
-/** The pause between pages that reach the end, so that a steady trickle of records does not cost a read for each. */
+/**
+ * How long a stream of records pauses before its next read, once it has reached the end of the topic. Records accumulate meanwhile, so that
+ * a steady trickle does not cost one read for each record.
+ */
 const GATHER_MS = 20;
 /** The pause between pages of a stream with `maxLag`. Such a stream may skip records, and is meant for a person who watches it. */
 const WATCH_MS = 250;

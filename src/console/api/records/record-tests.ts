@@ -8,8 +8,9 @@ import type { IndexedBatch } from "./indexed-batch.ts";
 type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
 
 /**
- * Returns a test for `IndexedBatch.findKey` that rules out records by the raw bytes of their keys. Returns undefined if the raw bytes are
- * not enough for that. With `decodes`, every key with a schema id passes, because it may match once it is decoded.
+ * Returns a test for `IndexedBatch.findKey` that rules out records by the raw bytes of their keys. Returns undefined if this search cannot
+ * be decided by those bytes. If the search decodes records by their schemas (`decodes`), every key with a schema id passes the test,
+ * because it may match once it is decoded.
  */
 export function tryMakeKeyTest({ keyForms }: RecordFilter, batch: IndexedBatch, decodes: boolean): KeyTest | undefined {
   if (keyForms === undefined || (decodes && batch.contains(SCHEMA_ID_HEADERS.key))) return undefined;

@@ -1,6 +1,7 @@
 /**
- * The background job that skips the batches in which a record search finds nothing, which are nearly all. It stops at a batch with a match,
- * with a record to decode, or with damage, and leaves that to `partition-scan.ts`.
+ * The background job that speeds up a record search. It skips the batches without a match, which are nearly all batches. It stops at the
+ * first batch that has a match, has a record that needs schema decoding, or is damaged. `partition-scan.ts` then examines that batch on the
+ * event loop.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -23,7 +24,10 @@ export interface SearchTools {
   readonly blockCodecs: BlockCodecs;
 }
 
-/** The result of one call of `skim`: the leading batches in which nothing matches. */
+/**
+ * The result of one call of `SearchJob.skim`. It counts the batches at the start of the input in which nothing matches, and their records
+ * and bytes.
+ */
 export interface Skimmed {
   readonly batches: number;
   readonly records: number;
@@ -31,7 +35,10 @@ export interface Skimmed {
   readonly contentBytes: number;
 }
 
-/** The limits of one call of `skim`. It returns soon after reaching one, so that the read can keep its own limits of time and bytes. */
+/**
+ * The limits of time and decompressed bytes for one call of `SearchJob.skim`. The call returns soon after reaching either, so that the HTTP
+ * read that waits for it can keep its own limits.
+ */
 const STEP = { ms: 50, contentBytes: 2 * 1024 * 1024 };
 const MAX_CONTENT_BYTES = 16 * 1024 * 1024;
 
@@ -48,7 +55,10 @@ export class SearchJob implements JobSteps {
     this.#tools = tools;
   }
 
-  /** Each batch is `bytes[start, end)`, and `spans` holds those two numbers for each batch. */
+  /**
+   * Searches the batches in order, and counts those before the first one that may have a match. `spans` has two numbers for each batch: its
+   * start and its end in `bytes`.
+   */
   async skim({ bytes, spans }: { readonly bytes: Uint8Array; readonly spans: readonly number[] }): Promise<Skimmed> {
     const { clock, blockCodecs } = this.#tools;
     const [slices, endMs] = [new TimeSlices(clock, "a search"), clock.monotonicMs() + STEP.ms];

@@ -42,7 +42,8 @@ function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded,
   const { chosen } = decoded;
   const named = chosen && { subject: chosen.subject, version: chosen.version, message: chosen.message };
   if (decoded.kind === "problem") {
-    // The prefix "schema ID: " is removed if the registry's own message already names the schema.
+    // The decoder's message begins with a prefix such as "schema 7: ". That prefix is removed if the schema registry's message after it
+    // already names the schema.
     const problem = decoded.problem.replace(/^schema \S+: (?=Schema )/, "");
     return { id: decoded.id, ...named, problem, isSchemaUnknown: decoded.isSchemaUnknown };
   }

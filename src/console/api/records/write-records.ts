@@ -1,8 +1,9 @@
 /**
  * Produces the records of one HTTP request, and reports for each whether it is durable.
  *
- * A request gets no producer id of its own, because those would fill each partition's producer state. So unless the caller supplies a
- * producer id, a batch is resent only if it was certainly not appended. After a failure, the later records for that partition are not sent.
+ * The broker does not allocate a producer id for each request, because those ids would fill each partition's producer state. So the write
+ * is idempotent only if the caller supplies a producer id. Without one, a batch is resent only if it was certainly not appended. After a
+ * failure, the later records for that partition are not sent.
  */
 
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
@@ -20,11 +21,17 @@ import type { ApiProblem } from "../problems.ts";
 import type { RecordOutcome } from "./produce-schemas.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
 
-/** The Produce timeout. It is below the client's own deadline, so that the broker's response arrives. */
+/**
+ * The `timeoutMs` of a Produce request. It is shorter than the Kafka client's own request deadline, so that the client receives the
+ * broker's response even after a timeout.
+ */
 const TIMEOUT_MS = 10_000;
 const MAX_THROTTLE_WAIT_MS = 2000;
 const PARTITIONS_AT_ONCE = 16;
-/** How often a batch is resent without its invalid records. The leader may name only the first of thousands. */
+/**
+ * The maximum number of times that a rejected batch is resent without the records that the leader has named as invalid. The leader may name
+ * only the first of thousands of invalid records each time.
+ */
 const MAX_RESENDS = 16;
 
 export interface PlacedRecord extends RecordInput {
@@ -47,7 +54,7 @@ export interface WriteOrder {
   readonly topic: TopicInfo;
   /** The caller's producer id and sequence number. If they are set, all records belong to one partition and form one batch. */
   readonly sequence: Sequence | undefined;
-  /** A record that is too large or invalid fails alone, and does not stop the others. */
+  /** If true, a record that is too large or invalid fails alone. The other records of its partition are still written. */
   readonly skipsRejected?: boolean;
 }
 

@@ -16,7 +16,10 @@ import { askAsUser, makePermissions } from "./user-registry.ts";
 
 const ROWS_AT_ONCE = 8;
 
-/** One response has the names of about 300,000 subjects. Only more than that are read in pages, which is slower. */
+/**
+ * Returns the names of the schema registry's subjects. One response of the registry can hold about 300,000 names. If there are more, they
+ * are read page by page, which is slower.
+ */
 async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Promise<readonly string[]> {
   const ask = askAsUser(scope);
   const target = `/subjects?deletedOnly=${deleted}${topic === undefined ? "" : `&subjectPrefix=${topic}-`}`;
@@ -29,8 +32,8 @@ async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Pr
 }
 
 /**
- * Lists the subjects of a tenant's topic, which may be in the tenant's schema context or in the default one. They are returned as TOPIC-key
- * and TOPIC-value with the topic's full name, under which the registry finds both.
+ * Lists the schema registry subjects of a tenant's topic. They may be stored in the tenant's schema context or in the default context. They
+ * are returned as TOPIC-key and TOPIC-value, where TOPIC includes the tenant's prefix. The registry resolves those names for both contexts.
  */
 async function listOfTenantTopic(scope: UserScope, query: SubjectQuery, topic: string): Promise<string[]> {
   const permissions = makePermissions(scope);

@@ -114,7 +114,8 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
     const registry = openRegistry(context.var);
     const found = await registry.readVersion(path.subject, path.version, true);
     const { subject, version, id, schemaType: type } = found;
-    // For a member of a tenant, the registry has already qualified the references.
+    // The subject of each schema reference is qualified with its schema context here. For a member of a tenant, the registry has already
+    // done that.
     const isForMember = isMember(context.var.services.authorizer, context.var.user);
     const references = found.references.map((each) => (isForMember ? each : { ...each, subject: qualifyReference(subject, each.subject) }));
     return context.json(

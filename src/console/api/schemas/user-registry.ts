@@ -15,7 +15,10 @@ export function makePermissions({ services, user }: UserScope) {
   return {
     may: (action: Action, subject: string): boolean => permissions.may(action, names.read(subject)),
     administersContext: (): boolean => permissions.administers(names.read("")),
-    /** Returns undefined if the subject has no topic that the user may know of. */
+    /**
+     * Returns the topic that a subject belongs to, such as `orders` for `orders-value`. Returns undefined if that topic does not exist, or
+     * is outside the user's tenant.
+     */
     findTopic: (subject: string): string | undefined =>
       names.isOutside(names.read(subject)) ? undefined : services.metadata.image.getTopic(names.toResourceName(names.read(subject)))?.name,
   };

@@ -1,6 +1,6 @@
 /**
- * Sums the brokers' time series of throughput and latency. A step is 10 s, and a cell is a run of steps that a broker reports as one sum.
- * Steps that lack the data of a restarted or failed broker are flagged as partial.
+ * Sums the brokers' time series of throughput and latency. Time is divided into steps of 10 s. A broker may report several consecutive
+ * steps as one sum, which is called a cell. A step that lacks the data of a restarted or failed broker is flagged as partial.
  */
 import { addTo, HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS, type StatsReport } from "../../../protocol/stats-report.ts";
 import { estimateLatency, round } from "./add-stats.ts";
@@ -40,8 +40,8 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
     const counts = steps.reduce<number[]>((sum, step) => addTo(sum, step.counts), []);
     return { counts, seconds: (steps.length * STEP_MS) / 1000, isPartial: steps.some(({ isPartial }) => isPartial) };
   });
-  // A point that lacks a broker's history and has counted nothing is unknown (null), not 0. All traffic may have been at the missing
-  // broker.
+  // A point of the chart is unknown (null), not 0, if it counts no traffic and lacks the history of a broker. All traffic may have been at
+  // that broker.
   const rateOf = (at: number) =>
     points.map(({ counts, seconds, isPartial }) =>
       seconds === 0 || (isPartial && !counts[at]) ? null : round((counts[at] ?? 0) / seconds),
@@ -61,8 +61,8 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
 }
 
 /**
- * Returns the counts for each 10 s step. Brokers report them by cell, which is a run of steps. A step that no broker has counted is left
- * out, and the other steps of its cell share the cell's counts evenly.
+ * Returns the traffic counters for each 10 s step. Brokers report one sum for each cell, which is a run of consecutive steps. That sum is
+ * divided evenly among the cell's steps. A step of which no broker has a history gets no share, and is left out of the result.
  */
 function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isOfTopic: boolean): Map<number, Step> {
   const borders = histories[0]?.borders ?? [];
@@ -82,16 +82,18 @@ function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isO
 }
 
 /**
- * For each 10 s step, finds whether the brokers that still have its history led all of the partitions then, or only some. Steps in which
- * they led none are left out.
+ * Finds out how complete the traffic history is for each 10 s step. A broker's history is lost when it restarts or fails. A step is "all"
+ * if the brokers that still have its history led all partitions at that time, and "some" if they led only some. A step in which they led
+ * none is left out.
  */
 function findShares(histories: readonly HistoryFields[], firstStep: number, endStep: number, isOfTopic: boolean) {
   const shares = new Map<number, "all" | "some">();
-  // The number of partitions, and the number that each broker led, are traced back from the present. In the step in which a partition
-  // moved, both brokers count as its leader.
+  // The loop below goes back in time from the present. For each 10 s step, it reconstructs how many partitions existed, and how many each
+  // broker led. In the step in which a partition moved, both the old and the new leader count it.
   let partitions = histories[0]?.ownership?.partitions ?? 0;
   const brokers = histories.map(({ firstStep, ownership }) => ({
-    // A broker of an earlier release does not report how many partitions it led, so it is assumed to have led all the others.
+    // A broker of an earlier release does not report how many partitions it led. It is assumed to have led all partitions that the other
+    // brokers did not lead.
     owned: ownership?.owned ?? Number.POSITIVE_INFINITY,
     firstStep: ownership === undefined ? Math.max(firstStep, endStep - HISTORY_STEPS) : firstStep,
     changes: new Map(ownership?.changes.map(([step, gained, created]) => [step, { gained, created }])),
@@ -103,8 +105,8 @@ function findShares(histories: readonly HistoryFields[], firstStep: number, endS
     for (const broker of brokers) {
       const { gained = 0, created = 0 } = broker.changes.get(step) ?? {};
       if (step > broker.firstStep) owned += Math.max(broker.owned, broker.owned - gained);
-      // A broker has seen only the end of the step in which its history begins. That is complete only for partitions that were created
-      // then.
+      // A broker's history begins in the middle of a 10 s step. So for that step, its data is complete only for the partitions that were
+      // created during the step.
       else if (step === broker.firstStep) owned += created;
       isRemembered ||= step >= broker.firstStep;
       broker.owned -= gained;

@@ -12,7 +12,10 @@ export function nameRates(rates: RateFields): Rates {
   return { producedBytes, producedRecords, fetchedBytes, fetchedRecords };
 }
 
-/** Returns the stats by topic name. Every broker knows all uploaded data, but only its own records that are not uploaded yet. */
+/**
+ * Sums the brokers' rates and stored bytes for each topic. Every broker reports the same uploaded bytes, so those are counted once. The
+ * bytes that are not uploaded yet are known only to each leader, so those are summed.
+ */
 export async function addTopics(slices: TimeSlices, reports: Iterable<StatsReport>): Promise<Map<string, TopicStats>> {
   const rows = Iterator.from(reports).flatMap(({ topics }) => topics);
   const topics = new Map<string, TopicStats>();

@@ -5,9 +5,15 @@
 import type { Clock } from "../../../base/clock.ts";
 
 export const ROUND_MS = 2_000;
-/** While this number of rounds is unread, further rounds are skipped. */
+/**
+ * The maximum number of rounds (periodic updates of the stats) that are queued for a slow HTTP client. While the queue is full, further
+ * rounds are skipped.
+ */
 export const QUEUED_ROUNDS_MAX = 4;
-/** A reader that misses this number of consecutive rounds counts as gone. */
+/**
+ * The event stream ends after this many consecutive rounds (periodic updates of the stats) were skipped because the HTTP client did not
+ * read.
+ */
 export const SKIPPED_ROUNDS_MAX = 60;
 
 export type ServerEvent = readonly [name: string, data: unknown];
@@ -17,11 +23,14 @@ export interface EventStreamOptions {
   /** Aborts when the reader has disconnected. */
   readonly signal: AbortSignal;
   /**
-   * Called when the reader first asks for bytes. `ended` aborts when the stream ends. Returns the function that makes the events of a
-   * round.
+   * Is called when the HTTP client first reads from the stream. `ended` aborts when the stream ends. It returns the function that builds
+   * the events of one round, which is one periodic update of the stats.
    */
   readonly begin: (ended: AbortSignal) => () => Promise<readonly ServerEvent[]>;
-  /** Called before a round is built, and before it is sent. If it returns an event, that event ends the stream. */
+  /**
+   * Returns the final event if the stream must end, for example because the login has ended. It is called before each update of the stats
+   * is built, and again before that update is sent.
+   */
   readonly findEnd: () => ServerEvent | undefined;
   readonly rounds: number;
 }

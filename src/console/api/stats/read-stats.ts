@@ -26,7 +26,10 @@ export interface SummarizedTopics extends StatsOfTopics {
   summarize(name: string, partitions: number): { records: string | null; cleanupPolicy: string | null };
 }
 
-/** Takes at most 1,000 names. Without names, it reads the stats of all topics. */
+/**
+ * Reads the rates and sizes of the named topics from all brokers. `names` may have at most 1,000 entries. Without it, the stats of all
+ * topics are read.
+ */
 export async function readTopicStats(kafka: KafkaClient, names?: readonly string[]): Promise<SummarizedTopics> {
   const { reports, missing } = await askBrokers(
     kafka,
@@ -43,7 +46,10 @@ export async function readTopicStats(kafka: KafkaClient, names?: readonly string
   return { get: (name) => topics.get(name) ?? IDLE, summarize, missing };
 }
 
-/** `get` takes the name of a tenant, and returns the sum of its topics. */
+/**
+ * Reads the rates and sizes of all topics, grouped by tenant. The result's `get` takes the name of a tenant, and returns the sum over that
+ * tenant's topics.
+ */
 export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics> {
   const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readAddressedNode);
   const slices = startListing(kafka.options);
@@ -59,7 +65,8 @@ export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics
 }
 
 /**
- * Returns the range of 10 s steps to report. It is computed before the brokers are asked, so that the last step is over at each of them.
+ * Returns the time range of a history, in steps of 10 s, ending with the last complete step. It is computed before the brokers are asked,
+ * so that this step is complete at each of them.
  */
 function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
@@ -71,14 +78,17 @@ function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: endStep + 1, steps };
 }
 
-/** Without a topic, it reads the history of the totals. */
+/** Reads the time series of throughput and latency from all brokers, for one topic. Without `topic`, it reads the totals of all topics. */
 export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
   const span = getSpan(kafka, range);
   const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span }, readAddressedNode);
   return { ...addHistories([...reports.values()], span, topic !== undefined), missing };
 }
 
-/** Every broker is asked, because any may have been the group's coordinator. */
+/**
+ * Reads the time series of a consumer group's lag. Every broker is asked, because any of them may have been the group's coordinator during
+ * that time.
+ */
 export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, group: string): Promise<LagHistory> {
   const span = getLagSpan(kafka, range);
   const { reports, missing } = await askBrokers(kafka, { group, span }, readAddressedNode);
@@ -87,8 +97,8 @@ export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, gr
 }
 
 /**
- * Returns the group's complete lag samples of the last hour, followed by the present `lag`. Only the current coordinator is asked, so no
- * other broker can delay the result.
+ * Returns a consumer group's lag samples of the last hour, followed by the present `lag`. Samples that lack the lag of some topic are left
+ * out. Only the group's current coordinator is asked, so that no other broker can delay the result.
  */
 export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
   const report = await askBroker(await kafka.coordinator(group), STATS_CALL, { group, span: getLagSpan(kafka, "hour") });

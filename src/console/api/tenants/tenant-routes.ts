@@ -137,7 +137,10 @@ const STATUSES: Statuses = [
   [/^(?:tenants?|cluster-format|authorizer)-/, 409],
 ];
 
-/** The request is not retried, because a creation without a response may have taken effect. */
+/**
+ * Sends a tenant request to the broker, and turns its errors into HTTP errors. The request is not retried, because a creation may have
+ * taken effect although its response was lost.
+ */
 function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantReport[]> {
   return askTenants(kafka, question).catch(throwProblem);
 }

@@ -48,7 +48,7 @@ export function addPartitionRoutes(api: ApiRouter): void {
       const { skip, limit } = context.req.valid("query");
       const topic = await readTopic(kafka, context.req.valid("param").topic);
       const page = { ...topic, partitions: topic.partitions.slice(skip, skip + limit) };
-      // The rows of a leader that does not respond have null as offsets.
+      // If a partition's leader does not respond, the request still succeeds, and that partition's offsets are null.
       const read = (place: bigint) => readPlaces(kafka, [page], place, () => {});
       const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
       const gaps = await readGaps(kafka, page, (partition) => ends.get(keyOf({ topic: page.name, partition })));

@@ -15,7 +15,7 @@ function toPlainText(html: string): string {
 }
 
 export function describeSettingKind(name: string): SettingKind {
-  // A broker of a later release may know more settings.
+  // An unknown setting gets a neutral description. It can come from a broker of a later release, which knows more settings.
   const { type = "string", doc = "", meaning = { acts: true, note: "" } } = getTopicSetting(name) ?? {};
   return { name, type, documentation: toPlainText(doc), hasEffect: meaning.acts, note: meaning.note };
 }

@@ -52,8 +52,8 @@ export function addSettingRoutes(api: ApiRouter): void {
       const { kafka, services } = context.var;
       const configs = await kafka.retrying(() => readConfigs(kafka, topicResource(context.req.valid("param").topic)));
       const items = configs.map(({ name, value, source }) => {
-        // Showing the broker's default leaks nothing. DescribeConfigs gives this user the same value as a synonym, in the unit of the
-        // broker's setting.
+        // The default of each topic setting is taken from the broker's configuration, without a further ACL check. That reveals nothing
+        // new. DescribeConfigs for the topic gives this user the same value as a config synonym, in the unit of the broker's setting.
         const known = getTopicSetting(name);
         const fallback = source !== "topic" ? value : known === undefined ? null : getBrokerDefault(services.config, known);
         return { ...describeSettingKind(name), value, source, default: fallback };
@@ -85,7 +85,7 @@ export function addSettingRoutes(api: ApiRouter): void {
       const { settings, dryRun, acceptDataLoss } = context.req.valid("json");
       const { topic } = context.req.valid("param");
       const changes = Object.entries(settings);
-      // The records are counted first, because the change can delete them at once.
+      // The records that the new settings would delete are counted before the change, because the change can delete them at once.
       const loss = await findRecordLoss(kafka, topic, changes, {
         getDefault: (setting) => getBrokerDefault(context.var.services.config, setting),
       });

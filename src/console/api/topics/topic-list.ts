@@ -1,6 +1,6 @@
 /**
- * One page of the topics that a user may describe. It reads the metadata image, because a Metadata response for all topics names every
- * partition.
+ * Returns one page of the topics that a user may describe. It reads the broker's in-memory cluster metadata instead of sending a Metadata
+ * request, whose response for all topics would list every partition.
  */
 
 import { filterInSlices } from "../../../base/collections/in-slices.ts";
@@ -27,7 +27,7 @@ export async function listTopics(scope: Scope, query: TopicQuery): Promise<Topic
     if (sort === "records") return Number(ofAll!.summarize(name, partitionCount).records ?? -1);
     return sort === "name" ? name : sort === "partitions" ? partitionCount : ofAll!.get(name)[sort];
   };
-  // Topics with the same key are in the order of their names.
+  // The topics are sorted by name first. The second sort is stable, so topics that are equal in the requested column stay in order of name.
   const byName = sort === "name" ? found : await sortBy(slices, found, ({ name }) => name, "asc");
   const page = takePage(await sortBy(slices, byName, keyOf, order), query);
   if (page.length === 0) return { items: [], total: found.length, missing: [] };

@@ -16,8 +16,8 @@ export interface Inputs {
 export const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exception": "name" };
 
 /**
- * Returns which of the settings `names` has caused the error. The message is searched only if the error names no setting itself, because it
- * may quote a value that looks like another setting's name.
+ * Returns the topic setting, among `names`, that has caused the error. The error's `setting` field takes priority. The error message is
+ * searched only as a fallback, because it may quote a value that looks like the name of another setting.
  */
 function findFaultySetting(error: Trouble, names: readonly string[]): string | undefined {
   const refused = error instanceof KafkaTrouble || error instanceof InvalidSetting ? error.setting : undefined;
@@ -37,7 +37,10 @@ export function explain(error: unknown, { fields = {}, settings = [] }: Inputs):
   return field === undefined ? error : new ApiProblem(status, code, message, { field, ...remedyOf(error) });
 }
 
-/** Makes a change, with retries. This broker then catches up with the metadata log, so that the user's next request shows the change. */
+/**
+ * Runs `make`, which changes a topic, with retries. This broker then catches up with the metadata log, so that the user's next request
+ * shows the change.
+ */
 export async function change<Result>(
   { kafka, services }: Pick<ApiEnv["Variables"], "kafka" | "services">,
   inputs: Inputs,

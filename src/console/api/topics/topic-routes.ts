@@ -169,7 +169,8 @@ function addChanges(api: ApiRouter): void {
       const { name, atMs, settings = {} } = context.req.valid("json");
       const at = { kind: "place", timestamp: atMs === undefined ? LATEST : BigInt(atMs) } as const;
       const wanted = { name, at, settings: Object.entries(settings), isUncleaned: false };
-      // An invalid source name must not be reported as an invalid name of the fork.
+      // The source topic is checked separately first. Inside `change`, an invalid source name would be reported as an error in the name of
+      // the new topic (the fork).
       await readTopic(kafka, source);
       const fork = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, async () =>
         createFork(kafka, await readTopic(kafka, source), wanted),

@@ -31,14 +31,14 @@ export const RESOURCES: Readonly<Record<AclRow["resource"], string>> = {
   USER: "User",
 };
 
-/** Converts typed text to a principal. A name without "User:" or "Group:" is taken as a user. */
+/** Converts the text that the user has entered to a Kafka principal. A name without "User:" or "Group:" is taken as a user. */
 export function toPrincipal(typed: string): string {
   return typed.startsWith("Group:") ? typed : `User:${toStoredName(typed.replace(/^User:/, ""))}`;
 }
 
 /**
- * Converts the typed name of a topic, group or transactional id to its stored name, which has a tenant's prefix. `*` is left for the broker
- * to interpret.
+ * Converts the name of a topic, consumer group or transactional id, as the user has entered it, to the stored name. For a member of a
+ * tenant, that adds the tenant's prefix. The wildcard `*` stays unchanged, and the broker interprets it.
  */
 export const toResourceName = (typed: string): string => (typed === "*" ? typed : toStoredName(typed));
 

@@ -1,4 +1,7 @@
-/** Shows which existing names a new tenant would adopt because they have its prefix, and the conflicts. The data comes from a dry run. */
+/**
+ * Previews the creation of a tenant. It shows the existing topics, consumer groups and other names that would become the tenant's because
+ * they begin with its prefix, and the conflicts that this would cause. The data comes from a dry run.
+ */
 import type { AdoptionPlan } from "../../api/tenants/tenant-schemas.ts";
 import { api, Checkbox, ErrorNotice, formatCount, Notice, UserText, useLoad } from "../kit/kit.ts";
 

@@ -59,7 +59,8 @@ export function DrainProgress({ broker: { id, partitions, marks, state }, list }
   const isMarked = marks.includes("operator") || marks.includes("leaving") || state === "draining";
   const moving = list.moves.filter((move) => move.from === id && (move.state === "running" || move.state === "waiting"));
   const isEmptying = isMarked || (partitions > 0 && moving.reduce((sum, { count }) => sum + count, 0) >= partitions);
-  // No broker stores how many partitions there were when the drain began. So the total is the highest count that this browser tab has seen.
+  // The progress bar needs the number of partitions that the broker had when the drain began. No broker stores that, so the highest number
+  // that this browser tab has seen is used.
   const total = useRef(partitions);
   total.current = isEmptying ? Math.max(total.current, partitions) : partitions;
   if (!isEmptying) return null;

@@ -1,4 +1,7 @@
-/** One application: its findings, errors, hints, rates and their trends, groups, topics and connections. */
+/**
+ * The console's page for one client application: its findings (detected problems), errors, configuration hints, rates and their trends,
+ * consumer groups, topics and connections.
+ */
 
 import type { ClientError, ClientTopic } from "../../../protocol/report-schemas.ts";
 import type { ClientApplication, ClientList } from "../../api/clients/client-schemas.ts";

@@ -36,7 +36,7 @@ export function UserName({ principal }: Pick<ClientApplication, "principal">) {
   return principal === null ? <span class="muted">Not authenticated</span> : <UserText text={principal.replace(/^User:/, "")} truncate />;
 }
 
-/** The first value, and how many others there are. */
+/** Shows the first of the texts, followed by the number of the others, such as "+2". */
 export function FirstOf({ texts: [first, ...others] }: { texts: readonly string[] }) {
   if (first === undefined) return <span class="muted">{UNKNOWN}</span>;
   return (
@@ -73,7 +73,10 @@ export function FindingsBadge({ findings }: { findings: readonly Finding[] }) {
   );
 }
 
-/** `isComplete` is false if a broker has not reported. The application may have errors there. */
+/**
+ * Shows badges for an application's errors, findings, throttling and hints. `isComplete` is false if some broker has not reported. The
+ * badge then says "No errors known" instead of "No errors".
+ */
 export function Status({ application, isComplete }: { application: ClientApplication; isComplete: boolean }) {
   const { throttledShare, hints, findings } = application;
   const errors = listProblems(application).filter(({ error }) => error !== "THROTTLED" || throttledShare === 0);
@@ -93,7 +96,10 @@ export function Status({ application, isComplete }: { application: ClientApplica
 export const keyOfError = ({ api, error, topic, group, transactionalId, isRoutine }: ClientError): string =>
   JSON.stringify([api, error, topic, group, transactionalId, isRoutine]);
 
-/** An item of a list with the class `clients-findings`. With `application`, it says whose error it is. */
+/**
+ * Shows one client error as an item of a list with the CSS class `clients-findings`. If `application` is given, the item also names the
+ * application that got the error.
+ */
 export function ErrorItem({ error, application }: { error: ClientError; application?: ApplicationName }) {
   const { api, topic, group, transactionalId, reason, remedy, count, firstMs, lastMs } = error;
   return (

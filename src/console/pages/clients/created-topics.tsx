@@ -2,7 +2,7 @@
 import { Fragment } from "preact";
 import { NameLink, Notice, topicUrl } from "../kit/kit.ts";
 
-/** It renders nothing if `topics` is empty. */
+/** Shows a notice that lists the automatically created topics. It renders nothing if `topics` is empty. */
 export function CreatedTopics({ topics }: { topics: readonly string[] }) {
   if (topics.length === 0) return null;
   return (

@@ -1,4 +1,7 @@
-/** The findings of an application, a group or a topic, or of all of them. They look as in the Overview. */
+/**
+ * The card that lists findings, which are detected problems that cause no error. It shows those of one application, consumer group or
+ * topic, or all of them, in the same style as the Overview page.
+ */
 import type { FindingList } from "../../api/clients/client-schemas.ts";
 import { Card, ErrorText, formatCount, type Loaded, Notice, useApi } from "../kit/kit.ts";
 import { AttentionList } from "../overview/attention-list.tsx";
@@ -7,7 +10,8 @@ import "./clients.css";
 const REFRESH_MS = 10_000;
 
 export function useFindings(query: { group?: string; topic?: string; limit?: number }): Loaded<FindingList> {
-  // `withQuery` leaves out empty values, and a group can have the empty id.
+  // A consumer group can have the empty string as its id. That parameter is written into the path by hand, because `withQuery` drops
+  // parameters with empty values.
   return useApi<FindingList>(query.group === "" ? "/findings?group=" : "/findings", { query, refreshMs: REFRESH_MS });
 }
 

@@ -1,4 +1,7 @@
-/** Silences a finding, and lists the silenced ones. Both are shown only to a user who may change the cluster's settings. */
+/**
+ * The console's controls that silence a finding (a detected problem), so that brokers no longer report it, and the list of silenced
+ * findings. Both are shown only to a user who may change the cluster's settings.
+ */
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 import type { Attention } from "../../../client/admin/result-schemas.ts";
@@ -25,7 +28,7 @@ import "./clients.css";
 const PATH = "/findings/silences";
 const REFRESH_MS = 30_000;
 
-/** Counts the changes of silences that this browser tab has made. Each increment reloads the list of silences. */
+/** Counts how often this browser tab has silenced a finding or ended a silence. Each increment reloads the list of silenced findings. */
 const changes = signal(0);
 
 function listChoices({ code, group, applications = [] }: Attention): Silence[] {
@@ -38,7 +41,8 @@ function listChoices({ code, group, applications = [] }: Attention): Silence[] {
 }
 
 function SilenceDialog({ choices, onClose }: { choices: readonly Silence[]; onClose: () => void }) {
-  // The choices stay as they were, although the page refreshes the finding meanwhile.
+  // The dialog keeps the options (consumer group or applications) that it was opened with, although the page keeps refreshing the finding
+  // behind it.
   const [offered] = useState(choices);
   const [chosen, setChosen] = useState("0");
   const silence = offered[Number(chosen)]!;

@@ -13,7 +13,10 @@ export interface TrendChart {
 
 const WHOLE_STEPS = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
-/** Drops the value of the current, incomplete step, unless fewer than the two points of a line would remain. */
+/**
+ * Drops the last value of a chart, because the current 30 s interval is incomplete. The value is kept if fewer than two points would
+ * remain, since a line needs two.
+ */
 const dropPresent = <Value,>(values: readonly Value[]) => (values.length > 2 ? values.slice(0, -1) : values);
 
 export function TrendCard({ timesMs, charts }: { timesMs: readonly number[]; charts: readonly TrendChart[] }) {

@@ -63,7 +63,7 @@ function nameFailed(ids: readonly number[]): string {
   return ids.length === 1 ? `Task ${ids[0]} has failed` : `Tasks ${ids.join(", ")} have failed`;
 }
 
-/** Tasks with the same error share one notice. */
+/** Shows the stack traces of a failed connector and of its failed tasks. Tasks with the same stack trace share one notice. */
 function Errors({ connector }: { connector: ConnectorDetail }) {
   const errors = new Map<string, number[]>();
   for (const { id, trace } of connector.tasks) if (trace !== null) errors.set(trace, [...(errors.get(trace) ?? []), id]);

@@ -21,8 +21,8 @@ export function StateBadge({ state }: { state: ConnectState }) {
 }
 
 /**
- * Shows a connector's state and its failed tasks. "Running" is left out if a task has failed, because Connect reports that state even if
- * all have.
+ * Shows a connector's state and the number of its failed tasks. The state "Running" is left out if a task has failed, because Kafka Connect
+ * reports a connector as running even if all its tasks have failed.
  */
 export function ConnectorBadges({ connector: { state, failedTasks } }: { connector: ConnectorRow }) {
   return (

@@ -1,4 +1,6 @@
-/** What surrounds every view: the navigation, the skip link and the toasts. */
+/**
+ * The layout around every page of the console: the navigation sidebar, the "Skip to content" link, and the short pop-up messages (toasts).
+ */
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import type { Session } from "../../api/session/session-schemas.ts";
 import { Card, ErrorState, Icon, Logo, PageHeader, session, UserText, useApi, usePath } from "../kit/kit.ts";
@@ -20,8 +22,8 @@ const SECTIONS = [
 ] as const;
 
 /**
- * Returns whether a section of the navigation is hidden from this user. A tenant's member has no permissions on the cluster, and only a
- * tenant's administrator has any on users and ACLs.
+ * Returns whether a section of the navigation is hidden from this user. Brokers and Links are hidden from a tenant's members, who have no
+ * permissions on the cluster. Access is hidden from them too, unless they administer the tenant.
  */
 function isRefused(href: string, { tenant, administers }: Session): boolean {
   return tenant !== null && (href === "/brokers" || href === "/links" || (href === "/access" && administers.length === 0));

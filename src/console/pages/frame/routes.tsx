@@ -40,7 +40,7 @@ export function Routes() {
     <Router>
       <Route path={`${PREFIX}/`} component={OverviewPage} />
       <Route path={`${PREFIX}/topics`} component={TopicsPage} />
-      {/* No topic has a tilde in its name. */}
+      {/* This path cannot clash with the page of a topic, because a topic name cannot contain "~". */}
       <Route path={`${PREFIX}/topics/~deleted`} component={DeletedTopicsPage} />
       <Route path={`${PREFIX}/topics/:topic`} component={TopicPage} />
       <Route path={`${PREFIX}/topics/:topic/settings`} component={TopicSettingsPage} />

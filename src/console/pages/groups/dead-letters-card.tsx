@@ -1,4 +1,7 @@
-/** The dead letters of a share group, and the dialog that sends them back step by step. */
+/**
+ * The console's card for the dead letters of a share group, and the dialog that sends them back to their source topics. The dialog repeats
+ * its request until all are sent, because each request sends a limited number.
+ */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetters, LetterStep } from "../../api/groups/change-schemas.ts";
 import {

@@ -26,7 +26,10 @@ export function LagTime({ lagMs }: { lagMs: number | null }) {
   return <span class={lagMs ? "nowrap" : "muted"}>{formatLagTime(lagMs)}</span>;
 }
 
-/** A state is green only if the group `isWell`, which means that it is known to have no errors and no other trouble. */
+/**
+ * Shows a consumer group's state as a badge. A stable group is green only if `isWell` is true, which means that the group is known to have
+ * no errors and no other problems.
+ */
 export function StateBadge({ state, isWell }: { state: string; isWell: boolean }) {
   const tone = STATE_TONES[state] ?? "neutral";
   return <StatusBadge look={[tone === "ok" && !isWell ? "neutral" : tone, state]} />;

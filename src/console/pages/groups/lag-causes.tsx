@@ -1,5 +1,6 @@
 /**
- * Shows two causes of a group's lag: an open transaction, and records that were deleted unread. The findings card shows the other causes.
+ * Shows two causes of a consumer group's lag: an open transaction that blocks the group, and records that were deleted before the group
+ * read them. Other causes appear in the Findings card of the same page.
  */
 import type { Finding } from "../../api/clients/client-schemas.ts";
 import type { GroupDetail, GroupPartition, OpenTransaction } from "../../api/groups/group-schemas.ts";

@@ -93,7 +93,10 @@ function TargetFields({ draft: { kind, value }, change, isNew }: FieldsProps & {
   );
 }
 
-/** Without `detail`, the group is new, and its topics must be named. */
+/**
+ * The form fields that choose the topics and partitions whose offsets change. `detail` is undefined for a new consumer group, which has no
+ * topics yet, so the user must name them.
+ */
 function TopicFields({ draft: { topics }, change, detail }: FieldsProps & { detail?: GroupDetail }) {
   const known = detail?.topics.map(({ name }) => name) ?? [];
   const add = () =>

@@ -51,11 +51,14 @@ async function toError(response: Response): Promise<ApiError> {
   return new ApiError(response.status, typeof problem?.message === "string" ? { ...fallback, ...problem } : fallback);
 }
 
-/** `path` is below /api/v1. Status 401 leads to the login page. */
+/**
+ * Sends a request to the HTTP API, and returns the response. `path` is relative to /api/v1. A failure is thrown as an ApiError, and status
+ * 401 also redirects to the login page.
+ */
 export async function fetchApi(path: string, options: ApiOptions = {}): Promise<Response> {
   const { ofRegistry, method, query, body, rawBody, headers, signal } = options;
-  // Behind a path prefix, %2F and %25 are escaped a second time, because a proxy that removes the prefix may decode a slash in a name.
-  // ../../path-prefix.ts undoes the second escaping.
+  // A name in the path can contain an escaped slash (%2F). If the console is behind a proxy with a path prefix, that proxy may decode it.
+  // So %2F and %25 are escaped a second time, and ../../path-prefix.ts undoes that at the broker.
   const sent = PREFIX === "" ? path : path.replace(/^[^?]*/, (start) => start.replace(/%(2F|25)/g, "%25$1"));
   const marked = sent === path ? {} : { "weir-escaped-twice": "1" };
   const response = await fetch(ofRegistry ? toBrowserUrl(withQuery(`/registry${sent}`, query)) : apiUrl(sent, query), {
@@ -71,7 +74,7 @@ export async function fetchApi(path: string, options: ApiOptions = {}): Promise<
   throw await toError(response);
 }
 
-/** As fetchApi, for a response in JSON or without content. */
+/** Sends a request like `fetchApi`, and returns the parsed JSON of the response, or undefined if the response has no body. */
 export async function api<Answer = undefined>(path: string, options?: ApiOptions): Promise<Answer> {
   const text = await (await fetchApi(path, options)).text();
   return text === "" ? (undefined as Answer) : JSON.parse(text);

@@ -1,4 +1,4 @@
-/** Containers and small displays of one value. */
+/** The console's layout components, such as cards, and its small components that show one value, such as badges. */
 import type { ComponentChildren } from "preact";
 import { CopyButton } from "./buttons.tsx";
 
@@ -32,7 +32,7 @@ export function Card({ title, description, actions, flush, children }: CardProps
   );
 }
 
-/** A row of `Stat`s. */
+/** Lays out `Stat` tiles, which each show one labelled figure, in a row. */
 export function Stats({ children }: { children: ComponentChildren }) {
   return <dl class="stats">{children}</dl>;
 }
@@ -61,7 +61,7 @@ export function StatusBadge({ look: [tone, label] }: { look: readonly [Tone, str
   );
 }
 
-/** Names with their values. */
+/** Shows a list of labelled values. Each item is a pair of a label and its value. */
 export function Facts({ items }: { items: readonly (readonly [string, ComponentChildren])[] }) {
   return (
     <dl class="facts">
@@ -84,7 +84,7 @@ export function Meter({ share, tone = "info" }: { share: number; tone?: Tone }) 
   );
 }
 
-/** A command to copy. */
+/** Shows a command line, with a button that copies it to the clipboard. */
 export function Command({ text }: { text: string }) {
   return (
     <div class="command">

@@ -1,4 +1,6 @@
-/** Values over time. A null is a gap, and a value that is known only in part is dashed. */
+/**
+ * Line charts of values over time. A null value is a gap in the line. Values that are based on incomplete data are drawn as a dashed line.
+ */
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { Segmented } from "./fields.tsx";
@@ -9,7 +11,7 @@ import { isSystemDark, theme } from "./theme.ts";
 type Values = readonly (number | null)[];
 
 interface TimeChartProps {
-  /** For screen readers. */
+  /** The chart's name for screen readers. */
   label: string;
   timesMs: readonly number[];
   /** The lines of the chart, at most four. */
@@ -31,7 +33,9 @@ const RANGES = [
   ["day", "Day"],
 ] as const;
 
-/** How far the charts of a page look back, and the control that chooses it. */
+/**
+ * Returns the time range that the page's charts show (an hour or a day), and the control that switches it. The choice is stored in the URL.
+ */
 export function useChartRange() {
   const [query, change] = useQuery({ range: "hour" });
   const range = query.range === "day" ? "day" : "hour";

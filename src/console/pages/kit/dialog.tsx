@@ -13,8 +13,8 @@ interface DialogProps {
   title: string;
   onClose: () => void;
   /**
-   * If set, Escape and the close button call this instead of `onClose`, and the dialog stays open. It is meant for work that is still
-   * running.
+   * If set, Escape and the close button call this instead of `onClose`, and the dialog stays open. A dialog sets it while its work is still
+   * running, so that it is not closed by accident.
    */
   onKeep?: (() => void) | undefined;
   wide?: boolean | undefined;
@@ -64,7 +64,7 @@ interface FormDialogProps extends DialogProps {
   onSubmit: () => unknown;
   danger?: boolean | undefined;
   canSubmit?: boolean;
-  /** More buttons. */
+  /** Additional buttons, which are shown between Cancel and the submit button. */
   actions?: ComponentChildren;
 }
 

@@ -31,7 +31,8 @@ function lose(): void {
   close();
   streamState.value = "lost";
   updateSoon(RETRY_MS);
-  // An EventSource does not show why it failed. This request leads to the login page if the login has ended.
+  // An EventSource does not reveal why it failed, so an ordinary API request is sent as a probe. If the login has ended, that request gets
+  // status 401, which redirects to the login page.
   fetchApi("/cluster").catch(() => {});
 }
 

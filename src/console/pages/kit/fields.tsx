@@ -12,7 +12,7 @@ interface FieldProps<Value> {
   error?: string | undefined;
   /** A warning about a value that is valid, but probably not what the user meant. */
   warning?: string | undefined;
-  /** In a toolbar: the label is only for screen readers. */
+  /** If true, the label is hidden visually, and remains only for screen readers. It is meant for fields in a toolbar. */
   hideLabel?: boolean;
   disabled?: boolean | undefined;
 }
@@ -62,7 +62,7 @@ interface InputProps extends TextProps {
   max?: number;
   step?: number | "any";
   autoComplete?: string;
-  /** Offered while the user types. */
+  /** Values that the browser suggests while the user types. */
   suggestions?: readonly string[];
 }
 
@@ -118,7 +118,7 @@ export function TextArea(props: TextProps & { rows?: number }) {
   );
 }
 
-/** A value, or a value with its label. */
+/** The options of a select box or of radio buttons. Each is either a value that is its own label, or a pair of a value and a label. */
 type Options<Value> = readonly (Value | readonly [Value, string])[];
 
 function toPairs<Value extends string>(options: Options<Value>): (readonly [Value, string])[] {

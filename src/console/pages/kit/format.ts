@@ -1,4 +1,4 @@
-/** Numbers and times as text. A value that is unknown is a dash, never 0. */
+/** Formats numbers and times as text for the console. An unknown value is shown as a dash, never as 0. */
 type Maybe<T> = T | null | undefined;
 
 export const UNKNOWN = "–";
@@ -6,24 +6,27 @@ export const UNKNOWN = "–";
 const threeDigits = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
-/** Exact, also for the decimal text of a 64-bit integer: "9,007,199,254,740,993". */
+/**
+ * Formats an integer with thousands separators. A 64-bit integer that is given as decimal text keeps all its digits:
+ * "9,007,199,254,740,993".
+ */
 export function formatInteger(value: Maybe<string | number | bigint>): string {
   if (value === null || value === undefined) return UNKNOWN;
   return String(typeof value === "number" ? Math.round(value) : value).replace(/\B(?=(\d{3})+$)/g, ",");
 }
 
-/** "1 topic", "2,000 topics" */
+/** Formats a count with its noun in the singular or the plural, such as "1 topic" or "2,000 topics". */
 export function formatCount(count: string | number, one: string, many = `${one}s`): string {
   return `${formatInteger(count)} ${String(count) === "1" ? one : many}`;
 }
 
-/** Rounded, for rates and axes: "12.3K". */
+/** Formats a number with at most three significant digits, such as "12.3K". It is used for rates and for the axes of charts. */
 export function formatCompact(value: Maybe<number>): string {
   if (value === null || value === undefined) return UNKNOWN;
   return compact.format(Math.abs(value) < 1 ? Number(value.toFixed(2)) : value);
 }
 
-/** "1.5 MB", in powers of 1,000. */
+/** Formats a size in decimal units (powers of 1,000), such as "1.5 MB". */
 export function formatBytes(bytes: Maybe<number>): string {
   if (bytes === null || bytes === undefined) return UNKNOWN;
   const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
@@ -47,7 +50,7 @@ export function formatDollars(dollars: Maybe<number>): string {
   return dollars > 0 && dollars < 0.01 ? "< $0.01" : cents.format(dollars);
 }
 
-/** `share` is between 0 and 1. */
+/** Formats a share between 0 and 1 as a percentage. For example, 0.25 becomes "25%". */
 export function formatPercent(share: Maybe<number>): string {
   return typeof share === "number" ? `${Number((share * 100).toFixed(share < 0.1 ? 1 : 0))}%` : UNKNOWN;
 }
@@ -59,14 +62,14 @@ const DURATION_UNITS = [
   ["s", 1000],
 ] as const;
 
-/** "2.4 ms", "7 d" */
+/** Formats a duration in the largest unit that fits, such as "2.4 ms" or "7 d". */
 export function formatDuration(ms: Maybe<number>): string {
   if (ms === null || ms === undefined) return UNKNOWN;
   const [unit, size] = DURATION_UNITS.find(([, size]) => Math.abs(ms) >= size) ?? ["ms", 1];
   return `${threeDigits.format(Number((ms / size).toFixed(2)))} ${unit}`;
 }
 
-/** "UTC" or "+02:00": the browser's time zone at that time. */
+/** Returns the UTC offset of the browser's time zone at the given time, such as "+02:00", or "UTC" if the offset is 0. */
 export function formatZone(epochMs: number): string {
   const minutes = -new Date(epochMs).getTimezoneOffset();
   return minutes === 0 ? "UTC" : (minutes < 0 ? "-" : "+") + new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);
@@ -75,7 +78,10 @@ export function formatZone(epochMs: number): string {
 /** Returns the hint that names the browser's time zone, for a field in which the user enters a time. */
 export const describeZone = (): string => `Time zone: ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
 
-/** "2031-05-04 13:02:59 +02:00". A time outside of the calendar is shown as its number. */
+/**
+ * Formats a timestamp as local time with its UTC offset, such as "2031-05-04 13:02:59 +02:00". A timestamp that a Date cannot represent is
+ * shown as its number.
+ */
 export function formatTime(epochMs: Maybe<number | string>, { withMs = false } = {}): string {
   const local = formatLocalTime(epochMs, { withMs });
   return local.includes(":") ? `${local} ${formatZone(Number(epochMs))}` : local;
@@ -92,7 +98,7 @@ export function formatLocalTime(epochMs: Maybe<number | string>, { withMs = fals
     .slice(0, withMs ? -1 : -5);
 }
 
-/** "5 min ago" */
+/** Formats how long ago a time was, such as "5 min ago". */
 export function formatAgo(epochMs: Maybe<number>, nowMs = Date.now()): string {
   if (epochMs === null || epochMs === undefined) return UNKNOWN;
   const unit = DURATION_UNITS.find(([, size]) => nowMs - epochMs >= size);

@@ -1,4 +1,4 @@
-/** State of a page: what it loads, what it changes, and what it keeps in its URL. */
+/** The console's hooks for the state of a page: loading data from the API, running the user's actions, and storing state in the URL. */
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { useLocation } from "preact-iso/router";
 import { ApiError, api } from "./api.ts";
@@ -16,7 +16,10 @@ export interface Loaded<T> {
 
 const MISSING_OR_REFUSED = [401, 403, 404];
 
-/** Loads again when `inputs` change, and `refreshMs` after each answer while the tab is visible. */
+/**
+ * A hook that calls `load`, and returns its result or error. It calls `load` again when `inputs` change. With `refreshMs`, it also does so
+ * that long after each response, while the browser tab is visible.
+ */
 export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: readonly unknown[], refreshMs?: number): Loaded<T> {
   const [state, setState] = useState<Omit<Loaded<T>, "reload">>({ data: undefined, error: undefined, isLoading: true });
   const [round, setRound] = useState(0);
@@ -56,7 +59,10 @@ export interface Action {
   readonly error: Error | undefined;
 }
 
-/** A change that the user asks for. A second click is ignored while the first one runs. */
+/**
+ * A hook that runs an action of the user, such as a deletion, and tracks whether it is running or has failed. A second click is ignored
+ * while the first action runs.
+ */
 export function useAction(): Action {
   const [state, setState] = useState<Omit<Action, "run">>({ isBusy: false, error: undefined });
   const isRunning = useRef(false);
@@ -77,7 +83,10 @@ export function useAction(): Action {
   return { ...state, run };
 }
 
-/** The query of the URL as state. Default values are left out. A change replaces the history entry, unless `push` is set. */
+/**
+ * A hook that stores a page's state in the URL's query string. It returns the state, and a function that changes it. Values that equal
+ * their defaults are left out of the URL. A change replaces the browser's current history entry, unless `push` is set.
+ */
 export function useQuery<State extends Record<string, string>>(
   defaults: State,
 ): [State, (change: Partial<State>, options?: { push?: boolean }) => void] {

@@ -1,4 +1,7 @@
-/** Menus for the controls that a page needs less often, and chips that show which of these controls are set. */
+/**
+ * Drop-down menus for the controls that a page needs less often. A control in a closed menu is invisible, so each one that is set is also
+ * shown as a chip: a small label with a button that clears it.
+ */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Button, IconButton } from "./buttons.tsx";
@@ -17,10 +20,10 @@ interface MenuProps {
 }
 
 /**
- * A button that opens a panel below itself. Tab moves through the panel. Escape, or a click on a button or link in the panel, closes it
- * and returns the focus to the menu's button. A change of a field leaves it open.
+ * A button that opens a panel below itself. Tab moves through the panel. Escape, or a click on a button or link in the panel, closes the
+ * panel and returns the focus to the menu's button. Changing a field leaves the panel open.
  *
- * The body of a flush card would clip the panel, so a menu belongs in the `actions` of a `Card` or a `PageHeader`.
+ * Put a menu into the `actions` of a `Card` or a `PageHeader`. The body of a `Card` with `flush` (no padding) would cut off the panel.
  */
 export function Menu({ label, icon, hideLabel, isSet, children }: MenuProps) {
   const [isOpen, setOpen] = useState(false);
@@ -54,9 +57,11 @@ export function Menu({ label, icon, hideLabel, isSet, children }: MenuProps) {
         <fieldset
           class="menu-panel"
           aria-label={label}
-          // Without this, a click on a label or on the padding would focus the page's `main`, which closes the menu.
+          // The negative tabIndex makes the panel focusable. Without it, a click on a label or on the padding would move the focus to the
+          // page's `main` element, which closes the menu.
           tabIndex={-1}
-          // The focus moves before the item acts. A dialog that the item opens then returns the focus to the menu's button.
+          // When a menu item is clicked, the focus moves to the menu's button before the item's own handler runs. If the item opens a
+          // dialog, the focus then returns to that button when the dialog closes.
           onClickCapture={(event) => isOnItem(event) && focusButton()}
           onClick={(event) => isOnItem(event) && setOpen(false)}
         >
@@ -67,9 +72,9 @@ export function Menu({ label, icon, hideLabel, isSet, children }: MenuProps) {
   );
 }
 
-/** A field of a menu that differs from its default. */
+/** An option in a menu that differs from its default. It is shown as a chip, a small label with a button that resets the option. */
 export interface SetOption {
-  /** For example "Partition 2". */
+  /** The chip's label, such as "Partition 2". */
   readonly text: string;
   readonly clear: () => void;
 }

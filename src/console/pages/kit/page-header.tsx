@@ -8,14 +8,17 @@ import { toVisibleText, UserText } from "./user-text.tsx";
 interface Link {
   readonly href: string;
   readonly label: string;
-  /** Only for tabs. By default, the current tab is the one whose `href` is the present path. */
+  /**
+   * Whether this tab is highlighted as the current one. By default, that is the tab whose `href` is the current path. Breadcrumb links
+   * ignore this field.
+   */
   readonly isCurrent?: boolean;
 }
 
 interface PageHeaderProps {
   title: string;
   description?: ComponentChildren;
-  /** The pages above this one. */
+  /** The breadcrumbs: links to the parent pages of this page. */
   crumbs?: readonly Link[];
   badges?: ComponentChildren;
   actions?: ComponentChildren;

@@ -11,7 +11,7 @@ export const session = signal<Session | undefined>(undefined);
 /** Returns whether the ACLs allow the user this action. It is false until the session is loaded. */
 export const isAllowed = (action: keyof Session["allowed"]): boolean => session.value?.allowed[action] === true;
 
-/** Undefined for a user who is not a member of a tenant. */
+/** Returns the name of the tenant that the logged-in user is a member of, or undefined if there is none. */
 export const getTenant = (): string | undefined => session.value?.tenant ?? undefined;
 
 /** Returns whether the user is a member of a tenant. Members see nothing of the cluster itself, such as its brokers. */
@@ -23,7 +23,10 @@ export function toStoredName(typed: string): string {
   return tenant === undefined || typed === "" || typed.startsWith(`${tenant}.`) ? typed : `${tenant}.${typed}`;
 }
 
-/** The hint of a field whose text goes to `toStoredName`. Undefined for a user without a tenant. */
+/**
+ * Returns the hint below a name field, which explains the tenant's prefix that the name gets or needs. Returns undefined for a user who is
+ * neither a member nor an administrator of a tenant.
+ */
 export function explainPrefix(typed: string): string | undefined {
   const { tenant = null, administers = [] } = session.value ?? {};
   if (tenant !== null && typed !== "") return `Stored as ${toStoredName(typed)}`;

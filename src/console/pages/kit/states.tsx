@@ -1,4 +1,4 @@
-/** What a view shows instead of its content: nothing yet, nothing at all, or a failure. */
+/** The components that a page shows instead of its content: while it is loading, when it is empty, and after an error. */
 import type { ComponentChildren } from "preact";
 import { ApiError } from "./api.ts";
 import { Button } from "./buttons.tsx";

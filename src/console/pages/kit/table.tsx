@@ -10,7 +10,7 @@ import { Await } from "./states.tsx";
 import type { Query } from "./urls.ts";
 
 export interface Column<Row> {
-  /** Empty for a column of buttons. */
+  /** The column's heading. It is empty for a column of buttons. */
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
   /** The value of the API's `sort` parameter for this column. Without it, the column cannot be sorted. */
@@ -85,11 +85,14 @@ interface TableProps<Row> {
   rows: readonly Row[];
   rowKey: (row: Row) => string | number;
   sorting?: Sorting;
-  /** Shown instead of a table without rows. */
+  /** What is shown instead of the table if there are no rows. */
   empty?: ComponentChildren;
 }
 
-/** A table that is too wide shows each row as a block, with a title above each cell. It stays so until the window's width changes. */
+/**
+ * A hook that switches a table that is too wide to a stacked layout. That layout shows each row as a block, with the column's title above
+ * each cell. The table stays stacked until the window's width changes.
+ */
 function useStacking() {
   const frame = useRef<HTMLDivElement>(null);
   const stackIfTooWide = () => {
@@ -162,7 +165,7 @@ interface PagedTableProps<Row> extends Omit<TableProps<Row>, "rows" | "sorting">
   list: List;
 }
 
-/** One page of a list of the API, once it is loaded. */
+/** Shows one page of a paginated list from the API as a table, with buttons for the previous and the next page. */
 export function PagedTable<Row>({ loaded, list, ...table }: PagedTableProps<Row>) {
   return (
     <Await loaded={loaded}>

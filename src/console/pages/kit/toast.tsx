@@ -1,4 +1,7 @@
-/** Short confirmations that disappear. An error that the user must act on belongs beside its form. */
+/**
+ * Toasts: short pop-up messages that confirm an action, and disappear after a few seconds. An error that the user must act on should be
+ * shown beside its form instead.
+ */
 import { signal } from "@preact/signals";
 import { Icon } from "./icons.tsx";
 import { UserText } from "./user-text.tsx";

@@ -9,8 +9,8 @@
  */
 const HIDDEN = /([\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff])/u;
 /**
- * The maximum number of text pieces that are rendered separately. Later signs for invisible characters are plain text, so that binary data
- * does not become thousands of elements.
+ * The maximum number of pieces that one text is split into for rendering. Each invisible character is shown as a highlighted sign in its
+ * own HTML element. Beyond this limit the signs are plain text, so that binary data does not become thousands of elements.
  */
 const MAX_MARKED_PARTS = 400;
 
@@ -29,9 +29,9 @@ export function toVisibleText(text: string): string {
 
 interface UserTextProps {
   text: string;
-  /** One line with an ellipsis. Otherwise the text wraps anywhere. */
+  /** If true, the text stays on one line, and is cut off with an ellipsis. Otherwise it may wrap at any character. */
   truncate?: boolean;
-  /** Line feeds and tabs keep their effect. */
+  /** If true, line feeds and tabs are rendered as such. Otherwise they are replaced by visible signs. */
   multiline?: boolean;
   mono?: boolean;
 }

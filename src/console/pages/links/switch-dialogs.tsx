@@ -1,4 +1,7 @@
-/** The dialogs that promote, fail over and delete a cluster link. The first two show a dry run, and then the result. */
+/**
+ * The dialogs that promote, fail over and delete a cluster link. Promotion and failover both turn the link's copies into ordinary topics.
+ * Their dialogs show a dry run first, and then the result.
+ */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { LinkDetail, SwitchedTopic, SwitchResult } from "../../api/links/link-schemas.ts";

@@ -3,8 +3,8 @@ import { useState } from "preact/hooks";
 import { api, Button, useAction } from "../kit/kit.ts";
 
 /**
- * Returns the button that starts a dry run, and its `answer` or `error`. Those are undefined once `body` changes, so a changed field needs
- * a new dry run.
+ * A hook for a dialog that previews its change. It returns the button that POSTs `body` as a dry run, and the `answer` or `error` of that
+ * request. Both become undefined when `body` changes, so editing a field requires a new dry run.
  */
 export function useDryRun<Answer>(path: string, body: object, isComplete: boolean, label = "Dry run") {
   const key = JSON.stringify(body);

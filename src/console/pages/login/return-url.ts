@@ -3,7 +3,10 @@
  * or application (an open redirect).
  */
 
-/** `root`: the URL of the console's first page. `next`: a path from there, such as "/topics". */
+/**
+ * Returns the URL to open after a login. `root` is the URL of the console's start page. `next` is the requested path within the console,
+ * such as "/topics". If `next` is missing or unsafe, the result is `root`.
+ */
 export function findReturnUrl(root: string, next: string | null): string {
   const url = next !== null && /^\/(?![/\\])/.test(next) ? URL.parse(`.${next}`, root) : null;
   if (url === null || !url.href.startsWith(root) || url.href.startsWith(`${root}login`)) return root;

@@ -1,4 +1,4 @@
-/** A key or a value, in the format that the user picks. */
+/** Shows a record's key or value in the display format that the user picks, such as JSON, text or hex. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
@@ -119,7 +119,7 @@ export function BytesView({ name: part, topic, bytes, decoded, decoder, isGuess,
       <pre class="messages-bytes" tabIndex={0}>
         {content}
       </pre>
-      {/* An unknown schema is to be expected of a number, so it is not mentioned. */}
+      {/* The bytes of a number often look like an unknown schema id, so the error "unknown schema" is not shown here. */}
       {isGuess && hasFixedSize(decoder) && format === formats[0] && (
         <p class="muted small">
           {format.name} is a guess from the bytes. {problem && !decoded?.isSchemaUnknown && <>They could also name a schema. {problem}</>}

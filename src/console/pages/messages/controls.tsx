@@ -1,6 +1,7 @@
 /**
- * The controls above the records. The position and the search are always visible, and the other controls are in three menus.
- * Each option that is set in a menu also appears as a chip, because a hidden filter would make a partial list look complete.
+ * The controls above the list of records on the Messages page. The start position and the search are always visible, and the other controls
+ * are in three menus. Each option that is set in a menu also appears as a chip (a small label), because a hidden filter would make a
+ * partial list look complete.
  */
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
@@ -44,8 +45,8 @@ export function Controls(props: ControlsProps) {
   const isNarrow = useIsNarrow();
   const menus = useRef<HTMLDivElement>(null);
   const isList = view.view !== "record";
-  // In the view "From offset", the partition has a visible field, and needs no chip. It still gets one if that field cannot show the URL's
-  // value, such as "0,1" or a partition that does not exist.
+  // A partition filter is normally shown as a chip (a small label). The view "From offset" has a visible field for the partition, so it
+  // needs no chip. It still gets one if that field cannot show the URL's value, such as "0,1" or a partition that does not exist.
   const isPartitionShown = view.view === "offset" && /^\d+$/.test(view.partition) && Number(view.partition) < partitions;
   const partition = { text: `Partition ${view.partition}`, clear: () => change({ partition: "" }) };
   const filters = isList ? [...(view.partition === "" || isPartitionShown ? [] : [partition]), ...listSearchOptions(view, change)] : [];

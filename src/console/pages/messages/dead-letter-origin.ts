@@ -1,4 +1,7 @@
-/** Where a dead letter came from, by the headers of the frameworks that write such letters, or by the name of its topic. */
+/**
+ * Finds the topic, partition and offset that a dead letter came from. It reads the headers that frameworks such as Kafka Connect and Spring
+ * add. The source topic can also be guessed from the name of the dead-letter topic.
+ */
 
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
 import { isTopicName } from "../../../config/topics/topic-names.ts";
@@ -35,8 +38,8 @@ export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((pre
 
 /**
  * Reads a dead letter's original topic, partition and offset from its headers. A record that has failed repeatedly has these headers
- * several times, and the first ones name the original. `prefix` is the prefix of the dead letter's tenant, whose applications write topic
- * names without it.
+ * several times, and the first ones name the original. If the dead letter belongs to a tenant, `prefix` is that tenant's topic prefix. It
+ * is added to the topic name, because the tenant's applications write names without it.
  */
 export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Origin | undefined {
   for (const { key, value } of headers) {
@@ -44,7 +47,8 @@ export function tryReadOrigin(headers: TopicRecord["headers"], prefix = ""): Ori
     if (writer === undefined || value === null || !isTopicName(toText(value))) continue;
     const readNumber = (name: string) => {
       const bytes = headers.find((header) => header.key === writer.origin + name)?.value;
-      // Spring writes binary integers, and the others write digits.
+      // Spring writes the partition and offset headers as binary integers, and the other frameworks write them as decimal text.
+      // `decodePlain` reads both.
       const { decoder, text } = bytes ? decodePlain(toBytes(bytes)) : {};
       return decoder !== "hex" && /^\d{1,19}$/.test(text ?? "") ? text : undefined;
     };

@@ -46,7 +46,10 @@ export function useChosenDecoders(topic: string): [Decoders, ChooseDecoder] {
   return [{ key: read("key"), value: read("value"), headers: read("headers") }, choose];
 }
 
-/** Combines the user's choices with the decoders that fit most of `records`. */
+/**
+ * Returns the decoder settings for the keys, the values and the headers of a list of records. Each has the user's choice. Keys and values
+ * also have the decoder that fits most of `records`, which helps the automatic choice.
+ */
 export function useColumns(records: readonly TopicRecord[]): Columns {
   const decoders = useContext(ChosenDecoders);
   const toColumn = (name: PartName): Column => ({ choice: decoders[name], usual: guessUsualDecoder(listParts(records, name)) });

@@ -1,4 +1,4 @@
-/** The records of a topic: stored ones from any place, new ones as they arrive, or a single one. */
+/** The Messages page of a topic. It shows stored records from a chosen offset or time, new records as they arrive, or a single record. */
 
 import { useState } from "preact/hooks";
 import { includesCompact } from "../../../config/topics/cleanup-policy.ts";

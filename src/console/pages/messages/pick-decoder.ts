@@ -1,4 +1,7 @@
-/** Which decoder shows a key, a value or a header. A guess also looks at the other records of the list. */
+/**
+ * Chooses the decoder, such as text, hex or int64, with which a record's key, value or header is displayed. If the user has not chosen one,
+ * it is guessed from the bytes and from the other records in the list.
+ */
 import {
   type DecoderChoice,
   guessDecoder,
@@ -21,11 +24,11 @@ export interface Part {
 /** The decoder settings that apply to all keys, or to all values, of a list of records. */
 export interface Column {
   readonly choice: DecoderChoice;
-  /** The decoder that fits most of them. It is "hex" if most are binary data without a known format. */
+  /** The decoder that fits most keys, or most values, of the list. It is "hex" if most are binary data without a known format. */
   readonly usual?: Decoder | undefined;
 }
 
-/** The longest data that is guessed to be a number or a UUID. A UUID has 16 bytes. */
+/** The maximum size in bytes of a key or value that is guessed to be a binary number or a UUID. A UUID has 16 bytes. */
 const MAX_FIXED_BYTES = 16;
 
 export const hasFixedSize = (decoder: Decoder): boolean => !["schema", "text", "hex", "base64"].includes(decoder);

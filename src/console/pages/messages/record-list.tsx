@@ -12,7 +12,10 @@ import { toBytes, toPreview, toText } from "./record-text.ts";
 import { recordFileUrl, recordUrl } from "./record-urls.ts";
 import { ResendDialog } from "./write/resend-dialog.tsx";
 
-/** Opens the dialog that deletes a key. Undefined: the page does not offer that. */
+/**
+ * A context with the function that opens the dialog "Delete a key", which writes tombstones. It is undefined if the page does not offer
+ * that action.
+ */
 export const KeyDeletion = createContext<((key: Uint8Array) => void) | undefined>(undefined);
 
 /** The size from which a key, such as a UUID, gets a wider column. */
@@ -20,7 +23,8 @@ const LONG_KEY_BYTES = 16;
 
 export function RecordList({ topic, records, isOpen = false }: { topic: string; records: readonly TopicRecord[]; isOpen?: boolean }) {
   const columns = useColumns(records);
-  // The record in the dialog "Edit and resend". It is kept here and not in its row, because a live list soon drops the row.
+  // The record that the dialog "Edit and resend" is showing. This state belongs to the list and not to the record's row, because a live
+  // list soon drops the row, which would close the dialog.
   const [resent, setResent] = useState<TopicRecord>();
   const offsetDigits = records.reduce((most, { offset }) => Math.max(most, offset.length), 0);
   const isInternal = records.some(({ decodedKey }) => decodedKey?.type === "INTERNAL");
@@ -54,12 +58,18 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
   );
 }
 
-/** Whether a line above the list names the decoder of this part. Its row then needs no badge. */
+/**
+ * Returns whether the note above the list, such as "Keys look like int64", already names the decoder of this key or value. If so, its row
+ * needs no badge with that name.
+ */
 function isNamedAbove({ decoded }: Part, decoder: Decoder, { usual }: Column): boolean {
   return decoder === "schema" ? decoded?.type === "INTERNAL" : hasFixedSize(decoder) && decoder === usual;
 }
 
-/** Names the decoders that the page has picked for a whole column. A decoder that the user has chosen has a chip instead. */
+/**
+ * The note above the list that names the decoder that the page has guessed for all keys or all values, such as "Keys look like int64". A
+ * decoder that the user has chosen is shown with the controls instead.
+ */
 function GuessNote({ records, columns }: { records: readonly TopicRecord[]; columns: Columns }) {
   const describe = (name: PartName, title: string): string[] => {
     const column = columns[name];

@@ -1,4 +1,4 @@
-/** Where records are, in the API and in the console. */
+/** Builds the URLs of a topic's records, both for the HTTP API and for the console's pages. */
 import { apiUrl, type Query, topicUrl, withQuery } from "../kit/kit.ts";
 
 interface Place {
@@ -12,7 +12,10 @@ export function recordPath(topic: string, { partition, offset }: Place): string 
   return `${recordsPath(topic)}/${encodeURIComponent(partition)}/${encodeURIComponent(offset)}`;
 }
 
-/** The query for reading one record again. The page can list records of open or aborted transactions, so it must be able to read those. */
+/**
+ * The query parameter for requests that load a single listed record again. They use read_uncommitted, because the list can include records
+ * of open or aborted transactions.
+ */
 export const EVEN_UNCOMMITTED = { isolation: "read_uncommitted" } as const;
 
 /** Returns the download URL of a record's key or value. Without `part`, it is that of the whole record as JSON. */

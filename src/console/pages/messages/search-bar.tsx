@@ -1,4 +1,6 @@
-/** The search of the Messages page: its controls, and how its part of the URL becomes a query of the API. */
+/**
+ * The search controls of the Messages page. This file also converts the search parameters in the page's URL to the query for the HTTP API.
+ */
 import { Checkbox, type Query, SearchField, Select, type SetOption } from "../kit/kit.ts";
 
 /** The search parameters in the page's URL, with their defaults. Older links use `regex` instead of `by=regex`. */
@@ -70,7 +72,7 @@ export function SearchBar({ search, change }: SearchProps) {
   );
 }
 
-/** The fields of the search in the menu "Filters". */
+/** The search options in the "Filters" menu: the kind of search, where to search, and whether to include uncommitted records. */
 export function SearchOptions({ search, change }: SearchProps) {
   const kind = getKind(search);
   return (
@@ -93,7 +95,7 @@ export function SearchOptions({ search, change }: SearchProps) {
 /** Lists the fields of `SearchOptions` that differ from their defaults. */
 export function listSearchOptions(search: Search, change: SearchProps["change"]): SetOption[] {
   const kind = getKind(search);
-  // A URL can have a value that the menu does not offer.
+  // Returns the label of a search option. It falls back to the raw value, because a URL can have a value that the menu does not offer.
   const toWords = (options: typeof KINDS | typeof PLACES, value: string) =>
     options.find(([known]) => known === value)?.[1].toLowerCase() ?? value;
   const options: SetOption[] = [];

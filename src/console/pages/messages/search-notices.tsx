@@ -1,4 +1,7 @@
-/** Notices about the records that a list or a search has skipped. Without them, "Newest" and "no match" would mislead. */
+/**
+ * Notices about records that a list or a search has not read. Without them, the user would wrongly conclude that the list shows the newest
+ * records, or that no record matches.
+ */
 import type { KeySearch } from "../../api/records/record-schemas.ts";
 import { Button, Empty, formatCount, Notice, type Query } from "../kit/kit.ts";
 import type { Progress } from "./use-pages.ts";

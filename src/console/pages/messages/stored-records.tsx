@@ -1,4 +1,4 @@
-/** Pages of stored records, and the progress of a search through them. */
+/** Lists a topic's existing records page by page, as opposed to the live view. For a search, it also shows the progress. */
 import type { ComponentChildren } from "preact";
 import { Button, Empty, ErrorNotice, ErrorState, formatCount, IconButton, Loading, Meter, type Query } from "../kit/kit.ts";
 import { RecordList } from "./record-list.tsx";
@@ -10,12 +10,15 @@ import { MAX_LISTED, type Progress, usePages } from "./use-pages.ts";
 interface StoredRecordsProps {
   topic: string;
   partitions: number;
-  /** The parent gives this component a new key when the query changes. */
+  /**
+   * The query for the HTTP API. It never changes for one instance of this component, because the parent remounts the component with a new
+   * `key` for each query.
+   */
   query: Query;
   onRefresh: () => void;
   /** Changes the search parameters or the cursor in the page's URL. */
   onChange: (changes: Partial<Search & { cursor: string }>) => void;
-  /** The button that an empty topic offers. */
+  /** The button that is shown if the topic has no records, such as "Produce a record". */
   firstStep: ComponentChildren;
 }
 

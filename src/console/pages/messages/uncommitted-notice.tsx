@@ -6,8 +6,8 @@ import { Button, Command, formatCount, formatDuration, Notice, UserText, useApi 
 import { countBetween } from "../topics/count-between.ts";
 
 /**
- * Returns the oldest open transaction whose first offset is the start of one of `ranges`. If the request fails, the notice just does not
- * name it.
+ * Returns the oldest of the open transactions that hide the offsets in `ranges` from read_committed consumers. Such a transaction begins at
+ * the start of a range. Returns undefined if the request fails, and the notice then names no transaction.
  */
 function useOldestTransaction(topic: string, ranges: readonly PartitionRange[]): OpenTransaction | undefined {
   const { data } = useApi<OpenTransactionList>("/transactions", { query: { topic, limit: 1000 } });

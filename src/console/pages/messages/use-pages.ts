@@ -20,7 +20,10 @@ const NOTHING = { matches: 0, scannedRecords: 0, scannedBytes: 0, partly: 0, und
 export type Progress = Readonly<typeof NOTHING> & {
   readonly records: readonly TopicRecord[];
   readonly last?: RecordPage;
-  /** The partitions whose records may be missing between the listed ones, or listed too late. */
+  /**
+   * The partitions that were not read far enough in time. Their records may be missing from the list, or may appear later than their
+   * timestamps would place them.
+   */
   readonly incomplete?: readonly number[];
   readonly keySearch?: KeySearch | undefined;
 };

@@ -31,7 +31,8 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
       </Card>
     );
   }
-  // A warning about an application leaves the cluster healthy. The headline mentions that warning, so it must not be green.
+  // The cluster counts as healthy even if there is a warning about an application. But the headline mentions that warning, so the headline
+  // must not be shown in green.
   const isWarned = cluster.health.status === "healthy" && cluster.attention.some(({ severity }) => severity !== "info");
   const { tone, icon } = LOOKS[isLost ? "lost" : isWarned ? "degraded" : cluster.health.status];
   return (

@@ -185,7 +185,8 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
 }
 
 export function OverviewPage() {
-  // The overview is also requested once, because an event stream cannot report why it was rejected.
+  // The overview comes from a stream of server-sent events. It is also loaded once with an ordinary request, because the browser cannot
+  // read the error of a rejected event stream.
   const first = useApi<ClusterOverview>("/cluster");
   const live = useServerEvent<ClusterOverview>("cluster");
   return (

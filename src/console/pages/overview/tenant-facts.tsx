@@ -1,4 +1,4 @@
-/** The usage and limits of a tenant, which its members see instead of the cluster's facts. */
+/** The card with a tenant's usage and limits. On the Overview page, members of the tenant see it instead of the card about the cluster. */
 import type { TenantList } from "../../api/tenants/tenant-schemas.ts";
 import { Admins } from "../access/tenants.tsx";
 import { Await, Card, Facts, formatByteRate, formatDollars, formatInteger, UserText, useApi } from "../kit/kit.ts";

@@ -57,7 +57,8 @@ export function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsP
   const apply = async () => {
     const isUsed = (name: string) => PARTS.some((part) => name.startsWith(part) && draft[`${part}Subject`]);
     const chosen = Object.fromEntries(Object.entries(draft).filter(([name, text]) => text !== "" && isUsed(name)));
-    // A test read checks the choice, because the broker rejects a subject or a Protobuf message that cannot be used.
+    // The chosen subjects are validated by reading one record with them. The broker rejects that read if a subject or a Protobuf message
+    // cannot be used.
     await api(`${topicUrl(topic)}/records`, { query: { ...chosen, decode: true, from: "end", limit: 1 } });
     onChoose(chosen);
   };

@@ -1,9 +1,12 @@
-/** Deletes a subject or one version: softly at first, and then permanently. */
+/**
+ * The dialog that deletes a schema registry subject, or one of its versions. The first deletion is a soft delete. Deleting it again is
+ * permanent.
+ */
 import { ConfirmDialog, toast } from "../kit/kit.ts";
 import { askRegistry, subjectPath } from "./registry.ts";
 
 export interface Deletion {
-  /** Undefined: the whole subject. */
+  /** The version to delete, or undefined to delete the whole subject. */
   readonly version: number | undefined;
   readonly isPermanent: boolean;
 }

@@ -43,7 +43,10 @@ interface Reference {
   readonly version: string;
 }
 
-/** The result of a check or a registration. No problems: the schema would be accepted. */
+/**
+ * The result of checking or registering a schema: its compatibility problems, or an error. An empty list of problems means that the
+ * registry would accept the schema.
+ */
 type Outcome = { readonly problems: readonly Problem[] } | { readonly error: Error };
 
 function toOutcome(error: unknown): Outcome {

@@ -4,7 +4,10 @@ import type { SchemaDiff } from "../../api/schemas/subject-schemas.ts";
 import { Button, formatCount, toVisibleText } from "../kit/kit.ts";
 
 type Line = SchemaDiff["lines"][number];
-/** `hidden` is the number of unchanged lines that are folded, starting with this one. */
+/**
+ * One displayed line of a schema or a diff. `older` and `newer` are its line numbers in the two versions. If `hidden` is set, the row
+ * stands for that many unchanged lines, which are collapsed.
+ */
 type Row = Line & { readonly index: number; readonly older: number; readonly newer: number; readonly hidden?: number };
 
 const ROWS_AT_ONCE = 2000;

@@ -24,7 +24,7 @@ export const MODE_HINTS: Readonly<Record<string, string>> = {
 const INHERITED_HINT = "It follows the default of the registry.";
 
 interface SettingsDialogProps {
-  /** Empty for the whole registry. */
+  /** The subject whose settings are changed, or "" for the defaults of the whole registry. */
   subject: string;
   level: Setting;
   mode: Setting;

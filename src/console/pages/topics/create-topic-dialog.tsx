@@ -1,4 +1,4 @@
-/** The form for a new topic. What is left empty follows the broker's default. */
+/** The dialog that creates a topic. A field that is left empty gets the broker's default. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findUnit, parseAmount } from "../../../base/units.ts";
 import type { CreatedTopic, NewTopic, SettingKinds } from "../../api/topics/topic-schemas.ts";

@@ -57,8 +57,8 @@ async function findKey(topic: string, text: string, decoder: KeyDecoder, signal:
 }
 
 /**
- * Returns the text and format in which a key is shown. Hex is used for text with control characters, which a one-line field would change,
- * and for a double, which may not encode to the same bytes again.
+ * Returns the initial text and format for a key in the dialog "Delete a key". Text with control characters is shown as hex, because a
+ * one-line input field would change it. A double is shown as hex too, because its text may not encode to the same bytes again.
  */
 function showKey(bytes: Uint8Array): { decoder: KeyDecoder; text: string } {
   const guess = decodePlain(bytes);
@@ -82,7 +82,8 @@ interface DeleteKeyProps {
 export function DeleteKeyDialog({ topic: { name, cleanupPolicy }, keyBytes, onDone, onClose }: DeleteKeyProps) {
   const [key, setKey] = useState(() => (keyBytes === undefined ? { decoder: "text" as KeyDecoder, text: "" } : showKey(keyBytes)));
   const [scanned, setScanned] = useState<number>();
-  // A result counts only for the key that was searched.
+  // The search result is stored with the key that was searched. It is ignored once the user changes the key, so that no tombstone is
+  // written for the old one.
   const [result, setResult] = useState<{ key: typeof key; holders: KeyHolders }>();
   const [ended] = useState(() => new AbortController());
   useEffect(() => () => ended.abort(), []);

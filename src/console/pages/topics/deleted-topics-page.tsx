@@ -37,7 +37,10 @@ const REFRESH_MS = 5000;
 
 const pathOf = ({ name, id }: DeletedTopicRow): string => `${PATH}/${encodeURIComponent(name)}/${id}`;
 
-/** Returns how long a deleted topic can be undeleted, and why its Iceberg table may not come back. It is empty until that is loaded. */
+/**
+ * Returns how long the cluster keeps a deleted topic for undeletion (`undeleteMs`). If an undeletion may not restore a topic's Iceberg
+ * table, `tableRisk` says why. Both are undefined until they are loaded.
+ */
 export function useUndo(): Partial<Pick<DeletedTopicList, "undeleteMs" | "tableRisk">> {
   return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data ?? {};
 }

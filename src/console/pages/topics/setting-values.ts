@@ -1,4 +1,4 @@
-/** Says how the API reads a duration or a size, while the user types it. */
+/** Texts for the forms of topic settings that show how a duration or a size will be interpreted, while the user types it. */
 import { findUnit, parseAmount, showAmount } from "../../../base/units.ts";
 import { formatInteger, toSentence } from "../kit/format.ts";
 

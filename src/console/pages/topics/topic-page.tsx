@@ -1,4 +1,4 @@
-/** One topic: its findings, its stats, its price, its clients and its partitions. */
+/** The console's page for one topic: its findings (detected problems), its stats, its monthly cost, its clients and its partitions. */
 
 import { useState } from "preact/hooks";
 import type { History, TopicsEvent } from "../../api/stats/stats-schemas.ts";

@@ -1,4 +1,4 @@
-/** The settings of a topic. A value is text all the way, so it is never rounded. */
+/** The console's page for the settings of a topic. Values are always handled as text, so that large numbers are never rounded. */
 import { useState } from "preact/hooks";
 import type {
   ChangedSettings,

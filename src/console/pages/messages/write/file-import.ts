@@ -9,8 +9,8 @@ export type Warnings = Readonly<NonNullable<Produced["warnings"]>>;
 
 export interface Answer {
   /**
-   * The outcome of each record in the request. If it is undefined and there is an error, no record is stored, unless `mayBeStored` says
-   * that this is unknown.
+   * The outcome of each record in the request. It is undefined if the request failed as a whole. No record is stored then, unless
+   * `mayBeStored` is true, which means that the outcome is unknown.
    */
   readonly outcomes?: readonly Partial<RecordOutcome>[] | undefined;
   readonly warnings?: Warnings | undefined;
@@ -46,15 +46,15 @@ export class FileImport {
   readonly #file: Blob;
   readonly #partitions: number;
 
-  /** `partitions`: how many the topic has. */
+  /** `partitions` is the number of partitions of the topic into which `file` is imported. */
   constructor(file: Blob, partitions: number) {
     this.#partitions = partitions;
     this.#file = file;
   }
 
   /**
-   * Checks the whole file with dry runs, and then imports it. Returns false if it was stopped, or if the check found warnings. Another call
-   * then continues. Rejects with the first failure.
+   * Checks the whole file with dry runs, and then imports it. Returns true when all records are stored. Returns false if `signal` has
+   * stopped it, or if the check found warnings. Calling it again then continues the import. Rejects with the first failure.
    */
   async run({ send, signal, onProgress }: ImportRun): Promise<boolean> {
     if (this.total === undefined) {
@@ -75,8 +75,9 @@ export class FileImport {
       }
       if (total === 0) throw new Error("the file has no records");
       this.total = total;
-      // The warning "keys-split" is dropped if the file also uses the topic's last partition. It then came from a request with only the
-      // first partitions of an export.
+      // The warning "keys-split" says that the file seems to come from a topic with fewer partitions. The broker judges each request alone,
+      // and one request may have only the first partitions of an export. So the warning is dropped if any record of the file goes to the
+      // topic's last partition.
       if (hasLastPartition) this.warnings = this.warnings.filter(({ code }) => code !== "keys-split");
       if (this.warnings.length > 0) return false;
     }

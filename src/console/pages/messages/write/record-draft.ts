@@ -1,4 +1,7 @@
-/** A record that the user is writing or editing. A key, value or header whose text was not changed is sent with its original bytes. */
+/**
+ * The editing state (draft) of a record that the user is about to produce or resend. A key, value or header whose text was not changed is
+ * sent with its original bytes.
+ */
 import { encodePlain, type PlainDecoder, tryDecodePlain } from "../../../../client/records/plain-decoders.ts";
 import type { NewRecord } from "../../../api/records/produce-schemas.ts";
 import type { Bytes } from "../../../api/records/record-schemas.ts";
@@ -27,18 +30,21 @@ export interface Draft {
   readonly format: Format;
   readonly text: string;
   readonly encoding?: Encoding | undefined;
-  /** The original key or value, if an existing record is resent. `text` is how it appears in the current format, if it fits that. */
+  /**
+   * If an existing record is resent, its original key or value. `text` is the original as it is displayed in the draft's current format, or
+   * undefined if it cannot be displayed in that format.
+   */
   readonly original?: { readonly part: Part | undefined; readonly text: string | undefined };
 }
 
 export interface HeaderDraft {
   readonly name: string;
-  /** Only for a name that is not UTF-8. */
+  /** The header's name in base64. It is set only if the name is not valid UTF-8. */
   readonly nameBase64?: string | undefined;
   readonly value: Draft;
 }
 
-/** A mistake that is shown beside its field. */
+/** An error in the user's input for a record. The dialog shows it beside the input field that `field` names. */
 export class DraftError extends Error {
   readonly field: string;
 
@@ -63,8 +69,8 @@ function tryShow(part: Part | undefined, format: Format): string | undefined {
 }
 
 /**
- * Makes the draft for editing an existing key or value. `part` must not be truncated, and is undefined for null. `subject` selects the
- * registry context of its schema id.
+ * Creates the editing state for the key or value of an existing record. `part` must be complete, not truncated, and is undefined for a null
+ * key or value. `subject` tells the schema registry in which context to look up the schema id.
  */
 export function openDraft(part: Part | undefined, decoder: Decoder, subject = ""): Draft {
   const { id, type, message } = part?.decoded ?? {};
@@ -84,8 +90,9 @@ export const tryDescribeHidden = (draft: Draft): string | undefined =>
     : undefined;
 
 /**
- * Switches a draft to another format. If the user has not edited it, the original bytes are shown in the new format if they fit. Otherwise
- * the text stays, and is parsed in the new format.
+ * Switches a key or value that is being edited to another format, such as from text to hex. If the user has not changed the text, the
+ * original bytes are shown in the new format, provided that they fit it. Otherwise the text stays as it is, and will be parsed in the new
+ * format.
  */
 export function changeFormat(draft: Draft, format: Format): Draft {
   if (draft.original === undefined) return { ...draft, format };
@@ -118,7 +125,10 @@ function toBase64(draft: Draft, field: string, subject: string): string | undefi
   return tryDecodePlain(bytes, "base64");
 }
 
-/** Returns the key or value as a member of the request's JSON. The user's JSON is inserted as text, so that no number is rounded. */
+/**
+ * Returns the `"key":...` or `"value":...` field of the produce request's JSON, as text. JSON that the user has typed is inserted
+ * unchanged, so that no number is rounded.
+ */
 function toMember(name: PartName, draft: Draft): string {
   if (!isEncodedBySchema(draft)) {
     const base64 = toBase64(draft, name, `the ${name}`);

@@ -111,8 +111,8 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
   const isProposed = target === proposal.topic;
   const partition = typedPartition ?? (isProposed && isUnchanged(key) ? (proposal.partition ?? "") : "");
   const topics = useApi<{ items: { name: string }[] }>("/topics", { query: { search: target, limit: 10 } }).data?.items ?? [];
-  // The schema id header is dropped for a key or value that is encoded again, because its new bytes begin with the schema id. A consumer
-  // that also found an id in a header would take that prefix for data.
+  // A serializer can put the schema id into a record header. That header is dropped if the key or value is encoded again, because the new
+  // bytes begin with the schema id. A consumer that also found an id in a header would read that prefix as data.
   const outdated = Object.entries({ key, value }).flatMap(([name, draft]) => (isEncodedBySchema(draft) ? [`__${name}_schema_id`] : []));
   const { send, warnings, errorOf } = useSend(["topic", "partition", "key", "value", "headers"]);
   const resend = () =>

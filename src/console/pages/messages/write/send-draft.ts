@@ -16,7 +16,10 @@ function toMistake(error: unknown, topic: string): DraftError | undefined {
   return error.code === "unknown-topic-or-partition" ? new DraftError("topic", `there is no topic ${topic}`) : undefined;
 }
 
-/** The returned `send` resolves to false after a new warning, or an error in one of `fields`. It throws other failures. */
+/**
+ * A hook that produces a dialog's record after a dry run. The returned `send` resolves to true if the record was stored. It resolves to
+ * false if the dry run gave a new warning, or if there is an error in one of the input `fields`. It throws for other failures.
+ */
 export function useSend(fields: readonly string[]) {
   const [mistake, setMistake] = useState<DraftError>();
   const [warnings, setWarnings] = useState<Warnings>([]);
